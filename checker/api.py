@@ -7,7 +7,7 @@ assert check(Raft(nodes=3)).holds
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -37,6 +37,7 @@ from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import Declaration, declare
+from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
@@ -223,7 +224,8 @@ def prove(
     also checks each condition with cvc5.
 
     With `any_size`, the proof covers every size of each sort and every upper bound of a type such as
-    `Between(0, "max_ballot")`. All other constants keep their values.
+    `Between(0, "max_ballot")`. All other constants keep their values. For a `Cluster`, it also covers any
+    number of messages in flight, and of crashes and requests if it can; `Proof.any_bound` names those.
 
     Raises SpecError for an error in the spec or for Python outside the compilable subset, and CallError for
     invalid arguments.
@@ -232,6 +234,7 @@ def prove(
     from checker.proofs.api import ProofRequest, proof_of
     from checker.proofs.attempt import Plan
     from checker.proofs.beyond_induction import search_beyond_proof
+    from checker.proofs.clusters.prover import ClusterProver, fields_in_lemmas
     from checker.proofs.session import Session, memory_of
     from checker.temporal.refinement.step_property import prepare_refinements
 
@@ -239,7 +242,10 @@ def prove(
     declaration = declare(model)
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
-    _widen_for_proof(declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size)
+    budget = Budget(WIDENING_STATES, timeout_s=timeout_s)
+    widen = partial(_widen_for_proof, budget=budget, stopped=stopped, any_size=any_size)
+    if not (any_size and isinstance(model, Cluster)):
+        widen(declaration)
     selection = only_safety(
         select(declaration, properties, deadlock),
         properties,
@@ -262,7 +268,10 @@ def prove(
         refined=refined,
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
-    result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
+    if isinstance(model, Cluster) and (any_size or (method != "bmc" and fields_in_lemmas(model))):
+        result = ClusterProver(request, session, widen, any_size=any_size).run()
+    else:
+        result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
     result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
     return _remember(flag_unexpected_pass(result, declaration))
 

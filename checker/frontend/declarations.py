@@ -40,15 +40,17 @@ from checker.frontend.declared import (
 from checker.frontend.definitions import definition
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of
+from checker.frontend.network_lemmas import proof_fields_in
 from checker.frontend.outside_state import OutsideFinder
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
+from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError, Errors, SpecError
-from checker.lang.extensions import RecordSubstitutions, method_hints
+from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
 from checker.lang.guesses import CAP_LEVELS, Guesses, Observed, at_cap_level, cap_level, guesses_for
-from checker.lang.hints import Place, sort_sizes, type_arguments
+from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
 from checker.lang.model import Model, Role, constants_of
 from checker.lang.plain import field_names, is_capped, is_guessed, is_mutable, is_plain, python_class
@@ -245,7 +247,7 @@ class _Reader:
             initial=read("initial", partial(self._initial, state)),
             actions=read("action", partial(self._action, state)),
             properties=read("always sometimes", partial(self._property, state)),
-            lemmas=read("lemma", partial(self._property, state)),
+            lemmas=read("lemma", partial(self._lemma, state)),
             final=read("final", partial(self._property, state)),
             boundary=read("boundary", partial(self._property, state)),
             refinements=read("refines", partial(self._refinement, state)),
@@ -329,7 +331,7 @@ class _Reader:
 
     def _state(self) -> RecordType:
         arguments = type_arguments(self.cls, Model)
-        hint = next(iter(arguments.values()), None)
+        hint = substitute(next(iter(arguments.values()), None), getattr(self.cls, REPLACED, {}))
         if not is_record_class(get_origin(hint) or hint):
             raise SpecError(
                 "model/no-state",
@@ -377,6 +379,12 @@ class _Reader:
         if role.kind == "sometimes" or role.kind == "lemma":
             kind = role.kind
         return Property(name, kind, function, _first_line(function))
+
+    def _lemma(self, state: RecordType, name: str, function: Function, role: Role) -> Property | None:
+        """Read a lemma. Return None if it is about the network of a proof, and this state has another one."""
+        lemma = self._property(state, name, function, role)
+        needed = proof_fields_in(self.cls, name) if isinstance(self.model, Cluster) else frozenset()
+        return lemma if needed <= dict(state.fields).keys() else None
 
     def _reject_at_end(self, name: str, function: Function, role: Role) -> Property:
         raise SpecError(

@@ -25,6 +25,9 @@ Marked = dict[str, tuple[Callable[..., Any], Role]]
 
 KINDS = get_args(Kind)
 
+UNMARKED = "__quorate_unmarked__"
+"""The attribute of a generated class that names inherited methods which lose their roles, and can still be called."""
+
 
 def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
     """Return the marked methods of a class. Raises SpecError for those that cannot be called on the model.
@@ -43,7 +46,7 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
     methods: Marked = {}
     for name, role in roles.items():
         value = inspect.getattr_static(cls, name)
-        if value is not None:
+        if value is not None and name not in getattr(cls, UNMARKED, ()):
             with found.collect():
                 method = _validate_method(cls, name, value, role)
                 capture(method)  # raises if the method closes over the variable of a finished loop

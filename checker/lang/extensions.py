@@ -30,6 +30,9 @@ FORMS = "__quorate_forms__"
 When a subclass extends a type argument, these types are replaced too.
 """
 
+REPLACED = "__quorate_replaced__"
+"""The class attribute that maps a generic class to the parameterised class that replaces it in all methods."""
+
 
 @memoize
 def substitutions_for(cls: type[Any], owner: type[Any]) -> Given:
@@ -42,7 +45,8 @@ def substitutions_for(cls: type[Any], owner: type[Any]) -> Given:
         for old, new in _find_extensions(cls, base):
             if issubclass(base, owner) or is_larger_record(old, new):  # records are replaced everywhere
                 substitutions.setdefault(old, new)
-    return substitutions
+    replaced = getattr(cls, REPLACED, {})
+    return {old: substitute(new, replaced) for old, new in substitutions.items()} | replaced
 
 
 def is_larger_record(old: Any, new: Any) -> bool:

@@ -346,6 +346,8 @@ def substitute(hint: Any, given: Given) -> Any:
         return given[hint]
     if origin is None:
         return hint
+    if get_args(given.get(origin)):  # a generic class that is replaced whatever its arguments are
+        return given[origin]
     parts = get_args(hint)
     if origin is Annotated:
         inner = substitute(hint.__origin__, given)

@@ -97,6 +97,10 @@ Given = Outgoing[N] | Answer[N]
 """An output of a step that can be lost: a message or a reply."""
 
 
+PROOF_FIELDS = frozenset({"sent", "pending", "repeated"})
+"""The sets of packets that replace the network of a `World` in a proof. Only lemmas may read them."""
+
+
 @frozen
 class World(Generic[N, S, M, T, R, H]):
     """The state of a whole cluster: the nodes, the network, the timers and the replies to clients."""
@@ -111,7 +115,21 @@ class World(Generic[N, S, M, T, R, H]):
     replies: frozenset[R]  # every reply ever sent to a client
     history: H  # history variable: properties can read it, nodes cannot
 
-    if not TYPE_CHECKING:
+    if TYPE_CHECKING:
+
+        @property
+        def sent(self) -> frozenset[Packet[N, M]]:
+            """For lemmas: every packet that was ever sent."""
+
+        @property
+        def pending(self) -> frozenset[Packet[N, M]]:
+            """For lemmas: the packets that were sent and not delivered, and the `repeated` ones."""
+
+        @property
+        def repeated(self) -> frozenset[Packet[N, M]]:
+            """For lemmas: the packets that were ever sent while they were `pending`."""
+
+    else:
 
         def __class_getitem__(cls, given: Any) -> Any:
             return super().__class_getitem__(pad_type_arguments(given, cls.__parameters__))

@@ -63,6 +63,12 @@ def require_conditions(declaration: Declaration) -> None:
         raise Unsupported("its links are FIFO")
     for prop in declaration.boundary:
         raise Unsupported(f"the boundary `{prop.name}` constrains the whole state (bound the types instead)")
+    require_standard_environment(declaration)
+
+
+def require_standard_environment(declaration: Declaration) -> None:
+    """Raise Unsupported unless a cluster has the steps of `Cluster`, or a subset of them."""
+    model = declaration.model
     for action in declaration.actions:
         if action.name not in _ACTIONS:
             raise Unsupported(f"`{action.name}` is an action of its own, which may read any node")

@@ -18,6 +18,7 @@ from checker.explore.options import CheckOptions, Order
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError, SpecError, counted
+from checker.proofs.clusters.abstraction import real_cluster
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import larger_instances
 from checker.proofs.reachable_states import search_reachable_states
@@ -68,14 +69,16 @@ def cross_check(
             temporal=False,
             hangs=False,  # the proof claims only that a step is enabled
         )
+        model, names = real_cluster(instance.model, proved) or (instance.model, proved)
         try:
             result = search_reachable_states(
-                instance.model, proved, options, timeout_s=session.seconds_left(), stopped=session.stopped
+                model, names, options, timeout_s=session.seconds_left(), stopped=session.stopped
             )
         except SpecError as error:
             if error.problem.code == "run/unfinished":
                 break
-            if error.problem.code in EXCLUDED_BY_PROOF:
+            # The proof of a cluster leaves out some of its code, such as an override that drops messages.
+            if error.problem.code in EXCLUDED_BY_PROOF and model is instance.model:
                 raise InternalError(
                     f"the proof for any size says that no step raises an error, but one does with {constants}: {error.problem.what}"
                 ) from error

@@ -1,0 +1,351 @@
+"""Derives an ordinary model that simulates a `Cluster`, and decides which of its properties carry over."""
+
+from __future__ import annotations
+
+import ast
+import types
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import Annotated, Any, cast
+
+import attrs
+from attrs import evolve, frozen
+
+from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.ir.program import Predicate, Program
+from checker.frontend.declarations import STEPS, Action, Declaration, declare
+from checker.frontend.marks import UNMARKED, marked_methods, owner_of
+from checker.lang import records
+from checker.lang.bounds import Between
+from checker.lang.cluster import Cluster, RecordingCluster
+from checker.lang.errors import CallError, SpecError
+from checker.lang.extensions import REPLACED
+from checker.lang.hints import type_arguments
+from checker.lang.introspection import signature
+from checker.lang.model import ROLE, Role
+from checker.lang.protocol import C
+from checker.lang.type_parts import all_parts
+from checker.lang.world import PROOF_FIELDS, World
+from checker.lang.wrappers import as_written
+from checker.network.conditions import Unsupported, parse_exactly, require_standard_environment
+from checker.proofs.clusters.dependence import OPAQUE, Uses, is_antitone
+from checker.proofs.clusters.environment import PendingNetwork, SentNetwork, always_may_fire
+from checker.proofs.clusters.worlds import PendingWorld, SentWorld
+from checker.proofs.first_order.free_constants import identifiers_in
+from checker.temporal.refinement.program import with_refinements
+
+AnyCluster = Cluster[Any, Any, Any, Any, Any, Any, Any]
+
+COUNTERS = frozenset({"crashes", "requests"})
+
+MANY_IN_FLIGHT = 16
+"""The bound on messages in a search of the real cluster."""
+
+STUTTERING = "_when_stuttering"
+"""The suffix of the invariant which says that a step property allows a step that changes nothing.
+
+A prover skips such steps, but in the real cluster they may change the network or a counter.
+"""
+
+_ACTIONS = ("network_delivers", "timer_fires", "client_requests", "node_crashes", "node_restarts")
+_SUBSUMED = ("network_delivers_a_copy", "network_loses", "node_crashes_while_sending")
+_ORIGIN = "__quorate_cluster__"
+
+
+@frozen
+class Precision:
+    """What an abstract model keeps track of. With `consumes`, a delivery removes a packet that was sent only once."""
+
+    consumes: bool = False
+    counters: frozenset[str] = frozenset()
+
+
+@frozen
+class Abstraction:
+    """A model that simulates a cluster.
+
+    `excluded` says for a property or lemma why it need not hold in the cluster if it holds here. The model lacks
+    such properties. `ignored` names the spec's restrictions of the environment that the model does not obey.
+    """
+
+    model: AnyCluster
+    precision: Precision
+    excluded: Mapping[str, str]
+    ignored: frozenset[str]
+
+
+def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstraction:
+    """Return an abstraction that also has the counters which the spec reads. Raises Unsupported or SpecError."""
+    model = cast(AnyCluster, declaration.model)
+    assert not (precision.consumes and model.duplicating)
+    _require_conditions(declaration)
+    marked = marked_methods(type(model))
+    unused = {
+        name
+        for name, (_, role) in marked.items()
+        if role.kind in ("sometimes", "final", "temporal", "fairness")
+    }
+    removed = frozenset({*unused, *_bypassed_overrides(model)})
+    excluded: dict[str, str] = {}
+    while True:
+        derived = declare(_derive(model, evolve(precision, counters=COUNTERS), removed))
+        program, obstacles = _compile(derived)
+        excluded |= {name: why for name, why in obstacles.items() if name in marked}
+        inexact = set(obstacles) if program is None else _inexact_restrictions(model, derived, program)
+        if program is not None and not inexact:
+            break
+        assert not inexact <= removed
+        removed |= inexact
+    uses = Uses(program)
+    excluded |= {p.name: why for p in program.properties if (why := _why_excluded(model, program, uses, p))}
+    removed |= excluded.keys() - {lemma.name for lemma in derived.lemmas}
+    read = {use for _, use in _uses_in_steps(derived, program)}.union(
+        *(
+            uses.of_expression(p.body)
+            for p in (*program.properties, *program.boundary)
+            if p.name not in removed
+        ),
+        _constants_in_types(derived),
+    )
+    counters = {name for name in COUNTERS if {name, f"self.{name}"} & read or getattr(model, name) == 0}
+    precision = evolve(precision, counters=precision.counters | counters)
+    ignored = removed & {*_ACTIONS, "may_fire", *(boundary.name for boundary in declaration.boundary)}
+    return Abstraction(_derive(model, precision, removed), precision, excluded, ignored)
+
+
+def real_cluster(derived: object, proved: Sequence[str]) -> tuple[AnyCluster, list[str]] | None:
+    """Return the cluster of a derived model, with room for messages, and its own properties among the proved ones."""
+    cls = getattr(derived, _ORIGIN, None)
+    if cls is None:
+        return None
+    own = {name for name, (_, role) in marked_methods(cls).items() if role.kind != "lemma"}
+    return with_many_messages(_with_constants(cls, derived)), [
+        n for n in proved if n.removesuffix(STEPS) in own
+    ]
+
+
+def with_many_messages(model: AnyCluster) -> AnyCluster:
+    """Return a cluster with a large `max_in_flight`, unless the spec does not allow that."""
+    try:
+        larger = evolve(model, max_in_flight=max(model.max_in_flight, MANY_IN_FLIGHT))
+        declare(larger)
+    except (CallError, ValueError):
+        return model
+    return larger
+
+
+def may_drop_outputs(model: AnyCluster) -> bool:
+    """True if a step may have a message or a reply among its effects that never reaches the state."""
+    return model.lossy or model.crashes > 0 or _is_overridden(type(model), "with_message")
+
+
+# -- the derived class --
+
+
+def _derive(model: AnyCluster, precision: Precision, removed: frozenset[str]) -> AnyCluster:
+    return _with_constants(_derive_class(cast(Any, type(model)), precision, removed), model)
+
+
+def _with_constants(cls: type[AnyCluster], model: Any) -> AnyCluster:
+    return cls(**{field.alias: getattr(model, field.name) for field in attrs.fields(cls) if field.init})
+
+
+@cache  # guessed types belong to a class, and must survive a restart
+def _derive_class(cls: type[Any], precision: Precision, removed: frozenset[str]) -> type[AnyCluster]:
+    arguments = type_arguments(cls, Cluster)
+    network, world = cast(
+        Any, (PendingNetwork, PendingWorld) if precision.consumes else (SentNetwork, SentWorld)
+    )
+    counters = [
+        Annotated[int, Between(0, name if name in precision.counters else 0)] for name in sorted(COUNTERS)
+    ]
+    state = world[(*(hint for parameter, hint in arguments.items() if parameter is not C), *counters)]
+    members: dict[str, Any] = {
+        "__module__": cls.__module__,
+        "__qualname__": f"{cls.__qualname__}Abstraction",
+        "__doc__": cls.__doc__,
+        _ORIGIN: cls,
+        REPLACED: {World: state},
+        **{f"_counts_{name}": name in precision.counters for name in COUNTERS},
+        UNMARKED: removed.union(
+            _SUBSUMED, (f"unrestricted_{name}" for name in _ACTIONS if name not in removed)
+        ),
+    }
+    if "may_fire" in removed:
+        members["may_fire"] = always_may_fire
+    for name, (function, role) in marked_methods(cls).items():
+        if role.kind == "always" and len(signature(function).parameters) == 3 and name not in removed:
+            members[name + STUTTERING] = _when_stuttering(function)
+    bases = (cls, network[tuple(arguments.values())])
+    if issubclass(cls, RecordingCluster):  # after the network, whose unrestricted actions must record too
+        bases += (cast(Any, RecordingCluster)[tuple(arguments.values())],)
+    derived = types.new_class(cls.__name__, bases, exec_body=lambda namespace: namespace.update(members))
+    return cast("type[AnyCluster]", records.frozen(slots=False)(derived))
+
+
+def _when_stuttering(step_property: Callable[..., bool]) -> Callable[..., bool]:
+    def allows_stuttering(self: Any, w: World[Any, Any, Any, Any, Any, Any]) -> bool:
+        """The step property allows a step that changes only the network."""
+        return step_property(self, w, w)
+
+    setattr(allows_stuttering, ROLE, Role("always"))
+    return allows_stuttering
+
+
+# -- conditions --
+
+
+def _require_conditions(declaration: Declaration) -> None:
+    require_standard_environment(declaration)
+    cls = type(declaration.model)
+    marked = marked_methods(cls)
+    for name, (_, role) in marked_methods(Cluster).items():
+        if name in marked and marked[name][1].when != role.when:
+            raise Unsupported(f"`{name}` has its own condition")
+    if _is_overridden(cls, "first_sends"):
+        raise Unsupported("`first_sends` is overridden")
+    own = {*dir(PendingNetwork), *(f"_counts_{name}" for name in COUNTERS)} - set(dir(Cluster))
+    for name in dir(cls):
+        if (name in own and not name.startswith("__")) or name.endswith(STUTTERING):
+            raise Unsupported(f"the prover needs the name `{name}`")
+    for initial in filter(_has_standard_domain, declaration.initial):
+        for owner in cls.__mro__[: cls.__mro__.index(Cluster)]:
+            for name in {initial.name, "boots"} & vars(owner).keys():
+                if not _only_passes_on(vars(owner)[name]):
+                    raise Unsupported(f"`{owner.__name__}.{name}` reads which messages are lost")
+        if any(initial.parameters[0].name in parameter.arguments for parameter in initial.parameters):
+            raise Unsupported(f"a parameter of `{initial.name}` depends on which messages are lost")
+
+
+def _only_passes_on(method: Any) -> bool:
+    """True if a method uses its first parameter only as the first argument of `super().boots` or `self.boots`."""
+    node = parse_exactly(method)
+    if node is None or node.args.posonlyargs or len(node.args.args) < 2:
+        return False
+    passed = [
+        call.args[0]
+        for call in ast.walk(node)
+        if isinstance(call, ast.Call)
+        and call.args
+        and ast.unparse(call.func) in ("super().boots", "self.boots")
+    ]
+    lost = node.args.args[1].arg
+    return all(part in passed for part in ast.walk(node) if isinstance(part, ast.Name) and part.id == lost)
+
+
+def _has_standard_domain(action: Action) -> bool:
+    """True if the first parameter ranges over the deliverable packets, or over the first messages to lose."""
+    return action.name == "network_delivers" or any(
+        action.name not in _ACTIONS
+        and parameter.subsets
+        and as_written(parameter.function) in (Cluster.first_sends, SentNetwork.first_sends)
+        for parameter in action.parameters[:1]
+    )
+
+
+def _is_overridden(cls: type[Any], name: str) -> bool:
+    return owner_of(cls, name) not in (Cluster, RecordingCluster)
+
+
+def _bypassed_overrides(model: AnyCluster) -> Iterator[str]:
+    """Yield the overridden actions whose steps the cluster can also take as a fault, which ignores the override."""
+    for name in _ACTIONS:
+        is_bypassed = not model.lossy if name == "node_crashes" else model.lossy
+        if _is_overridden(type(model), name) and (
+            is_bypassed or (name == "network_delivers" and model.duplicating)
+        ):
+            yield name
+
+
+# -- what the spec reads --
+
+
+def _compile(derived: Declaration) -> tuple[Program | None, dict[str, str]]:
+    """Compile a derived model, or return the methods that it has to do without, each with the reason."""
+    compiler = ModelCompiler(derived)
+    try:
+        program = compiler.program(None)
+    except SpecError:
+        cls = getattr(derived.model, _ORIGIN)
+        names = [method.name for method in compiler.refused if not isinstance(method, Action)]
+        steps = {method.name for method in compiler.refused} - set(names)
+        if not names and "timer_fires" in {name.removeprefix("unrestricted_") for name in steps}:
+            names = ["may_fire"] * (
+                cast(Any, type(derived.model)).may_fire not in (always_may_fire, Cluster.may_fire)
+            )
+        names = names or [name for name in _ACTIONS if name in steps and _is_overridden(cls, name)]
+        if not names:
+            raise
+        return None, {name.removesuffix(STUTTERING): _NOT_COMPILED for name in names}
+    for refinement in derived.refinements:
+        try:
+            with_refinements(program, evolve(derived, refinements=(refinement,)))
+        except SpecError:
+            return None, {refinement.name: _NOT_COMPILED}
+    return with_refinements(program, derived), {}
+
+
+_NOT_COMPILED = (
+    "it cannot be compiled for a network that is a set, which does not count the copies of a message"
+)
+
+
+def _growing_fields(model: AnyCluster) -> frozenset[str]:
+    return PROOF_FIELDS | {"replies"} if model.lossy or model.crashes > 0 else PROOF_FIELDS
+
+
+def _unknown_uses(model: AnyCluster) -> frozenset[str]:
+    """Return the uses whose abstract value says nothing about the real one."""
+    return frozenset({OPAQUE, "self.max_in_flight", *["links"] * model.fifo})
+
+
+def _uses_in_steps(derived: Declaration, program: Program) -> Iterator[tuple[str, str]]:
+    uses = Uses(program)
+    for action, step in zip(
+        (*derived.initial, *derived.actions), (*program.initial, *program.actions), strict=True
+    ):
+        yield from uses.of_spec(step, standard_domain=_has_standard_domain(action))
+
+
+def _inexact_restrictions(model: AnyCluster, derived: Declaration, program: Program) -> set[str]:
+    """Return the restrictions that might disable a real step here. Raises Unsupported if other code is inexact."""
+    inexact = _growing_fields(model) | _unknown_uses(model)
+    names = {p.name for p in program.boundary if Uses(program).of_expression(p.body) & inexact}
+    initial = {step.name for step in derived.initial}
+    for method, use in sorted(set(_uses_in_steps(derived, program))):
+        if use in inexact or (use.endswith("=") and use != "history=" and method not in initial):
+            if method != "may_fire" and not (method in _ACTIONS and _is_overridden(type(model), method)):
+                raise Unsupported(f"`{method}` {_describe(use)}")
+            names.add(method)
+    return names
+
+
+def _why_excluded(model: AnyCluster, program: Program, uses: Uses, predicate: Predicate) -> str:
+    used, growing = uses.of_expression(predicate.body), _growing_fields(model)
+    for use in sorted(used):
+        if use in _unknown_uses(model) or (use.endswith("=") and use[:-1] in growing):
+            return f"it {_describe(use)}"
+    for use in sorted(used & growing):
+        if predicate.is_refinement or not is_antitone(program, predicate, growing):
+            return f"it {_describe(use)}, and may become false when one of them is delivered or lost"
+    return ""
+
+
+def _describe(use: str) -> str:
+    if use == OPAQUE:
+        return "uses a whole state or a method of the environment"
+    if use.endswith("="):
+        return f"changes `{use[:-1]}`"
+    return "reads the messages in flight" if use in PROOF_FIELDS else f"reads `{use}`"
+
+
+def _constants_in_types(derived: Declaration) -> set[str]:
+    """Return the constants that the spec's own bounds mention, or that it gives to an abstract model."""
+    roots = [type_ for name, type_ in derived.state.fields if name not in COUNTERS]
+    roots += [
+        parameter.type for step in (*derived.initial, *derived.actions) for parameter in step.parameters
+    ]
+    texts = [getattr(part, "text", "") for part in all_parts(*roots)]
+    for refinement in derived.refinements:
+        texts += [*attrs.fields_dict(cast(Any, refinement.abstract)), *dict(refinement.given).values()]
+    return set().union(*map(identifiers_in, texts))

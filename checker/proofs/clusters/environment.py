@@ -1,0 +1,212 @@
+"""The environment of `Cluster` without bags, and without loops over nodes or messages.
+
+These classes come just before `Cluster` in a derived model's bases. Each step of the real cluster is one step here,
+with the same nodes, timers and history, and with a superset of its packets and replies. So nothing is ever lost: a
+lost message is one that is never delivered. In a derived model, the annotation `World` means its own state.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, ClassVar, Generic
+
+from checker.lang.cluster import Cluster
+from checker.lang.model import action, initial, one_of, subset_of
+from checker.lang.protocol import C, CancelTimer, H, M, N, R, Reply, S, Send, SetTimer, Step, T
+from checker.lang.values import Map
+from checker.lang.world import Given, Occurrence, Packet, World
+from checker.proofs.clusters.worlds import PendingWorld, SentWorld
+
+if TYPE_CHECKING:
+    from attrs import evolve, frozen
+else:
+    from checker.lang.records import evolve, frozen
+
+
+@frozen(slots=False)
+class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
+    """A cluster whose state is a `SentWorld`."""
+
+    _counts_crashes: ClassVar[bool]
+    _counts_requests: ClassVar[bool]
+
+    # -- initial states --
+
+    def first_sends(self) -> frozenset[Given[N]]:
+        """Return no outputs, because none is lost."""
+        return frozenset()
+
+    @initial
+    def boots(self, lost: frozenset[Given[N]] = subset_of(first_sends)) -> World[N, S, M, T, R, H]:
+        """Every node boots and starts."""
+        nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
+        history = self.begin_history()
+        assert len(lost) == 0, "a proof cannot drop chosen messages in `boots`"
+        assert all(
+            self.remember(history, n, self.boot(n), self._first_step(n)[0]) == history for n in nodes
+        ), "`remember` changes the history when a node first starts; do that in `begin_history`"
+        return self._first_world(
+            Map({n: self._first_step(n)[0] for n in nodes}),
+            Map({n: self._timers_after(frozenset(), self._first_step(n)) for n in nodes}),
+            frozenset(reply for n in nodes for reply in self._replies_of(self._first_step(n))),
+            frozenset(packet for n in nodes for packet in self._packets_of(n, self._first_step(n))),
+        )
+
+    def _first_step(self, me: N) -> Step[S, N, M, T, R]:
+        return self.start(me, self.boot(me))
+
+    def _first_world(
+        self,
+        nodes: Map[N, S],
+        timers: Map[N, frozenset[T]],
+        replies: frozenset[R],
+        packets: frozenset[Packet[N, M]],
+    ) -> World[N, S, M, T, R, H]:
+        return SentWorld(nodes, timers, frozenset(), 0, 0, replies, self.begin_history(), packets)  # type: ignore[return-value]
+
+    # -- actions, besides those of `Cluster` --
+
+    @action(when="crashes > 0 and not lossy", fault=True)
+    def node_crashes_in_a_step(
+        self, w: World[N, S, M, T, R, H], begun: Occurrence[N, M, T, C] = one_of(Cluster.possible)
+    ) -> World[N, S, M, T, R, H] | None:
+        """A node crashes after it has written its state, and before it has sent everything."""
+        taken, me, step = self.begun_step(w, begun)
+        if not any(isinstance(effect, Send | Reply) for effect in step[1]):
+            return None
+        return self.crashed(self.after(taken, me, step), me, step[0])
+
+    @action
+    def unrestricted_network_delivers(
+        self, w: World[N, S, M, T, R, H], packet: Packet[N, M] = one_of(Cluster.deliverable)
+    ) -> World[N, S, M, T, R, H] | None:
+        """A message is delivered, whatever the spec's override says."""
+        return super().network_delivers(w, packet)
+
+    @action
+    def unrestricted_timer_fires(
+        self, w: World[N, S, M, T, R, H], node: N, timer: T
+    ) -> World[N, S, M, T, R, H] | None:
+        """A timer fires, whatever the spec's override says."""
+        return super().timer_fires(w, node, timer)
+
+    @action(when="requests > 0")
+    def unrestricted_client_requests(
+        self, w: World[N, S, M, T, R, H], node: N, command: C
+    ) -> World[N, S, M, T, R, H] | None:
+        """A request arrives, whatever the spec's override says."""
+        return super().client_requests(w, node, command)
+
+    @action(when="crashes > 0", fault=True)
+    def unrestricted_node_crashes(
+        self, w: World[N, S, M, T, R, H], node: N
+    ) -> World[N, S, M, T, R, H] | None:
+        """A node crashes, whatever the spec's override says."""
+        return super().node_crashes(w, node)
+
+    @action(when="crashes > 0 and restarts")
+    def unrestricted_node_restarts(
+        self, w: World[N, S, M, T, R, H], node: N
+    ) -> World[N, S, M, T, R, H] | None:
+        """A node restarts, whatever the spec's override says."""
+        return super().node_restarts(w, node)
+
+    # -- the network --
+
+    def deliverable(self, w: Any) -> frozenset[Packet[N, M]]:
+        """Return the messages that can be delivered next."""
+        return frozenset(packet for packet in w.sent if packet.to not in w.down)
+
+    def without(self, w: Any, packet: Packet[N, M]) -> Any:
+        """Return the world after a packet is delivered."""
+        return w
+
+    def with_message(self, w: Any, packet: Packet[N, M]) -> Any:
+        """Return the world with a packet added to the network."""
+        step = w.nodes[packet.sender], (Send(packet.to, packet.message),)
+        return self._with_packets(w, packet.sender, step)
+
+    def _with_packets(self, w: Any, me: N, step: Step[S, N, M, T, R]) -> Any:
+        return evolve(w, sent=w.sent | self._packets_of(me, step))
+
+    # -- state updates --
+
+    def crashed(self, w: World[N, S, M, T, R, H], me: N, node: S) -> World[N, S, M, T, R, H]:
+        """Return the world after node `me` crashes in the state `node`."""
+        return evolve(
+            w,
+            nodes=w.nodes.set(me, self.recover(me, node)),
+            timers=w.timers.set(me, frozenset()),
+            down=w.down | {me},
+            crashes=w.crashes + 1 if self._counts_crashes else 0,
+        )
+
+    def after(self, w: World[N, S, M, T, R, H], me: N, step: Step[S, N, M, T, R]) -> World[N, S, M, T, R, H]:
+        """Return the world after applying a step of node `me`: its new state and its effects."""
+        sending: World[N, S, M, T, R, H] = self._with_packets(w, me, step)
+        return evolve(
+            sending,
+            history=self.remember(w.history, me, w.nodes[me], step[0]),
+            nodes=w.nodes.set(me, step[0]),
+            timers=w.timers.set(me, self._timers_after(w.timers[me], step)),
+            replies=w.replies | self._replies_of(step),
+            requests=w.requests if self._counts_requests else 0,
+        )
+
+    def _packets_of(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Packet[N, M]]:
+        return frozenset(
+            Packet(me, effect.to, effect.message) for effect in step[1] if isinstance(effect, Send)
+        )
+
+    def _replies_of(self, step: Step[S, N, M, T, R]) -> frozenset[R]:
+        return frozenset(effect.value for effect in step[1] if isinstance(effect, Reply))
+
+    def _timers_after(self, timers: frozenset[T], step: Step[S, N, M, T, R]) -> frozenset[T]:
+        for effect in step[1]:
+            match effect:
+                case SetTimer(timer):
+                    timers = timers | {timer}
+                case CancelTimer(timer):
+                    timers = timers - {timer}
+        return timers
+
+
+@frozen(slots=False)
+class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
+    """A cluster whose state is a `PendingWorld`. It simulates only a network that does not duplicate."""
+
+    def _first_world(
+        self,
+        nodes: Map[N, S],
+        timers: Map[N, frozenset[T]],
+        replies: frozenset[R],
+        packets: frozenset[Packet[N, M]],
+    ) -> World[N, S, M, T, R, H]:
+        repeated = frozenset(packet for n in nodes for packet in self._sent_twice(n, self._first_step(n)))
+        return PendingWorld(
+            nodes, timers, frozenset(), 0, 0, replies, self.begin_history(), packets, repeated
+        )  # type: ignore[return-value]
+
+    def deliverable(self, w: Any) -> frozenset[Packet[N, M]]:
+        """Return the messages that can be delivered next."""
+        return frozenset(packet for packet in w.pending if packet.to not in w.down)
+
+    def without(self, w: Any, packet: Packet[N, M]) -> Any:
+        """Return the world after a packet is delivered."""
+        return evolve(w, pending=w.pending - (frozenset({packet}) - w.repeated))
+
+    def _with_packets(self, w: Any, me: N, step: Step[S, N, M, T, R]) -> Any:
+        packets = self._packets_of(me, step)
+        repeated = w.repeated | (packets & w.pending) | self._sent_twice(me, step)
+        return evolve(w, pending=w.pending | packets, repeated=repeated)
+
+    def _sent_twice(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Packet[N, M]]:
+        return frozenset(
+            Packet(me, effect.to, effect.message)
+            for effect in step[1]
+            if isinstance(effect, Send) and sum(1 for other in step[1] if other == effect) > 1
+        )
+
+
+def always_may_fire(self: Any, w: Any, node: Any, timer: Any) -> bool:
+    """Replaces a `may_fire` that reads an abstract field."""
+    return True

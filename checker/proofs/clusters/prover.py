@@ -1,0 +1,366 @@
+"""Proves the safety properties of a cluster on the coarsest abstraction in which they hold.
+
+Only proofs carry over from an abstraction. Every violation, witness and error in the result comes from a search of
+the real cluster.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
+from itertools import product
+from typing import Any, cast
+
+from attrs import evolve
+
+from checker.checking.caveats import declaration_warnings
+from checker.checking.random_behaviours import RandomBehaviours
+from checker.checking.selection import names_of, select
+from checker.checking.unbounded import check_unbounded
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.budget import Budget
+from checker.explore.options import CheckOptions, Walks
+from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import STEPS, Declaration, declare
+from checker.frontend.marks import marked_methods
+from checker.frontend.network_lemmas import proof_fields_in
+from checker.lang.errors import SpecError
+from checker.lang.guesses import restart_if_outgrown
+from checker.network.conditions import Unsupported
+from checker.proofs.any_size import proof_for_any_size
+from checker.proofs.api import ProofRequest, proof_of
+from checker.proofs.attempt import SEARCH_S
+from checker.proofs.clusters.abstraction import (
+    COUNTERS,
+    STUTTERING,
+    Abstraction,
+    AnyCluster,
+    Precision,
+    abstract_cluster,
+    may_drop_outputs,
+    with_many_messages,
+)
+from checker.proofs.clusters.lost_outputs import may_prune_lost_outputs
+from checker.proofs.first_order.errors import CODE
+from checker.proofs.reachable_states import search_in_session
+from checker.proofs.session import Session
+from checker.proofs.verdicts import overall
+from checker.result.places import locate, places_of
+from checker.result.proof import Proof
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
+from checker.temporal.refinement.step_property import prepare_refinements
+
+WALKS, WALKS_S = Walks(behaviours=20, depth=30, swarm=True), 3.0
+"""The random walks that rule out an abstraction before a proof is tried on it, and their time limit."""
+
+_UNKNOWN = Verdict(Evidence.UNKNOWN)
+_PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
+
+
+def fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
+    """Return the fields of an abstract network that the lemmas of a cluster read."""
+    lemmas = [name for name, (_, role) in marked_methods(type(model)).items() if role.kind == "lemma"]
+    return frozenset().union(*(proof_fields_in(type(model), name) for name in lemmas))
+
+
+class ClusterProver:
+    """Runs one proof. `widen` prepares the guessed types of a derived model."""
+
+    def __init__(
+        self, request: ProofRequest, session: Session, widen: Callable[[Declaration], None], *, any_size: bool
+    ) -> None:
+        self._request, self._session, self._widen, self._any_size = request, session, widen, any_size
+        self._model = cast(AnyCluster, request.declaration.model)
+        self._goals = [prop.name for prop in request.selected if prop.kind != "sometimes"]
+        self._why_not: dict[str, str] = {}
+        self._searched: list[AnyCluster] = []
+
+    def run(self) -> Result:
+        """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
+        best: tuple[Abstraction, Result] | None = None
+        for abstraction, is_last in self._abstractions():
+            goals = [name for name in self._goals if not self._is_excluded(abstraction, name)]
+            while goals and (result := self._attempt(abstraction, goals)) is not None:
+                refuted = {prop.name.removesuffix(STUTTERING) for prop in result.violated}.intersection(goals)
+                if not refuted:
+                    if best is None or len(self._proved(result)) > len(self._proved(best[1])):
+                        best = abstraction, result
+                    break
+                if (violation := self._find_real_violation(dict(result.constants))) is not None:
+                    return violation
+                self._why_not |= dict.fromkeys(refuted, self._explain_refutation(abstraction, result))
+                goals = [name for name in goals if name not in refuted and is_last]
+            if self._session.out_of_budget() or (goals and best and set(goals) <= self._proved(best[1])):
+                break
+        is_complete = best is not None and self._proved(best[1]).issuperset(self._goals)
+        violation = None if is_complete else self._find_real_violation({})
+        return self._report(best) if violation is None else violation
+
+    # -- abstractions --
+
+    def _abstractions(self) -> Iterator[tuple[Abstraction, bool]]:
+        """Yield the distinct abstractions, those that cover most first, and whether each is the last."""
+        fields = fields_in_lemmas(self._model)
+        networks = (
+            [False] if self._model.duplicating or "sent" in fields else [True] if fields else [False, True]
+        )
+        try:
+            self._session.begin("abstracting the network")
+            coarsest = [self._abstract(Precision(consumes)) for consumes in networks]
+        except Unsupported as reason:
+            raise SpecError(
+                CODE,
+                f"`{self._request.declaration.name}` cannot be proved for any number of messages: {reason}",
+                why="The proof replaces the network by a set of messages, which needs the environment of `Cluster`.",
+                instead="See the conditions in docs/clusters.md, or prove it without --any-size.",
+            ) from None
+        counters = [set(), {"requests"}, {"crashes"}, COUNTERS] if self._any_size else [set(), COUNTERS]
+        precisions = list(
+            dict.fromkeys(
+                evolve(base.precision, counters=base.precision.counters | counted)
+                for counted, base in product(counters, coarsest)
+            )
+        )
+        known = {abstraction.precision: abstraction for abstraction in coarsest}
+        for precision in precisions:
+            yield known.get(precision) or self._abstract(precision), precision == precisions[-1]
+
+    @restart_if_outgrown
+    def _abstract(self, precision: Precision) -> Abstraction:
+        return abstract_cluster(self._request.declaration, precision)
+
+    def _is_excluded(self, abstraction: Abstraction, name: str) -> bool:
+        if why := abstraction.excluded.get(name.removesuffix(STEPS)):
+            self._why_not[name] = why
+        return bool(why)
+
+    def _attempt(self, abstraction: Abstraction, goals: Sequence[str]) -> Result | None:
+        """Return the result for an abstract model; None if it has an error, which the real one may not have."""
+        try:
+            return self._prove(abstraction, goals)
+        except SpecError as error:
+            if error.problem.code.startswith(("prove/", "subset/")):
+                raise
+            self._why_not |= dict.fromkeys(goals, f"{self._assumptions(abstraction)}, {error.problem.what}")
+            return None
+
+    @restart_if_outgrown
+    def _prove(self, abstraction: Abstraction, goals: Sequence[str]) -> Result:
+        session, derived = self._session, evolve(declare(abstraction.model), diagnostics=())
+        names = [*goals, *(name + STUTTERING for name in goals if name + STUTTERING in names_of(derived))]
+        walked = self._walk(abstraction.model, names)
+        if walked.violated:
+            return walked
+        self._widen(derived)
+        selection = select(derived, names, deadlock=False)
+        refined = prepare_refinements(derived, selection.refinements)
+        request = evolve(
+            self._request,
+            declaration=refined.declaration,
+            selected=(*selection.properties, *refined.added),
+            deadlock=False,
+            refined=refined,
+        )
+        session.obligations = []
+        result = proof_for_any_size(request, session) if self._any_size else proof_of(request, session)
+        assert result.proof is not None
+        if may_drop_outputs(self._model) and may_prune_lost_outputs(derived, result.proof, session):
+            why = "a message or a reply may exceed the bounds of its type and be lost; widen them"
+            properties = [
+                evolve(prop, verdict=_UNKNOWN, evidence=why) if prop.holds else prop
+                for prop in result.properties
+            ]
+            return evolve(result, properties=tuple(properties))
+        return result
+
+    def _walk(self, model: AnyCluster, names: Sequence[str]) -> Result:
+        options = CheckOptions(
+            properties=names,
+            budget=Budget(timeout_s=self._session.seconds_left(WALKS_S)),
+            seed=self._session.seed,
+            engine="python",
+            deadlock=False,
+            stopped=self._session.stopped,
+            walks=WALKS,
+        )
+        simulation = RandomBehaviours.of(model, options, options.start_meter())
+        return simulation.build_result(simulation.walk())
+
+    def _proved(self, result: Result) -> set[str]:
+        """Return the goals that a result for an abstraction establishes for the cluster."""
+        level = Evidence.PROVED_ANY if self._any_size else Evidence.PROVED
+        proved = {prop.name for prop in result.properties if prop.verdict.evidence is level}
+        steps = {prop.name for prop in result.properties if prop.kind == "step"}
+        return {
+            name
+            for name in proved.intersection(self._goals)
+            if name not in steps or name + STUTTERING in proved
+        }
+
+    def _assumptions(self, abstraction: Abstraction) -> str:
+        """Describe the steps that an abstraction has and the cluster lacks."""
+        extras = ["messages may be reordered"] * self._model.fifo
+        if abstraction.precision.consumes:
+            extras.append("a message that is in flight twice may arrive any number of times")
+        else:
+            extras.append("every message that was ever sent counts as in flight")
+        extras += [f"`{name}` restricts nothing" for name in sorted(abstraction.ignored)]
+        return f"if {' and '.join(extras)}"
+
+    def _explain_refutation(self, abstraction: Abstraction, result: Result) -> str:
+        changed = [f" with {name}={value}" for name, value in self._changes(dict(result.constants)).items()]
+        return (
+            f"it fails{''.join(changed)} {self._assumptions(abstraction)}, as the proof has to assume; "
+            "a search of the cluster itself found no violation"
+        )
+
+    # -- the real cluster --
+
+    def _changes(self, constants: dict[str, Any]) -> dict[str, Any]:
+        own = {constant.name: constant.value for constant in self._request.declaration.constants}
+        return {name: value for name, value in constants.items() if type(value) is int and value != own[name]}
+
+    def _find_real_violation(self, constants: dict[str, Any]) -> Result | None:
+        """Search the cluster with these constants, and for a proof of any size with more messages in flight."""
+        model = evolve(self._model, **self._changes(constants))
+        if model in self._searched or not self._goals or self._session.out_of_budget():
+            return None
+        self._searched.append(model)
+        options = evolve(self._request.search, keep_going=False, deadlock=False, temporal=False)
+        names, result = self._goals, None
+        if self._any_size:
+            self._session.begin("searching on an unbounded network")
+            budget = evolve(options.budget, timeout_s=self._session.seconds_left(SEARCH_S))
+            with suppress(Unsupported):
+                result = check_unbounded(model, evolve(options, properties=names, budget=budget)).result
+                names = [] if result.violated or result.cluster is None else list(result.cluster.bounded)
+            model = with_many_messages(model)
+        if names:
+            result = search_in_session(model, names, options, self._session)
+        if result is None or not result.violated:
+            return None
+        properties = tuple(
+            prop
+            if prop in result.violated
+            else evolve(prop, verdict=_UNKNOWN, evidence="a violation ended the proof")
+            for prop in result.properties
+        )
+        return evolve(
+            self._blank_result(),
+            constants=result.constants,
+            properties=properties,
+            verdict=overall(properties),
+        )
+
+    # -- the result --
+
+    def _blank_result(self) -> Result:
+        declaration = self._request.declaration
+        places = places_of(declaration, names_of(declaration))
+        warnings = locate(declaration_warnings(declaration), places)
+        return Result(
+            spec=self._request.spec,
+            constants=tuple((constant.name, constant.value) for constant in declaration.constants),
+            engine="z3",
+            mode="prove",
+            verdict=_UNKNOWN,
+            states=None,
+            seconds=self._session.seconds,
+            properties=(),
+            actions=(),
+            bounds_reached=(),
+            stopped=None,
+            notes=warnings,
+            warnings=warnings,
+            proof=Proof("induction", (), (), seed=self._session.seed),
+            places=places,
+        )
+
+    def _report(self, best: tuple[Abstraction, Result] | None) -> Result:
+        request = self._request
+        reachable = [prop.name for prop in request.selected if prop.kind == "sometimes"]
+        options = evolve(request.search, temporal=False)
+        searched = search_in_session(
+            self._model, reachable + [DEADLOCK] * request.deadlock, options, self._session
+        )
+        decided = {prop.name: prop for prop in (searched.properties if searched else ())}
+        result = self._blank_result()
+        if best is not None:
+            decided |= {prop.name: prop for prop in self._carry_over(*best)}
+            result = self._with_proof(result, *best)
+        properties = []
+        for prop in request.selected:
+            why = self._why_not.get(prop.name) or self._session.out_of_budget() or "time ran out"
+            unknown = PropertyResult(prop.name, prop.kind, prop.doc, _UNKNOWN, f"not proved: {why}")
+            properties.append(decided.pop(prop.name, unknown))
+        if request.deadlock:
+            deadlock = decided.pop(DEADLOCK, PropertyResult(DEADLOCK, "deadlock", "", _UNKNOWN, ""))
+            why = "the proof does not count the messages in flight; for the model's own constants, a search says: "
+            if not self._any_size or deadlock.verdict.evidence is Evidence.VIOLATED:
+                properties.append(deadlock)
+            elif request.all_lemmas and self._goals:  # it was not selected by name
+                note = Diagnostic(
+                    NoteCode.PROPERTIES_SKIPPED, f"deadlock freedom is not proved: {why}{deadlock.verdict}."
+                )
+                result = evolve(result, notes=(*result.notes, note))
+            else:
+                properties.append(evolve(deadlock, verdict=_UNKNOWN, evidence=f"{why}{deadlock.verdict}"))
+        properties += decided.values()
+        results = (
+            tuple(properties) if request.refined is None else request.refined.convert_results(properties)
+        )
+        result = evolve(result, properties=results, verdict=overall(results))
+        return (
+            result
+            if result.holds
+            else evolve(result, stopped=result.stopped or self._session.out_of_budget() or None)
+        )
+
+    def _carry_over(self, abstraction: Abstraction, result: Result) -> Iterator[PropertyResult]:
+        """Yield the results for the goals, and for the proved lemmas that are true of the cluster or of its proof."""
+        proved = self._proved(result)
+        real_lemmas = {lemma.name for lemma in self._request.declaration.lemmas}
+        for prop in result.properties:
+            if prop.name in proved:
+                yield prop
+            elif prop.name in self._goals:
+                if prop.name not in abstraction.excluded and prop.verdict.evidence is not Evidence.VIOLATED:
+                    why = "not proved for a step that changes only the network"
+                    yield evolve(
+                        prop,
+                        verdict=_UNKNOWN,
+                        evidence=why if prop.verdict.evidence in _PROVED else prop.evidence,
+                    )
+            elif prop.kind == "lemma" and prop.verdict.evidence in _PROVED:
+                if prop.name not in real_lemmas.intersection(abstraction.excluded):
+                    yield prop
+            elif prop.kind == "lemma" and prop.name not in real_lemmas:
+                yield evolve(
+                    prop, verdict=_UNKNOWN, evidence=f"in the proof's network: {prop.evidence}", trace=None
+                )
+
+    def _with_proof(self, blank: Result, abstraction: Abstraction, result: Result) -> Result:
+        assert result.proof is not None
+        # A state that the abstraction reaches may be out of the cluster's reach.
+        failures = tuple(
+            evolve(failure, reachable=None, explanation=f"It is reachable {self._assumptions(abstraction)}.")
+            if failure.reachable
+            else failure
+            for failure in result.proof.failures
+            if not self._proved(result).issuperset(self._goals)
+            or failure.conjunct not in names_of(self._request.declaration)
+        )
+        proof = evolve(result.proof, failures=failures)
+        notes = [*blank.notes, *result.notes]
+        if self._any_size and self._proved(result):
+            free = ("max_in_flight", *sorted(COUNTERS - abstraction.precision.counters))
+            proof = evolve(proof, any_bound=tuple(dict.fromkeys((*proof.any_bound, *free))))
+            text = "the proof covers any number of messages in flight, in any order."
+            notes.append(Diagnostic(NoteCode.NETWORK_ASSUMPTION, text))
+        return evolve(
+            blank,
+            proof=proof,
+            stopped=result.stopped,
+            notes=tuple(dict.fromkeys(notes)),
+            warnings=tuple(dict.fromkeys((*blank.warnings, *result.warnings))),
+        )
