@@ -114,13 +114,12 @@ def starts(engine: Engine) -> list[Quorate]:
 
 
 def proofs(*, quick: bool) -> list[Proving]:
-    """Proofs by induction, lemmas found, and shortest counterexamples of broken variants."""
+    """Proofs by induction, and shortest counterexamples of broken variants."""
     rms, ballot = (3, 1) if quick else (7, 2)
     paxos = f"acceptors=3 values=2 max_ballot={ballot}"
     found = [
         Proving(TWO_PHASE, f"rms={rms}", "induction", TWO_PHASE_SAFETY),
         Proving("paxos", paxos, "induction", PAXOS_SAFETY),
-        Proving(TWO_PHASE, "rms=3", "find lemmas", TWO_PHASE_SAFETY, lemmas=False),
     ]
     if quick:
         return [*found, *broken()[:1]]

@@ -3,8 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `liveness`, `processes`, `network`, `larger-bounds`,
-`changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
+The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `inference`, `liveness`, `processes`, `network`,
+`larger-bounds`, `changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -30,6 +30,7 @@ from tests.benchmarks import (
     catch_up,
     changes,
     histories,
+    inference,
     large,
     larger_bounds,
     liveness,
@@ -52,6 +53,7 @@ SECTIONS = (
     "large",
     "proofs",
     "any-size",
+    "inference",
     "liveness",
     "processes",
     "network",
@@ -251,6 +253,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from proved(runs, cache, quick=quick)
         case "any-size":
             yield from any_size.section(cache, runs=runs, quick=quick)
+        case "inference":
+            yield from inference.section(cache, runs=runs, quick=quick)
         case "liveness":
             yield from lived(runs, cache, quick=quick, without=given.without)
         case "processes":

@@ -8,12 +8,10 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.frontend.declarations import declare
-from checker.library.constants import instantiate
-from checker.library.discovery import find, library
+from checker.library.discovery import library
 from tests.benchmarks import cases, table
 from tests.benchmarks.measure import WrongResult
-from tests.benchmarks.peers.prover import ProofRun, Proving, without_lemmas
+from tests.benchmarks.peers.prover import ProofRun, Proving
 from tests.tiers import PYTHON_ONLY
 
 EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commits_only_what_all_prepared",), steps=5)
@@ -54,16 +52,6 @@ def test_every_broken_variant_of_the_library_can_be_measured() -> None:
     assert {case.spec for case in cases.broken()} == broken - cases.shown_by_lassos() - PYTHON_ONLY
     assert EARLY in cases.broken()
     assert {case.spec for case in cases.proofs(quick=False) if case.steps} == {*cases.REFUTED}
-
-
-def test_a_spec_without_its_lemmas_is_the_same_spec_otherwise(tmp_path: Path) -> None:
-    """Nothing of the lemmas is left that could be found again."""
-    spec = without_lemmas("two-phase-commit", tmp_path)
-    whole = declare(instantiate(find("two-phase-commit"), ()))
-    bare = declare(instantiate(find(spec), ()))
-    assert (len(whole.lemmas), len(bare.lemmas)) == (5, 0)
-    assert [prop.name for prop in bare.properties] == [prop.name for prop in whole.properties]
-    assert not any(hasattr(find(spec), lemma.name) for lemma in whole.lemmas)
 
 
 def test_a_row_has_the_largest_memory_and_the_median_of_time() -> None:

@@ -7,7 +7,6 @@ a row that says so.  Each round has a seed of its own: no figure may rest on luc
 
 from __future__ import annotations
 
-import ast
 import json
 import sys
 from pathlib import Path
@@ -47,29 +46,26 @@ class Proving:
 
     spec: str
     constants: str
-    method: Literal["induction", "find lemmas", "bmc"]
+    method: Literal["induction", "bmc"]
     properties: tuple[str, ...]
     steps: int | None = None
-    lemmas: bool = True
 
     @property
     def model(self) -> str:
-        words = [self.spec, self.constants, "" if self.lemmas else "without its lemmas"]
+        words = [self.spec, self.constants]
         return ", ".join(word for word in words if word)
 
     def run(self, seed: int, cache: Path) -> ProofRun:
         """Prove, or refute, once; `WrongResult` where something else came of it."""
-        spec = self.spec if self.lemmas else without_lemmas(self.spec, cache)
         options = {
             "induction": ["--method", "induction"],
-            "find lemmas": ["--method", "induction", "--find-lemmas"],
             "bmc": ["--method", "bmc", "--depth", str((self.steps or 0) + 1)],
         }[self.method]
         options += [word for pair in self.constants.split() for word in ("-c", pair)]
         options += [word for name in self.properties for word in ("--property", name)]
         options += ["--seed", str(seed), "--timeout", str(LIMIT_S), "--format", "json"]
         done = measured(
-            [sys.executable, "-m", "checker", "prove", spec, *options],
+            [sys.executable, "-m", "checker", "prove", self.spec, *options],
             cwd=ROOT,
             env={"QUORATE_CACHE": str(cache / "compiled")},
         )
@@ -100,28 +96,4 @@ class Proving:
             if lengths != [self.steps]:
                 raise WrongResult(f"{self.model}: {lengths} steps, where {self.steps} is shortest")
             return f"violated in {self.steps} steps"
-        if self.method == "find lemmas":
-            return f"proved, {len(result['proof']['found'])} lemmas found"
         return f"proved, {len(result['proof']['invariant'])} conjuncts"
-
-
-def without_lemmas(spec: str, cache: Path) -> str:
-    """A copy of a spec of the library without its lemmas, as the command takes it; they are not overridden
-    but gone, so that no word of them helps the search."""
-    from checker.library.discovery import find
-
-    model = find(spec)
-    source = Path(sys.modules[model.__module__].__file__ or "").read_text()
-    gone: set[int] = set()
-    for node in ast.walk(ast.parse(source)):
-        if isinstance(node, ast.FunctionDef) and any(
-            isinstance(mark, ast.Name) and mark.id == "lemma" for mark in node.decorator_list
-        ):
-            first = min(mark.lineno for mark in node.decorator_list)
-            gone |= set(range(first, (node.end_lineno or first) + 1))
-    lines = [line for number, line in enumerate(source.splitlines(), 1) if number not in gone]
-    folder = cache / "without-lemmas"
-    folder.mkdir(parents=True, exist_ok=True)
-    path = folder / f"{spec.replace('-', '_')}.py"
-    path.write_text("\n".join(lines) + "\n")
-    return f"{path}:{model.__name__}"

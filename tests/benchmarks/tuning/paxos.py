@@ -110,5 +110,7 @@ class Paxos(Model[State]):
         return len(s.decided) <= 1
 
     @sometimes
-    def decision_overrules_a_vote(self, s: State) -> bool:
-        return any(vote.value != value for vote in s.votes for value in s.decided)
+    def two_ballots_propose_the_decided_value(self, s: State) -> bool:
+        return any(
+            p.ballot < q.ballot and {p.value, q.value} == s.decided for p in s.proposals for q in s.proposals
+        )
