@@ -22,7 +22,7 @@ from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang import source as locations
 from checker.lang.errors import Location
-from checker.lang.extensions import substitutions_for
+from checker.lang.extensions import REPLACED, substitutions_for
 from checker.lang.hints import Place, field_hints, readable_hints
 from checker.lang.model import resolver
 from checker.lang.plain import field_names, python_class
@@ -101,7 +101,9 @@ class Unit:
         key = (function, owner)
         if key not in self._sources:
             type_arguments = (
-                substitutions_for(type(self.model), owner) if owner in type(self.model).__mro__ else {}
+                substitutions_for(type(self.model), owner)
+                if owner in type(self.model).__mro__
+                else getattr(self.model, REPLACED, {})
             )
             self._sources[key] = read(function, owner, type_arguments, at)
             self.files[self._sources[key].file] = None
