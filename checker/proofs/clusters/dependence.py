@@ -12,6 +12,7 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Function, Predicate, Program, Transition
 from checker.compiler.ir.traversal import iter_subexpressions, operands
+from checker.frontend.bytecode import nested_code
 from checker.lang import cluster
 from checker.lang.errors import Location
 from checker.lang.type_parts import all_parts
@@ -24,11 +25,24 @@ OPAQUE = "the environment"
 _UPDATES = ("boots", "after", "with_message", "crashed", "up", "fired")
 """The methods that a spec's steps may call, because they preserve the simulation."""
 
+_QUERY_LINES = {
+    (code.co_filename, line)
+    for owner in (cluster.RecordingCluster, environment.SentNetwork, environment.PendingNetwork)
+    for name in ("deliverable", "possible", "interruptible", "taken_off", "first_sends")
+    for code in nested_code(getattr(owner, name).__code__)
+    for *_, line in code.co_lines()
+}
+
 _PASSES_STATE = (nodes.Field, nodes.Update, nodes.Call, nodes.Let, nodes.If, nodes.Coerce, nodes.As, nodes.Is)
 
 
 def _is_environment(at: Location | None) -> bool:
     return at is not None and at.file in (cluster.__file__, environment.__file__)
+
+
+def _is_query(at: Location) -> bool:
+    """True inside a method of the environment whose result reveals the network."""
+    return (at.file, at.line) in _QUERY_LINES
 
 
 def _name(function: Function) -> str:
@@ -73,12 +87,15 @@ class Uses:
         ]
         seen = set()
         while pending:
-            node, method = pending.pop()
-            if not method and node.at and not _is_environment(node.at):
-                method = transition.name  # the compiler has inlined a method of the spec
+            node, owner = pending.pop()
+            method = owner
+            if node.at is not None and not _is_query(
+                node.at
+            ):  # the compiler may have inlined either in the other
+                method = "" if _is_environment(node.at) else owner or transition.name
             if method:
                 yield from ((method, use) for use in self._of_node(node))
-            pending += [(operand, method) for operand in operands(node)]
+            pending += [(operand, owner) for operand in operands(node)]
             if isinstance(node, nodes.Call) and (node.function, method) not in seen:
                 seen.add((node.function, method))
                 callee = self._program.function(node.function)

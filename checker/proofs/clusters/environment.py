@@ -39,11 +39,7 @@ class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
     def boots(self, lost: frozenset[Given[N]] = subset_of(first_sends)) -> World[N, S, M, T, R, H]:
         """Every node boots and starts."""
         nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
-        history = self.begin_history()
         assert len(lost) == 0, "a proof cannot drop chosen messages in `boots`"
-        assert all(
-            self.remember(history, n, self.boot(n), self._first_step(n)[0]) == history for n in nodes
-        ), "`remember` changes the history when a node first starts; do that in `begin_history`"
         return self._first_world(
             Map({n: self._first_step(n)[0] for n in nodes}),
             Map({n: self._timers_after(frozenset(), self._first_step(n)) for n in nodes}),
@@ -54,6 +50,12 @@ class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
     def _first_step(self, me: N) -> Step[S, N, M, T, R]:
         return self.start(me, self.boot(me))
 
+    def _first_history(self) -> H:
+        history = self.begin_history()
+        for node in self.every(N):  # type: ignore[misc]
+            history = self.remember(history, node, self.boot(node), self._first_step(node)[0])
+        return history
+
     def _first_world(
         self,
         nodes: Map[N, S],
@@ -61,7 +63,7 @@ class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
         replies: frozenset[R],
         packets: frozenset[Packet[N, M]],
     ) -> World[N, S, M, T, R, H]:
-        return SentWorld(nodes, timers, frozenset(), 0, 0, replies, self.begin_history(), packets)  # type: ignore[return-value]
+        return SentWorld(nodes, timers, frozenset(), 0, 0, replies, self._first_history(), packets)  # type: ignore[return-value]
 
     # -- actions, besides those of `Cluster` --
 
@@ -153,12 +155,24 @@ class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
         )
 
     def _packets_of(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Packet[N, M]]:
-        return frozenset(
-            Packet(me, effect.to, effect.message) for effect in step[1] if isinstance(effect, Send)
-        )
+        return frozenset(packet for effect in step[1] for packet in self._packet_in(me, effect))
 
     def _replies_of(self, step: Step[S, N, M, T, R]) -> frozenset[R]:
-        return frozenset(effect.value for effect in step[1] if isinstance(effect, Reply))
+        return frozenset(reply for effect in step[1] for reply in self._reply_in(effect))
+
+    # Unlike a filter in a comprehension, `match` also compiles for a handler that never has such an effect.
+
+    def _packet_in(self, me: N, effect: Any) -> frozenset[Packet[N, M]]:
+        match effect:
+            case Send(to, message):
+                return frozenset({Packet(me, to, message)})
+        return frozenset()
+
+    def _reply_in(self, effect: Any) -> frozenset[R]:
+        match effect:
+            case Reply(value):
+                return frozenset({value})
+        return frozenset()
 
     def _timers_after(self, timers: frozenset[T], step: Step[S, N, M, T, R]) -> frozenset[T]:
         for effect in step[1]:
@@ -183,7 +197,7 @@ class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
     ) -> World[N, S, M, T, R, H]:
         repeated = frozenset(packet for n in nodes for packet in self._sent_twice(n, self._first_step(n)))
         return PendingWorld(
-            nodes, timers, frozenset(), 0, 0, replies, self.begin_history(), packets, repeated
+            nodes, timers, frozenset(), 0, 0, replies, self._first_history(), packets, repeated
         )  # type: ignore[return-value]
 
     def deliverable(self, w: Any) -> frozenset[Packet[N, M]]:
@@ -201,9 +215,10 @@ class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
 
     def _sent_twice(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Packet[N, M]]:
         return frozenset(
-            Packet(me, effect.to, effect.message)
+            packet
             for effect in step[1]
-            if isinstance(effect, Send) and sum(1 for other in step[1] if other == effect) > 1
+            for packet in self._packet_in(me, effect)
+            if sum(1 for other in step[1] if other == effect) > 1
         )
 
 
