@@ -18,7 +18,7 @@ from enum import Enum
 from typing import Annotated
 
 from checker.lang import (
-    Bag, Between, Map, Model, Size, Sort, action, always, frozen, initial, majorities,
+    Bag, Between, Capacity, Map, MaxLen, Model, Size, Sort, action, always, frozen, initial, majorities,
 )
 
 
@@ -50,6 +50,15 @@ class Pong:
     round: Round
 
 
+Log = Annotated[tuple[Round, ...], MaxLen(2)]
+
+
+@frozen
+class Batch:
+    log: Log
+    voters: frozenset[Node]
+
+
 @frozen
 class State:
     me: Node
@@ -67,6 +76,9 @@ class State:
     small: Small
     promised: Round | None
     flag: bool
+    log: Log
+    backup: Log
+    batches: Annotated[frozenset[Batch], Capacity(2)]
 
 
 @frozen
@@ -197,6 +209,34 @@ GRAMMAR: dict[str, tuple[Sequence[str], Sequence[str]]] = {
             "sum(1 for x in {<int>, <int>} for y in range(1, x))",
         ],
     ),
+    "logs": (
+        [],
+        [
+            "(<log> == <log>)",
+            "(<log>[<index>] <= s.round)",
+            "(s.round in <log>)",
+            "(len(<log>) > <index>)",
+            "(sum(<log>) > 2)",
+            "(len([x for x in <log> if x > 0]) >= 2)",
+            "any(a < b for a, b in zip(<log>, <log>))",
+            "all(a <= b for a, b in zip(<log>, <log>, strict=True))",
+            "any(i == x for i, x in enumerate(<log>, 1))",
+            "(len((*<log>, *(1 for n in s.up))) >= 3)",
+        ],
+    ),
+    "log": (
+        ["s.log", "s.backup"],
+        [
+            "<log>[<index>:]",
+            "<log>[:<index>]",
+            "<log>[<index>:<index>]",
+            "(<log> + s.backup)",
+            "(*<log>, s.round)",
+            "(<log> if s.flag else ())",
+            "tuple(2 - x for x in <log>)",
+        ],
+    ),
+    "index": (["s.round", "-1", "1", "-s.round"], ["(s.round - s.small)", "(len(<log>) - 1)"]),
     "key": (["s.round", "len(s.up)"], ["<int>", "<count>"]),
 }
 """For each type its leaves, and its compound expressions with the types of their operands in angle brackets."""

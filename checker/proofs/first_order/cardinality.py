@@ -1,6 +1,6 @@
 """Encode comparisons of set cardinalities in first-order logic.
 
-Only these comparisons are supported:
+These comparisons need no arithmetic. For any other, `Unsupported` makes the caller count with a sum:
 
 - With a small constant: that many distinct members exist.
 - With the size of a sort: the set contains all members, all but a few, or a majority (some quorum is a
@@ -12,6 +12,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from itertools import combinations, combinations_with_replacement
+
+from attrs import evolve
 
 from checker.proofs.first_order.comparisons import equal
 from checker.proofs.first_order.errors import Unsupported
@@ -43,8 +45,6 @@ from checker.proofs.first_order.values import (
 MAX_COUNT = 8
 """The largest constant that a cardinality can be compared with."""
 
-INSTEAD = "Quantify over the members, or compare with the size of the sort: 2 * len(s.votes) > self.nodes."
-
 
 def as_size(value: Value) -> Size:
     """Convert a cardinality or a constant to a `Size`. Raises `Unsupported` for any other number."""
@@ -52,7 +52,7 @@ def as_size(value: Value) -> Size:
         return value
     number = constant_value(value)
     if number is None:
-        raise Unsupported("comparing a set's size with an integer in the state", INSTEAD)
+        raise Unsupported("comparing a set's size with an integer in the state")
     return Size((), (), number)
 
 
@@ -81,50 +81,57 @@ def scale(size: Size, times: int) -> Size:
     return combine(Size(()), size, times)
 
 
-def halve(size: Size) -> Size:
-    """Return `size // 2`, which is supported only for the size of a sort."""
-    match size:
-        case Size(sets=((1, CollectionValue(all_of=Sort() as sort)),), halves=(), constant=0, quorums=()):
-            return Size((), ((1, sort),), 0)
-    raise Unsupported("halving a number other than the size of a sort", INSTEAD)
+def calculate(operator: str, left: Value, right: Value) -> Size:
+    """Apply an arithmetic operator. Raises `Unsupported` if the result is not a `Size`."""
+    match operator, constant_value(left), constant_value(right), left:
+        case (("+" | "-"), _, _, _):
+            return combine(as_size(left), as_size(right), 1 if operator == "+" else -1)
+        case "*", int(factor), _, _:
+            return scale(as_size(right), factor)
+        case "*", _, int(factor), _:
+            return scale(as_size(left), factor)
+        case "//", _, 2, Size(((1, CollectionValue(all_of=Sort() as sort)),), (), 0, ()):
+            return Size((), ((1, sort),))
+    raise Unsupported(f"`{operator}` on the size of a set")
 
 
 def less_equal(m: Evaluator, left: Size, right: Size) -> Formula:
     """Return the formula `left <= right`."""
-    return _at_least(m, combine(right, left, -1), 0)
+    formula = _is_natural(m, combine(right, left, -1))
+    if formula is not None:
+        return formula
+    opposite = _is_natural(m, combine(left, combine(right, Size((), (), 1)), -1))
+    if opposite is None:
+        raise Unsupported("this comparison of set sizes")
+    return neg(opposite)
 
 
-def _at_least(m: Evaluator, size: Size, least: int) -> Formula:
-    """Return the formula `size >= least`."""
-    least -= size.constant
+def _is_natural(m: Evaluator, size: Size) -> Formula | None:
+    """Return the formula `size >= 0` if that is a lower bound on a set, and otherwise None."""
+    least = -size.constant
     positive = [(factor, part) for factor, part in size.sets if factor > 0]
-    negative = [(-factor, part) for factor, part in size.sets if factor < 0]
-    if size.quorums:
-        match positive, negative, size.halves, size.quorums:
-            case [(1, members)], [], (), ((-1, name),) if least == 0:
-                return _contains_sized_quorum(m, members, name)
-            case [], [(1, members)], (), ((1, name),) if least == 1:
-                return neg(_contains_sized_quorum(m, members, name))
-        raise Unsupported("this comparison with a quorum size", INSTEAD)
-    if not size.halves:
-        if not negative and all(factor == 1 for factor, _ in positive):
+    negative = [(-factor, part.all_of) for factor, part in size.sets if factor < 0]
+    match positive, negative, size.halves, size.quorums:
+        case _, [], (), () if all(factor == 1 for factor, _ in positive):
             return at_least(m, [part for _, part in positive], least)
-        if not positive and all(factor == 1 for factor, _ in negative):
-            return neg(at_least(m, [part for _, part in negative], 1 - least))
-    match positive, negative, size.halves:
-        case [(2, members)], [(1, CollectionValue(all_of=Sort() as sort))], () if least == 1:
-            return _contains_quorum(m, members, sort)
-        case [(1, CollectionValue(all_of=Sort() as sort))], [(2, members)], () if least == 0:
-            return neg(_contains_quorum(m, members, sort))
-        case [(1, members)], [], ((-1, sort),) if least == 1:
-            return _contains_quorum(m, members, sort)
-        case [], [(1, members)], ((1, sort),) if least == 0:
-            return neg(_contains_quorum(m, members, sort))
-        case [(1, members)], [(1, CollectionValue(all_of=Sort() as sort))], ():
+        case [(1, members)], [], (), ((-1, name),) if least == 0:
+            return _contains_sized_quorum(m, members, name)
+        case [(2, members)], [(1, Sort() as sort)], (), () if least in (1, -1):
+            return (_contains_quorum if least == 1 else _is_one_short)(m, members, sort)
+        case [(2, members)], [(1, Sort() as sort)], (), () if least == 0:
+            return neg(_contains_quorum(m, _complement(members, sort), sort))
+        case [(1, members)], [], ((-1, sort),), () if least in (1, 0):
+            return (_contains_quorum if least == 1 else _is_one_short)(m, members, sort)
+        case [(1, members)], [(1, Sort() as sort)], (), ():
             return neg(at_least(m, [_complement(members, sort)], 1 - least))
-        case [(1, CollectionValue(all_of=Sort() as sort))], [(1, members)], ():
-            return at_least(m, [_complement(members, sort)], least)
-    raise Unsupported("this comparison of set sizes", INSTEAD)
+    return None
+
+
+def _is_one_short(m: Evaluator, members: CollectionValue, sort: Sort) -> Formula:
+    """Return the formula that a set is a majority with any one further member, such as a leader that counts itself."""
+    variable = fresh(sort)
+    larger = evolve(members, has=lambda value: disj((members.has(value), equal(m, value, member(variable)))))
+    return forall((variable,), disj((members.has(member(variable)), _contains_quorum(m, larger, sort))))
 
 
 def at_least(m: Evaluator, sets: Sequence[CollectionValue], least: int) -> Formula:
@@ -132,7 +139,7 @@ def at_least(m: Evaluator, sets: Sequence[CollectionValue], least: int) -> Formu
     if least <= 0:
         return TRUE
     if least > MAX_COUNT:
-        raise Unsupported(f"testing whether a set has {least} members", INSTEAD)
+        raise Unsupported(f"testing whether a set has {least} members")
     if not sets:
         return FALSE
     first, rest = sets[0], sets[1:]
@@ -169,10 +176,7 @@ def _contains_sized_quorum(m: Evaluator, members: CollectionValue, name: str) ->
     quorums = m.free.quorums[name]
     # SMT sorts are never empty, so the sort of quorums is sound only if a quorum always exists.
     if not m.signature.quorum_sizes.exist(quorums):
-        raise Unsupported(
-            f"a quorum of `{name}` members, which may exceed the size of the sort,",
-            f'Bound the constant in its condition: Provided("{name} <= {quorums.members} and ...").',
-        )
+        raise Unsupported(f"a quorum of `{name}` members, which may exceed the size of the sort,")
     cls = m.free.sizes[quorums.members]
     return _contains_quorum(m, members, Sort(cls.__name__, cls), name)
 
@@ -204,7 +208,7 @@ def _require_members(members: CollectionValue, sort: Sort) -> None:
         if not isinstance(generator.value, Member) or any(
             term.sort != sort for _, term in generator.value.cases
         ):
-            raise Unsupported(f"comparing a count of other values with the size of `{sort.name}`", INSTEAD)
+            raise Unsupported(f"comparing a count of other values with the size of `{sort.name}`")
 
 
 def number_equal(m: Evaluator, left: Value, right: Value) -> Formula:

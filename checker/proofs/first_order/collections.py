@@ -1,22 +1,18 @@
-"""First-order handlers for sequences, sets, maps and bags.
-
-A sequence can be encoded only if its length is known, or if the order of its items is never used.
-"""
+"""First-order handlers for sets, maps and bags, and for the length and members of any collection."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import cache
 from typing import Any, cast
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.lang.types import FiniteType, MapType, SetType, SortType
-from checker.proofs.first_order import numbers
-from checker.proofs.first_order.comparisons import equal, is_subset, select
-from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
+from checker.proofs.first_order.comparisons import by_cases, equal, is_subset, select
+from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
 from checker.proofs.first_order.logic import (
-    FALSE,
     TRUE,
     Formula,
     Sort,
@@ -27,47 +23,29 @@ from checker.proofs.first_order.logic import (
     holds,
     neg,
 )
-from checker.proofs.first_order.shapes import as_number, every, sort_of, within
-from checker.proofs.first_order.signature import INTEGER
+from checker.proofs.first_order.shapes import every, generators_of, length_of, sort_of, within
 from checker.proofs.first_order.values import (
     CollectionValue,
-    Items,
     Member,
     MemberGenerator,
-    Number,
+    Record,
     Size,
     Table,
     Value,
     cases_with_tag,
-    constant_value,
     member,
-    number,
 )
 
 # -- all collections --------- -----------------------------------------------------------------------
 
 
-def generators_of(m: Evaluator, collection: Value) -> Sequence[MemberGenerator]:
-    """Describe the items that a loop over a collection visits, as set-builder terms (`MemberGenerator`)."""
+def _has(m: Evaluator, item: Value, collection: Value) -> Formula:
     match collection:
-        case Items(items=items):
-            return [MemberGenerator((), TRUE, item) for item in items]
-        case CollectionValue():
-            return collection.generators()
-        case Table(key=key):
-            return every(m, key)
-    raise Unsupported("a loop over this collection")
-
-
-def _has(m: Evaluator, collection: Value, item: Value) -> Formula:
-    match collection:
-        case Items(items=items):
-            return disj(equal(m, item, element) for element in items)
         case CollectionValue():
             return collection.has(item)
         case Table(key=key):
             return within(m, key, item)
-    raise Unsupported("a membership test on this collection")
+    return from_generators(m, lambda: generators_of(m, collection)).has(item)
 
 
 def set_of(m: Evaluator, items: Sequence[Value]) -> CollectionValue:
@@ -117,96 +95,14 @@ def every_value(m: Evaluator, type_: FiniteType) -> CollectionValue:
 
 
 def _length(m: Evaluator, node: nodes.Length, env: Environment) -> Value:
-    match m.value(node.collection, env):
-        case Items(items=items):
-            return number(None, len(items))
-        case CollectionValue() as collection:
-            return Size(((1, collection.counted or collection),))
-        case Table(key=key):
-            return Size(((1, every_value(m, key)),))
-    raise Unsupported("the length of this collection")
+    collection = m.value(node.collection, env)
+    return by_cases(
+        m, length_of, every_value(m, collection.key) if isinstance(collection, Table) else collection
+    )
 
 
 def _member(m: Evaluator, node: nodes.Member, env: Environment) -> Value:
-    item = m.value(node.item, env)
-    return _has(m, m.value(node.collection, env), item)
-
-
-# -- sequences ----------------------------------------------------------------------------------------
-
-
-def _items(value: Value) -> tuple[Value, ...]:
-    if isinstance(value, Items):
-        return value.items
-    raise Unsupported("using the order of a sequence of unknown length")
-
-
-def _constant_index(value: Value) -> int:
-    index = constant_value(value)
-    if index is None:
-        raise Unsupported("a sequence index that is not a constant")
-    return index
-
-
-def _make_seq(m: Evaluator, node: nodes.MakeSeq, env: Environment) -> Value:
-    return Items(tuple(m.value(item, env) for item in node.items))
-
-
-def _concat(m: Evaluator, node: nodes.Concat, env: Environment) -> Value:
-    return Items(tuple(item for part in node.parts for item in _items(m.value(part, env))))
-
-
-def _index(m: Evaluator, node: nodes.Index, env: Environment) -> Value:
-    items, index = _items(m.value(node.sequence, env)), _constant_index(m.value(node.index, env))
-    if not -len(items) <= index < len(items):
-        raise AlwaysStuck
-    return items[index]
-
-
-def _slice(m: Evaluator, node: nodes.Slice, env: Environment) -> Value:
-    items = _items(m.value(node.sequence, env))
-    low, high = (
-        None if bound is None else _constant_index(m.value(bound, env)) for bound in (node.low, node.high)
-    )
-    return Items(items[low:high])
-
-
-def _range(m: Evaluator, node: nodes.Range, env: Environment) -> Value:
-    low, high = as_number(m.value(node.low, env)), as_number(m.value(node.high, env))
-    begin, end = constant_value(low), constant_value(high)
-    if begin is not None and end is not None:
-        return Items(tuple(number(None, n) for n in range(begin, end, node.step)))
-    if node.step not in (1, -1):
-        raise Unsupported("a range with a step other than 1 or -1")
-    if node.step == -1:  # the same numbers, in another order
-        low, high = numbers.plus(high, 1), numbers.plus(low, 1)
-
-    def between(n: Number) -> Formula:
-        too_high = numbers.less_equal(m.signature, high, n)
-        return conj((numbers.less_equal(m.signature, low, n), neg(too_high)))
-
-    def has(value: Value) -> Formula:
-        return disj(
-            conj((condition, between(as_number(inner)))) for condition, inner in cases_with_tag(value, int)
-        )
-
-    def generators() -> list[MemberGenerator]:
-        n = fresh(INTEGER)
-        return [MemberGenerator((n,), between(number(n)), number(n))]
-
-    return CollectionValue(has, generators, counted=CollectionValue(has, generators))
-
-
-def _zip(m: Evaluator, node: nodes.Zip, env: Environment) -> Value:
-    parts = [_items(m.value(part, env)) for part in node.sequences]
-    if node.strict and len(set(map(len, parts))) > 1:
-        raise AlwaysStuck
-    return Items(tuple(Items(items) for items in zip(*parts, strict=False)))
-
-
-def _enumerate(m: Evaluator, node: nodes.Enumerate, env: Environment) -> Value:
-    items = _items(m.value(node.sequence, env))
-    return Items(tuple(Items((number(None, index), item)) for index, item in enumerate(items, node.start)))
+    return _has(m, m.value(node.item, env), m.value(node.collection, env))
 
 
 # -- sets -----------------------------------------------------------------------------------------------
@@ -316,13 +212,29 @@ def _put(m: Evaluator, node: nodes.Put, env: Environment) -> Value:
     value = m.value(node.value, env)
     m.fail(neg(within(m, table.key, key)))
 
+    old = table.at(key) if isinstance(value, Record) else None
+
+    @cache
     def at(other: Value) -> Value:
         same_key = equal(m, key, other)
-        return value if same_key == TRUE else table.at(other) if same_key == FALSE else select(
-            m, [(same_key, value), (neg(same_key), table.at(other))]
-        )  # fmt: skip
+        return value if same_key == TRUE else _overwrite(m, same_key, old, value, table.at(other))
 
     return Table(table.key, at)
+
+
+def _overwrite(m: Evaluator, same_key: Formula, old: Value | None, new: Value, other: Value) -> Value:
+    """Select between the `new` value at a key and an `other` entry. A field that keeps its `old` value needs no case."""
+    if new is old:
+        return other
+    if (
+        isinstance(old, Record)
+        and isinstance(new, Record)
+        and isinstance(other, Record)
+        and old.cls is new.cls is other.cls
+    ):
+        fields = [(name, _overwrite(m, same_key, old[name], part, other[name])) for name, part in new.fields]
+        return Record(new.cls, tuple(fields))
+    return select(m, [(same_key, new), (neg(same_key), other)])
 
 
 def _keys(m: Evaluator, node: nodes.Keys, env: Environment) -> Value:
@@ -337,13 +249,6 @@ def _bag(_: Evaluator, __: Expr, ___: Environment) -> Value:
 
 
 COLLECTIONS: dict[type[Expr], Handler] = {
-    nodes.MakeSeq: _make_seq,
-    nodes.Concat: _concat,
-    nodes.Index: _index,
-    nodes.Slice: _slice,
-    nodes.Range: _range,
-    nodes.Zip: _zip,
-    nodes.Enumerate: _enumerate,
     nodes.Length: _length,
     nodes.Member: _member,
     nodes.Every: _every,

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from functools import partial
+from itertools import product
 from typing import Any, cast
 
 from checker.proofs.first_order import numbers
-from checker.proofs.first_order.errors import Unsupported
+from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Evaluator
 from checker.proofs.first_order.logic import (
     FALSE,
@@ -21,10 +22,11 @@ from checker.proofs.first_order.logic import (
     implies,
     same,
 )
-from checker.proofs.first_order.shapes import every, require_same_keys
+from checker.proofs.first_order.shapes import as_number, every, generators_of, length_of, require_same_keys
 from checker.proofs.first_order.values import (
     CollectionValue,
     EnumValue,
+    Indexed,
     Items,
     Member,
     MemberGenerator,
@@ -64,8 +66,8 @@ def equal(m: Evaluator, left: Value, right: Value) -> Formula:
                 for left_condition, left_value in a
                 for right_condition, right_value in b
             )
-        case Number(), Number():
-            return numbers.equal(m.signature, left, right)
+        case ((Number() | Size()), _):
+            return numbers.equal(m.signature, as_number(m, left), as_number(m, right))
         case EnumValue(cases=a), EnumValue(cases=b):
             condition_of = dict(b)
             return disj(conj((condition, condition_of.get(left_value, FALSE))) for left_value, condition in a)
@@ -88,9 +90,17 @@ def equal(m: Evaluator, left: Value, right: Value) -> Formula:
                 )
                 for generator in every(m, key)
             )
-        case (Size(), _) | (_, Size()):
-            raise Unsupported("comparing a value that contains a set's size")
-    raise Unsupported("comparing sequences of unknown length")
+        case ((Items() | Indexed()), Indexed(length, at)):
+            items = [
+                forall(x.variables, implies(x.condition, equal(m, x.value, at(cast(Number, x.index)))))
+                for x in generators_of(m, left)
+            ]
+            return conj((equal(m, length_of(left), length), *items))
+        case Items(items=()), CollectionValue():
+            return conj(forall(x.variables, implies(x.condition, FALSE)) for x in right.generators())
+        case _, Items():
+            return equal(m, right, left)
+    raise Unsupported("comparing a sequence that is filtered, or built from a set or a range,")
 
 
 def is_subset(left: CollectionValue, right: CollectionValue) -> Formula:
@@ -111,21 +121,31 @@ def select(m: Evaluator, choices: Sequence[Choice]) -> Value:
     first = choices[0][1]
     if all(value is first for _, value in choices):
         return first
-    if not all(_is_mergeable(value) and tag(value) == tag(first) for _, value in choices):
-        return Options(
-            tuple(
-                (both, nested)
-                for condition, value in choices
-                for inner, nested in options(value)
-                if (both := conj((condition, inner))) != FALSE
-            )
-        )
-    return _SELECTIONS[_value_class(first)](m, choices)
+    if all(_is_mergeable(value) and tag(value) == tag(first) for _, value in choices):
+        return _SELECTIONS[_value_class(first)](m, choices)
+    conditions: dict[Value, list[Formula]] = {}
+    for condition, value in choices:
+        for inner, nested in options(value):
+            if (both := conj((condition, inner))) != FALSE:
+                conditions.setdefault(nested, []).append(both)
+    return Options(tuple((disj(either), value) for value, either in conditions.items()))
+
+
+def by_cases(m: Evaluator, operation: Callable[..., Value], *operands: Value) -> Value:
+    """Apply an operation to each combination of its operands' cases."""
+    choices = []
+    for cases in product(*map(options, operands)):
+        condition = conj(condition for condition, _ in cases)
+        if (value := m.under(condition, partial(operation, *(case for _, case in cases)))) is not None:
+            choices.append((condition, value))
+    if not choices:
+        raise AlwaysStuck
+    return select(m, choices)
 
 
 def _is_mergeable(value: Value) -> bool:
     """True if a value can be merged with others of the same type. Unions and sequences of unknown length cannot."""
-    return not isinstance(value, Options) and not (
+    return not isinstance(value, Options | Indexed) and not (
         isinstance(value, CollectionValue) and value.counted is not None
     )
 
@@ -156,12 +176,10 @@ def _merge_terms(
     )
 
 
-def _select_number(_: Evaluator, choices: Sequence[Choice]) -> Value:
+def _select_number(m: Evaluator, choices: Sequence[Choice]) -> Value:
     conditions_by_case: dict[tuple[Term | None, int], list[Formula]] = {}
     for condition, value in choices:
-        if not isinstance(value, Number):
-            raise Unsupported("a conditional choice between a set's size and another number")
-        for inner, term, added in value.cases:
+        for inner, term, added in as_number(m, value).cases:
             conditions_by_case.setdefault((term, added), []).append(conj((condition, inner)))
     merged = [(disj(conditions), *key) for key, conditions in conditions_by_case.items()]
     return Number(tuple(case for case in merged if case[0] != FALSE))

@@ -14,14 +14,19 @@ from attrs import frozen
 from checker.proofs.first_order.abstraction import abstract_repeated
 from checker.proofs.first_order.claims import Claim
 from checker.proofs.first_order.definitions import instantiate_definitions
-from checker.proofs.first_order.logic import Formula, parts
+from checker.proofs.first_order.integers import is_arithmetic
+from checker.proofs.first_order.logic import Formula, parts, symbols
 from checker.proofs.first_order.relations import as_relations
+from checker.proofs.first_order.shifting import add_shifted_copies
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.simplification import simplify
 from checker.proofs.first_order.smtlib import ASSUMED, format_smtlib
 
-Encoding = Literal["relations", "functions", "repeated"]
-"""How state functions are encoded (see `relations`). "repeated" also abstracts repeated subformulas into relations."""
+Encoding = Literal["relations", "functions", "repeated", "integers"]
+"""How state functions are encoded (see `relations`). "repeated" also abstracts repeated subformulas into relations.
+
+"integers" keeps the functions, and uses the solver's arithmetic. Every other encoding is an abstraction of it.
+"""
 
 
 @frozen
@@ -44,17 +49,22 @@ class Condition:
         """Return the query in SMT-LIB 2, with each assumption guarded by a Boolean constant so that Z3 can
         report a core.
 
-        The result is empty for the "repeated" encoding if no subformula is repeated.
+        The result is empty for the "repeated" encoding if no subformula is repeated, and for an encoding without
+        arithmetic if the claim needs it.
         """
+        if encoding != "integers" and any(map(is_arithmetic, symbols([self.claim.violation]))):
+            return ""
         assumed, others = self._formulas(signature, encoding)
         if not assumed and not others:
             return ""
-        return format_smtlib(dict(zip(self.assumed, assumed, strict=True)), others)
+        return format_smtlib(
+            dict(zip(self.assumed, assumed, strict=True)), others, has_arithmetic=encoding == "integers"
+        )
 
     def evidence(self, signature: Signature, encoding: Encoding, comments: Sequence[str]) -> str:
         """Return the query as a standalone SMT-LIB 2 file, with the assumptions asserted directly."""
         assumed, others = self._formulas(signature, encoding)
-        return format_smtlib({}, [*assumed, *others], comments)
+        return format_smtlib({}, [*assumed, *others], comments, has_arithmetic=encoding == "integers")
 
     def _formulas(self, signature: Signature, encoding: Encoding) -> tuple[list[Formula], list[Formula]]:
         """Return the encoded assumptions, and the remaining formulas including the axioms."""
@@ -66,8 +76,10 @@ class Condition:
         shared = frozenset().union(*(assumption.free for assumption in assumed))
         formulas = [*assumed, *simplify(others, shared)] if formulas else []
         formulas = instantiate_definitions(signature, formulas)
-        formulas += signature.axioms(formulas)
-        if encoding != "functions":
+        formulas += signature.axioms(formulas, has_arithmetic=encoding == "integers")
+        if encoding == "integers":
+            formulas = [add_shifted_copies(formula) for formula in formulas]
+        elif encoding != "functions":
             formulas = as_relations(formulas)
         return formulas[:count], [part for formula in formulas[count:] for part in parts(formula)]
 

@@ -26,14 +26,27 @@ class Effort:
 SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 """Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
-QUICK = (Effort("repeated", SHORT), Effort("relations", SOON), Effort("relations", SOON, 1))
+QUICK = (
+    Effort("integers", SHORT),
+    Effort("repeated", SHORT),
+    Effort("relations", SOON),
+    Effort("relations", SOON, 1),
+)
 """A short schedule of solver attempts. Optional queries use it, and so does a claim's most promising condition."""
 
-FIRST = (*QUICK, Effort("functions", SOON), Effort("relations", LATER, 2), Effort("relations", LATER, 3))
+FIRST = (
+    *QUICK,
+    Effort("integers", LATER, 1),
+    Effort("functions", SOON),
+    Effort("relations", LATER, 2),
+    Effort("relations", LATER, 3),
+)
 """The default schedule. The hardest claim in the library takes 200,000 to 750,000 steps, depending on the seed."""
 
 MORE = (
     *FIRST,
+    *(Effort("integers", LATER, seed) for seed in range(2, 5)),
+    Effort("integers", LAST, 5),
     *(Effort("relations", LATER, seed) for seed in range(6, 12)),
     *(Effort("relations", LAST, seed) for seed in range(12, 14)),
     Effort("functions", LAST, 14),

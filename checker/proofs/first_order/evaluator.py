@@ -4,7 +4,7 @@
 would raise. `Evaluator.stuck` accumulates the formula for that, and the value is unspecified under it. It
 ignores short-circuiting in quantifiers, so it may over-approximate, but never under-approximates.
 
-The handlers for the node classes are in `scalars`, `collections` and `iteration`; a test checks that none is
+The handlers for the node classes are in `scalars`, `collections`, `sequences` and `iteration`; a test checks that none is
 missing.
 """
 
@@ -47,6 +47,8 @@ class Evaluator:
         self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.functions = {function.name: function for function in program.functions}
         self.stuck: Formula = FALSE
+        self.decide: Callable[[Formula], Formula] = lambda test: test
+        """Replaces the test of a branch by its outcome, while one path of an action is evaluated."""
         self._handlers = handlers
 
     def value(self, node: Expr, env: Environment) -> Value:
@@ -75,11 +77,17 @@ class Evaluator:
         A failure counts if it can occur for any values of `variables`. Returns None if the condition is false
         or evaluation always fails.
         """
+        return self.under(condition, lambda: self.value(node, env), variables)
+
+    def under(
+        self, condition: Formula, compute: Callable[[], T], variables: Sequence[Variable] = ()
+    ) -> T | None:
+        """Like `value_under`, for any computation."""
         if condition == FALSE:
             return None
         with self._collect_stuck(condition, variables):
             try:
-                return self.value(node, env)
+                return compute()
             except AlwaysStuck:
                 self.stuck = TRUE
         return None
@@ -107,8 +115,9 @@ class Evaluator:
         """Discard the evaluation failures recorded inside the block. Use this to evaluate an expression a
         second time.
         """
-        before = self.stuck
+        before, decide = self.stuck, self.decide
+        self.decide = lambda test: test  # the value may be cached, and then be used on another path
         try:
             yield
         finally:
-            self.stuck = before
+            self.stuck, self.decide = before, decide

@@ -1,7 +1,8 @@
 """Create arbitrary values of a type from uninterpreted symbols, for the pre-state and for set and map parameters.
 
-A set is a relation, and a map is a function of its keys; the symbols of nested values take those keys as
-arguments. The constraints of a type become axioms about its symbols. The capacity of a set is not encoded.
+A set is a relation, a map is a function of its keys, and a sequence is a length and a function of the position.
+The symbols of nested values take those keys and positions as arguments.
+ The constraints of a type become axioms about its symbols. The capacity of a set is not encoded.
 """
 
 from __future__ import annotations
@@ -11,6 +12,8 @@ from functools import cache
 from itertools import combinations
 from typing import Any
 
+from attrs import evolve
+
 from checker.lang.types import (
     BoolType,
     EnumType,
@@ -19,14 +22,18 @@ from checker.lang.types import (
     MapType,
     NoneType,
     RecordType,
+    SeqType,
     SetType,
     SortType,
     TupleType,
     UnionType,
 )
+from checker.proofs.first_order.collections import from_generators
 from checker.proofs.first_order.comparisons import select
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evaluator import Evaluator
+from checker.proofs.first_order.free_constants import contains
+from checker.proofs.first_order.integers import INTEGER, at_most
 from checker.proofs.first_order.logic import (
     FALSE,
     TRUE,
@@ -51,14 +58,16 @@ from checker.proofs.first_order.shapes import (
     domain_of,
     every,
     format_label,
+    is_short_enough,
+    record_minimum,
     sort_of,
     within,
 )
-from checker.proofs.first_order.signature import INTEGER
 from checker.proofs.first_order.values import (
     NONE,
     CollectionValue,
     EnumValue,
+    Indexed,
     Items,
     MemberGenerator,
     Number,
@@ -74,7 +83,11 @@ Shape = tuple[Label, tuple[Sort, ...]]
 """The structure and argument sorts of a set member. A set has one relation per shape, such as per message class."""
 
 MAX_ENUMERATED = 4
-"""An integer type with at most this many values is encoded by cases, which allows adding it to other integers."""
+"""An integer type with at most this many values is encoded by cases, which needs no arithmetic."""
+
+COLLECTION_TYPES = (SetType, MapType, SeqType)
+
+ITEM = "[]"
 
 
 class FreshValueBuilder:
@@ -117,10 +130,16 @@ class FreshValueBuilder:
                 return Record(cls, tuple((name, self._part(name).build(part)) for name, part in fields))
             case TupleType(items=parts):
                 return Items(tuple(self._part(str(index)).build(part) for index, part in enumerate(parts)))
+            case SeqType() if self.m.free.max_length(type_) == ("", 0):
+                return Items(())
+            case SeqType(item=item):
+                return Indexed(self._length(type_), cache(lambda at: self._part(ITEM)._at(at, item)))
+            case SetType(item=item) if contains(item, *COLLECTION_TYPES):
+                return from_generators(self.m, lambda: self._members(item))
             case SetType(item=item):
                 return self._set(item)
             case MapType(key=key, value=value):
-                return Table(key, lambda at: self._at(at, value))
+                return Table(key, cache(lambda at: self._at(at, value)))
         raise Unsupported(f"a state component of type `{type_}`")
 
     def _part(self, name: str) -> FreshValueBuilder:
@@ -157,6 +176,7 @@ class FreshValueBuilder:
                 )
             )
         symbol = self._symbol("", INTEGER)
+        record_minimum(self.m, symbol, type_)
         self._add_axiom(symbol, lambda keys: within(self.m, type_, number(Apply(symbol, keys))))
         return number(Apply(symbol, self.keys))
 
@@ -188,6 +208,35 @@ class FreshValueBuilder:
         return [holds(symbol, *self.keys) for symbol in symbols]
 
     # -- collections --
+
+    def _length(self, type_: SeqType) -> Number:
+        m, symbol = self.m, self._symbol(".length", INTEGER)
+        m.signature.minima[symbol] = 0
+
+        def is_in_range(keys: tuple[Term, ...]) -> Formula:
+            length = Apply(symbol, keys)
+            return conj((at_most(m.signature.numeral(0), length), is_short_enough(m, type_, number(length))))
+
+        self._add_axiom(symbol, is_in_range)
+        return number(Apply(symbol, self.keys))
+
+    def _any_collection(self, type_: FiniteType) -> MemberGenerator:
+        """Describe a collection inside a set member by one variable, whose sort is all values of the type."""
+        domain = domain_of(self.m, type_)
+        variable = fresh(Sort(str(type_), frozenset({domain})))
+        return MemberGenerator(
+            (variable,), TRUE, FreshValueBuilder(self.m, "contents", (domain,), (variable,)).build(type_)
+        )
+
+    def _members(self, item: FiniteType) -> list[MemberGenerator]:
+        """Describe the members of a set that contain collections, with one relation for each structure."""
+        result = []
+        for index, generator in enumerate(every(self.m, item, self._any_collection)):
+            variables = generator.variables
+            symbol = self._symbol(f".{index}", None, [variable.sort for variable in variables])
+            self._restrict(symbol, generator)
+            result.append(evolve(generator, condition=holds(symbol, *self.keys, *variables)))
+        return result
 
     def _set(self, item: FiniteType) -> CollectionValue:
         @cache
@@ -222,22 +271,22 @@ class FreshValueBuilder:
         return CollectionValue(has, generators)
 
     def _relation(self, case: Decomposition, members: MemberGenerator) -> Symbol:
-        """Return the membership relation for set members of one structure, such as one message class.
-
-        An axiom restricts the relation to the values that `members` describes.
-        """
+        """Return the membership relation for set members of one structure, such as one message class."""
         label, sorts = _shape(case)
         symbol = self._symbol(format_label(label), None, sorts, label)
+        self._restrict(symbol, members)
+        return symbol
+
+    def _restrict(self, symbol: Symbol, members: MemberGenerator) -> None:
+        """Add the axiom that a membership relation holds only of the values that `members` describes."""
         if symbol not in self.m.signature.symbol_axioms:
             self.m.signature.symbol_axioms[symbol] = []
             if members.condition != TRUE:
-                (generic,) = decompose(self.m, members.value)
                 keys = tuple(fresh(key.sort) for key in self.keys)
-                inside = holds(symbol, *keys, *generic.terms)
+                inside = holds(symbol, *keys, *members.variables)
                 self.m.signature.add_axiom(
                     symbol, forall((*keys, *members.variables), implies(inside, members.condition))
                 )
-        return symbol
 
     def _at(self, key: Value, value: FiniteType) -> Value:
         choices: list[tuple[Formula, Value]] = []

@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial, reduce
 from typing import cast
 
 from attrs import evolve, frozen
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
-from checker.lang.types import BagType, MapType, SetType
-from checker.proofs.first_order.collections import from_generators, generators_of
-from checker.proofs.first_order.comparisons import equal, select
+from checker.lang.types import BagType, IntType, MapType, SetType, TupleType
+from checker.proofs.first_order import numbers
+from checker.proofs.first_order.collections import from_generators
+from checker.proofs.first_order.comparisons import by_cases, equal, select
 from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
+from checker.proofs.first_order.integers import INTEGER
 from checker.proofs.first_order.logic import (
     FALSE,
     TRUE,
@@ -30,18 +33,18 @@ from checker.proofs.first_order.logic import (
     substitute,
 )
 from checker.proofs.first_order.scalars import less_equal
-from checker.proofs.first_order.shapes import every, within
-from checker.proofs.first_order.signature import INTEGER
+from checker.proofs.first_order.shapes import as_number, every, generators_of, parameterise, sum_over, within
 from checker.proofs.first_order.values import (
     CollectionValue,
+    Indexed,
     Items,
     MemberGenerator,
-    Number,
     Size,
     Table,
     Value,
     constant_value,
     number,
+    options,
 )
 
 
@@ -50,7 +53,7 @@ class Binding:
     """A symbolic iteration of a comprehension. It represents all values of `variables` that satisfy `condition`.
 
     `identity` holds the values that distinguish one iteration from another; it is None if a sequence may
-    contain duplicates. `ordered` says for each `for` whether it ranges over a sequence of known length, in
+    contain duplicates. `ordered` says for each `for` whether it ranges over an ordered sequence, in
     which case the index identifies the iteration.
     """
 
@@ -89,17 +92,18 @@ def _extend(m: Evaluator, qualifier: Qualifier, binding: Binding) -> list[Bindin
     return [
         Binding(
             (*binding.variables, *item.variables),
-            conj((binding.condition, item.condition)),
+            conj((binding.condition, condition, item.condition)),
             {**binding.env, qualifier.name: item.value},
-            _extend_identity(binding.identity, value, index, item.value),
-            (*binding.ordered, isinstance(value, Items)),
+            _extend_identity(binding.identity, domain, item),
+            (*binding.ordered, isinstance(domain, Items | Indexed)),
         )
-        for index, item in enumerate(generators_of(m, value))
+        for condition, domain in options(value)
+        for item in generators_of(m, domain)
     ]
 
 
 def _extend_identity(
-    before: tuple[Value, ...] | None, domain: Value, index: int, item: Value
+    before: tuple[Value, ...] | None, domain: Value, item: MemberGenerator
 ) -> tuple[Value, ...] | None:
     if before is None or (
         isinstance(domain, CollectionValue)
@@ -107,7 +111,7 @@ def _extend_identity(
         and domain.counted.generators is not domain.generators
     ):
         return None
-    return (*before, number(None, index) if isinstance(domain, Items) else item)
+    return (*before, cast(Value, item.index) if isinstance(domain, Items | Indexed) else item.value)
 
 
 def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
@@ -143,7 +147,31 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
     unconditional = all(not binding.variables and binding.condition == TRUE for binding, _ in elements)
     if unconditional and (len(elements) < 2 or all(all(binding.ordered) for binding, _ in elements)):
         return Items(tuple(element for _, element in elements))
+    match node.qualifiers:
+        case [For(name, domain)] if all(all(binding.ordered) for binding, _ in elements):
+            whole = m.value(domain, env)
+            if all(isinstance(case, Items | Indexed) for _, case in options(whole)):
+                return by_cases(m, partial(_map_items, _as_function(m, name, node.element, env)), whole)
     return from_generators(m, generators, counted=from_generators(m, choices))
+
+
+def _map_items(function: Callable[[Value], Value], sequence: Items | Indexed) -> Value:
+    if isinstance(sequence, Items):
+        return Items(tuple(map(function, sequence.items)))
+    return Indexed(sequence.length, lambda index: function(sequence.at(index)))
+
+
+def _as_function(m: Evaluator, name: str, body: Expr, env: Environment) -> Callable[[Value], Value]:
+    """Return a comprehension's body as a function of its variable. The caller records where it raises."""
+
+    def function(argument: Value) -> Value:
+        try:
+            with m.reevaluating():
+                return m.value(body, {**env, name: argument})
+        except AlwaysStuck:  # the caller may be outside any expression, where this cannot be recorded
+            raise Unsupported("a comprehension with a value that always raises", at=body.at) from None
+
+    return function
 
 
 def _elements(m: Evaluator, node: nodes.Comprehension, env: Environment) -> list[tuple[Binding, Value]]:
@@ -193,15 +221,7 @@ def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environm
         )
         m.fail(exists(generator.variables, conj((generator.condition, missing))))
         m.value_under(generator.condition, node.value, {**env, name: generator.value}, generator.variables)
-
-    def at(key: Value) -> Value:
-        try:
-            with m.reevaluating():
-                return m.value(node.value, {**env, name: key})
-        except AlwaysStuck:  # the caller may be outside any expression, where this cannot be recorded
-            raise Unsupported("a map with a value that always raises", at=node.at) from None
-
-    return Table(type_.key, at)
+    return Table(type_.key, _as_function(m, name, node.value, env))
 
 
 # -- aggregates -----------------------------------------------------------------------------------------
@@ -214,7 +234,7 @@ def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
         node.body is not None
         and constant_value(m.value(node.body, env) if isinstance(node.body, nodes.Literal) else FALSE) != 1
     ):
-        raise Unsupported("a sum")
+        return _sum(m, node.qualifiers, node.body, env)
     bind_qualifiers(m, node.qualifiers, env)
 
     def choices() -> list[MemberGenerator]:
@@ -224,20 +244,40 @@ def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
     return Size(((1, from_generators(m, choices)),))
 
 
+def _sum(m: Evaluator, qualifiers: Sequence[Qualifier], body: Expr, env: Environment) -> Value:
+    bindings = bind_qualifiers(m, qualifiers, env)
+    addends = [
+        (binding, as_number(m, value))
+        for binding in bindings
+        if (value := m.value_under(binding.condition, body, binding.env, binding.variables)) is not None
+    ]
+    if all(all(x.ordered) and not x.variables and x.condition == TRUE for x in bindings):
+        return reduce(numbers.total, (value for _, value in addends), number(None))
+    return sum_over(m, [(_iteration_generator(binding), value) for binding, value in addends])
+
+
 PROBE = Variable("value", INTEGER)
 
 
 def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
-    """Encode `min` or `max` over integers as a fresh symbol with a defining axiom."""
+    """Encode `min` or `max` by defined symbols: one for an integer, and one for each component of a tuple."""
     assert node.body is not None
-    is_value, non_empty = [], []
+    candidates = []
     for binding in bind_qualifiers(m, node.qualifiers, env):
         value = m.value_under(binding.condition, node.body, binding.env, binding.variables)
-        if not isinstance(value, Number):
-            raise Unsupported(f"the {node.which} of something other than numbers")
-        is_value.append(exists(binding.variables, conj((binding.condition, equal(m, value, number(PROBE))))))
-        non_empty.append(exists(binding.variables, binding.condition))
-    extreme = number(_extreme_of(m, node.which, disj(is_value)))
+        if value is not None:
+            candidates.append((binding, value.items if isinstance(value, Items) else (value,)))
+    non_empty = [exists(binding.variables, binding.condition) for binding, _ in candidates]
+    if not isinstance(node.body.type, IntType | TupleType):
+        raise Unsupported(f"the {node.which} of values of type `{node.body.type}`")
+    best: list[Value] = []
+    for _ in node.body.type.items if isinstance(node.body.type, TupleType) else [node.body.type]:
+        is_value = []
+        for binding, parts in candidates:
+            ties = [equal(m, as_number(m, a), b) for a, b in zip(parts, [*best, number(PROBE)], strict=False)]
+            is_value.append(exists(binding.variables, conj((binding.condition, *ties))))
+        best.append(number(_extreme_of(m, node.which, disj(is_value))))
+    extreme = Items(tuple(best)) if isinstance(node.body.type, TupleType) else best[0]
     if node.default is None:
         m.fail(neg(disj(non_empty)))
         return extreme
@@ -247,43 +287,48 @@ def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
 
 def _extreme_of(m: Evaluator, which: str, is_value: Formula) -> Apply:
     """Return a term for the minimum or maximum of the set `{PROBE | is_value}`. It is unspecified for an empty set."""
-    parameters = sorted(is_value.free - {PROBE}, key=lambda variable: (len(variable.name), variable.name))
-    renaming = {
-        variable: Variable(f"given.{index}", variable.sort) for index, variable in enumerate(parameters)
-    }
-    definition = substitute(is_value, renaming)
+    arguments, parameters, definition = parameterise(is_value, [PROBE])
     symbol = Symbol(which, tuple(variable.sort for variable in parameters), INTEGER, (definition,))
     if symbol not in m.signature.symbol_axioms:
-        best = Apply(symbol, tuple(renaming.values()))
+        best = Apply(symbol, parameters)
         order = (number(PROBE), number(best)) if which == "max" else (number(best), number(PROBE))
         extreme = forall((PROBE,), implies(definition, less_equal(m, *order)))
         axiom = implies(exists((PROBE,), definition), conj((substitute(definition, {PROBE: best}), extreme)))
-        m.signature.define(symbol, tuple(renaming.values()), axiom)
-    return Apply(symbol, tuple(parameters))
+        m.signature.define(symbol, parameters, axiom)
+    return Apply(symbol, arguments)
 
 
 # -- loops ------------------------------------------------------------------------------------------------
 
 
 def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
-    """Unroll a loop over a sequence of known length."""
-    accumulators: tuple[Value, ...] = tuple(m.value(value, env) for value in node.initial)
-    domain = m.value(node.domain, env)
-    if not isinstance(domain, Items):
-        raise Unsupported(
-            "a loop with assignments over a collection of unknown size",
-            "Write it with all(...), any(...) or a comprehension.",
-        )
+    initial = Items(tuple(m.value(value, env) for value in node.initial))
+    return by_cases(m, partial(_iterate, m, node, env, initial), m.value(node.domain, env))
+
+
+def _iterate(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value) -> Items:
+    """Unroll a loop. Where the number of iterations is unknown, none of them may change an accumulator."""
+    if isinstance(domain, CollectionValue) and domain.segments:
+        return reduce(partial(_iterate, m, node, env), domain.segments, accumulators)
     running: Formula = TRUE
-    for item in domain.items:
-        scope = {**env, **dict(zip(node.accumulators, accumulators, strict=True)), node.name: item}
+    for item in generators_of(m, domain):
+        scope = {
+            **env,
+            **dict(zip(node.accumulators, accumulators.items, strict=True)),
+            node.name: item.value,
+        }
         if node.until is not None:
-            running = conj((running, neg(m.truth_under(running, node.until, scope))))
-        after = m.value_under(running, node.body, scope)
-        if after is not None:
-            both = zip(expect(Items, after).items, accumulators, strict=True)
-            accumulators = tuple(select(m, [(running, new), (neg(running), old)]) for new, old in both)
-    return Items(accumulators)
+            running = neg(m.truth_under(TRUE, node.until, scope))
+        after = m.value_under(conj((running, item.condition)), node.body, scope, item.variables)
+        if after is None or after == accumulators:
+            continue
+        if not isinstance(domain, Items):
+            raise Unsupported(
+                "a loop with assignments over a collection of unknown size",
+                "Write it with all(...), any(...) or a comprehension.",
+            )
+        accumulators = expect(Items, select(m, [(running, after), (neg(running), accumulators)]))
+    return accumulators
 
 
 ITERATION: dict[type[Expr], Handler] = {

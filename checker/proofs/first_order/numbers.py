@@ -1,4 +1,4 @@
-"""Compare and add integers, which the encoding treats as an uninterpreted total order.
+"""Comparisons and arithmetic on integers.
 
 A number is a term plus a constant offset, so `b + 1 <= c` becomes `b < c` and needs no arithmetic.
 """
@@ -6,15 +6,27 @@ A number is a term plus a constant offset, so `b + 1 <= c` becomes `b < c` and n
 from __future__ import annotations
 
 from collections.abc import Callable
+from math import inf
 
-from checker.proofs.first_order.errors import Unsupported
-from checker.proofs.first_order.logic import FALSE, TRUE, Apply, Formula, Term, conj, disj, neg, same
-from checker.proofs.first_order.signature import NEXT, PRIOR, Signature, at_most
-from checker.proofs.first_order.values import Number
+from checker.proofs.first_order.integers import (
+    INTEGER,
+    LESSER,
+    NEXT,
+    PRIOR,
+    QUOTIENT,
+    TIMES,
+    at_most,
+    expand,
+    linear,
+)
+from checker.proofs.first_order.logic import FALSE, TRUE, Apply, Formula, Term, conj, disj, fresh, neg, same
+from checker.proofs.first_order.signature import Signature
+from checker.proofs.first_order.values import MemberGenerator, Number, number
 
 MAX_OFFSET = 4
-"""The largest constant offset from a term that can be encoded."""
+"""The largest constant offset from a term that is encoded without arithmetic."""
 
+Case = tuple[Term | None, int]
 Compare = Callable[[Signature, Term | None, int, Term | None, int], Formula]
 
 
@@ -33,24 +45,104 @@ def plus(left: Number, addend: int) -> Number:
     return Number(tuple((condition, term, offset + addend) for condition, term, offset in left.cases))
 
 
-def total(left: Number, right: Number, sign: int = 1) -> Number:
-    """Return `left + sign * right`.
+def total(left: Number, right: Number, factor: int = 1) -> Number:
+    """Return `left + factor * right`."""
+    return _combine(left, right, lambda a, b: _linear([(1, a), (factor, b)]))
 
-    Only a constant can be added or subtracted, though it may differ from case to case. Raises `Unsupported`
-    otherwise.
-    """
-    if any(term is not None for _, term, _ in right.cases):
-        if sign == -1 or any(term is not None for _, term, _ in left.cases):
-            raise Unsupported("adding or subtracting two integers in the state")
-        left, right = right, left
-    return Number(
-        tuple(
-            (both, term, left_offset + sign * right_offset)
-            for left_condition, term, left_offset in left.cases
-            for right_condition, _, right_offset in right.cases
-            if (both := conj((left_condition, right_condition))) != FALSE
-        )
-    )
+
+def negate(value: Number) -> Number:
+    """Return `-value`."""
+    return total(number(None), value, -1)
+
+
+def product(left: Number, right: Number) -> Number:
+    """Return `left * right`."""
+
+    def multiply(a: Case, b: Case) -> Case:
+        if a[0] is None or b[0] is None:
+            return _linear([(a[1], b) if a[0] is None else (b[1], a)])
+        return Apply(TIMES, (_term(a), _term(b))), 0
+
+    return _combine(left, right, multiply)
+
+
+def quotient(left: Number, right: Number) -> Number:
+    """Return `left // right`, which is unspecified unless `right` is positive."""
+
+    def divide(a: Case, b: Case) -> Case:
+        if a[0] is None and b[0] is None:
+            return None, a[1] // max(b[1], 1)
+        return Apply(QUOTIENT, (_term(a), _term(b))), 0
+
+    return _combine(left, right, divide)
+
+
+def lesser(signature: Signature, left: Number, right: Number) -> Number:
+    """Return the minimum of two numbers, without adding cases."""
+
+    def choose(a: Case, b: Case) -> Case:
+        for low, high in ((a, b), (b, a)):
+            if _minimum(signature, _linear([(1, high), (-1, low)])) >= 0:
+                return low
+        return Apply(LESSER, (_term(a), _term(b))), 0
+
+    return _combine(left, right, choose)
+
+
+def positive_part(signature: Signature, value: Number) -> Number:
+    """Return `max(value, 0)`."""
+    return negate(lesser(signature, negate(value), number(None)))
+
+
+def is_natural(signature: Signature, value: Number) -> Formula:
+    """Return the formula `0 <= value`, which is TRUE if the types show it."""
+    if all(_minimum(signature, case[1:]) >= 0 for case in value.cases):
+        return TRUE
+    return less_equal(signature, number(None), value)
+
+
+def is_between(signature: Signature, low: Number, value: Number, high: Number) -> Formula:
+    """Return the formula `low <= value < high`."""
+    return conj((less_equal(signature, low, value), neg(less_equal(signature, high, value))))
+
+
+def between(signature: Signature, low: Number, high: Number) -> MemberGenerator:
+    """Describe the integers of `range(low, high)`."""
+    variable = fresh(INTEGER)
+    if (least := min((_minimum(signature, case[1:]) for case in low.cases), default=-inf)) > -inf:
+        signature.minima[variable] = int(least)
+    return MemberGenerator((variable,), is_between(signature, low, number(variable), high), number(variable))
+
+
+def _minimum(signature: Signature, case: Case) -> float:
+    """Return a lower bound."""
+
+    def of_term(term: Term) -> float:
+        if isinstance(term, Apply) and term.symbol == LESSER:
+            return min(_minimum(signature, (argument, 0)) for argument in term.arguments)
+        return signature.minima.get(term.symbol if isinstance(term, Apply) else term, -inf)
+
+    coefficients, constant = expand([(1, case[0])])
+    return case[1] + constant + sum(c * of_term(term) if c > 0 else -inf for term, c in coefficients.items())
+
+
+def _term(case: Case) -> Term:
+    return linear([(1, case[0])], case[1])
+
+
+def _linear(addends: list[tuple[int, Case]]) -> Case:
+    coefficients, constant = expand((factor, term) for factor, (term, _) in addends)
+    offset = constant + sum(factor * offset for factor, (_, offset) in addends)
+    return (linear((c, term) for term, c in coefficients.items()) if coefficients else None), offset
+
+
+def _combine(left: Number, right: Number, operation: Callable[[Case, Case], Case]) -> Number:
+    conditions: dict[Case, list[Formula]] = {}
+    for a in left.cases:
+        for b in right.cases:
+            if (both := conj((a[0], b[0]))) != FALSE:
+                conditions.setdefault(operation(a[1:], b[1:]), []).append(both)
+    return Number(tuple((disj(either), *case) for case, either in conditions.items()))
 
 
 def term_of(signature: Signature, term: Term | None, offset: int) -> Term:
@@ -58,7 +150,7 @@ def term_of(signature: Signature, term: Term | None, offset: int) -> Term:
     if term is None:
         return signature.numeral(offset)
     if abs(offset) > MAX_OFFSET:
-        raise Unsupported(f"an offset of {abs(offset)} from an integer in the state")
+        return _term((term, offset))
     for _ in range(abs(offset)):
         term = Apply(NEXT if offset > 0 else PRIOR, (term,))
     return term

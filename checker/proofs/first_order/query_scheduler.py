@@ -126,7 +126,9 @@ class _Search:
             return []
         effort, index = self._schedule.popleft()
         key, condition = (index, effort.encoding), self._conditions[index]
-        if key not in self._texts:
+        if (index, "integers") in self._satisfiable:
+            self._satisfiable.add(key)
+        elif key not in self._texts:
             self._texts[key] = condition.text(self._signature, effort.encoding)
         if key in self._satisfiable or not self._texts[key]:
             self._reason = NO_PROOF

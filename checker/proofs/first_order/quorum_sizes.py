@@ -9,13 +9,17 @@ and the proof covers only such instances.
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from itertools import pairwise
 from typing import Any
 
 from attrs import define, field, frozen
 
 from checker.lang.errors import SpecError
 from checker.proofs.first_order.errors import CODE
+from checker.proofs.first_order.integers import QUOTIENT, TIMES, at_most, constant_term, linear
+from checker.proofs.first_order.logic import Apply, Formula, Term, conj, disj, neg, same
+from checker.proofs.first_order.smtlib import format_smtlib
 from checker.proofs.solvers.z3_first_order import FirstOrderQuery
 
 STEPS = 200_000
@@ -33,6 +37,12 @@ class QuorumFamily:
     """The name of the constant that is the size of the sort."""
     size: str = ""
 
+    @property
+    def size_term(self) -> Term:
+        """The number of members of a quorum."""
+        half = Apply(QUOTIENT, (constant_term(self.members), linear((), 2)))
+        return constant_term(self.size) if self.size else linear([(1, half)], 1)
+
 
 @define(eq=False)
 class QuorumSizes:
@@ -45,17 +55,20 @@ class QuorumSizes:
     conditions: Sequence[str] = ()
     lowest: Mapping[str, int | None] = field(factory=dict)
     fixed: Mapping[str, Any] = field(factory=dict)
-    _cache: dict[str, bool] = field(factory=dict)
+    _cache: dict[Formula, bool] = field(factory=dict)
 
     def intersect(self, first: QuorumFamily, second: QuorumFamily) -> bool:
         """True if every quorum of the first family provably intersects every quorum of the second."""
         if first == second == QuorumFamily(first.members):
             return True
-        return self._is_implied(f"(> (+ {_size(first)} {_size(second)}) |{first.members}|)")
+        both = linear([(1, first.size_term), (1, second.size_term)])
+        return self._is_implied(neg(at_most(both, constant_term(first.members))))
 
     def exist(self, quorums: QuorumFamily) -> bool:
         """True if the sort provably has enough members for a quorum."""
-        return not quorums.size or self._is_implied(f"(<= {_size(quorums)} |{quorums.members}|)")
+        return not quorums.size or self._is_implied(
+            at_most(quorums.size_term, constant_term(quorums.members))
+        )
 
     def min_size(self, quorums: QuorumFamily) -> int:
         """Return a proved lower bound on the size of a quorum, up to `MAX_MEMBERS`. A majority has at least
@@ -64,65 +77,62 @@ class QuorumSizes:
         if not self.conditions:
             return 1
         bound = 0
-        while bound < MAX_MEMBERS and self._is_implied(f"(>= {_size(quorums)} {bound + 1})"):
+        while bound < MAX_MEMBERS and self._is_implied(at_most(linear((), bound + 1), quorums.size_term)):
             bound += 1
         return bound
 
-    def _is_implied(self, claim: str) -> bool:
+    def axioms(self) -> list[Formula]:
+        """Return the conditions and the minima of the constants, as formulas with arithmetic."""
+        minima = [
+            at_most(linear((), low), constant_term(name))
+            for name, low in self.lowest.items()
+            if low is not None
+        ]
+        return minima + [_formula(ast.parse(text, mode="eval").body, self.fixed) for text in self.conditions]
+
+    def _is_implied(self, claim: Formula) -> bool:
         if claim not in self._cache:
-            lines = [f"(declare-const |{name}| Int)" for name in self.lowest]
-            lines += [
-                f"(assert (>= |{name}| {_number(least)}))"
-                for name, least in self.lowest.items()
-                if least is not None
-            ]
-            for name in self.lowest:  # a smallest majority of n has n // 2 + 1 members
-                majority = _size(QuorumFamily(name))
-                lines += [f"(declare-const {majority} Int)", f"(assert (< |{name}| (* 2 {majority})))"]
-                lines.append(f"(assert (<= (* 2 {majority}) (+ |{name}| 2)))")
-            lines += [
-                f"(assert {_to_smtlib(ast.parse(condition, mode='eval').body, self.fixed)})"
-                for condition in self.conditions
-            ]
-            answer = FirstOrderQuery("\n".join([*lines, f"(assert (not {claim}))"]), steps=STEPS).answer()
-            self._cache[claim] = answer.status == "unsat"
+            text = format_smtlib({}, [*self.axioms(), neg(claim)], has_arithmetic=True)
+            self._cache[claim] = FirstOrderQuery(text, steps=STEPS).answer().status == "unsat"
         return self._cache[claim]
 
 
-def _size(quorums: QuorumFamily) -> str:
-    return f"|{quorums.size}|" if quorums.size else f"|majority of {quorums.members}|"
+_COMPARISONS: dict[type[ast.AST], Callable[[Term, Term], Formula]] = {
+    ast.LtE: at_most,
+    ast.GtE: lambda a, b: at_most(b, a),
+    ast.Lt: lambda a, b: neg(at_most(b, a)),
+    ast.Gt: lambda a, b: neg(at_most(a, b)),
+    ast.Eq: same,
+    ast.NotEq: lambda a, b: neg(same(a, b)),
+}
 
 
-def _number(value: int) -> str:
-    return str(value) if value >= 0 else f"(- {-value})"
-
-
-_OPERATORS: dict[type[ast.AST], str] = {
-    ast.Add: "+", ast.Sub: "-", ast.Mult: "*",
-    ast.Lt: "<", ast.LtE: "<=", ast.Gt: ">", ast.GtE: ">=", ast.Eq: "=", ast.NotEq: "distinct",
-    ast.And: "and", ast.Or: "or",
-}  # fmt: skip
-
-
-def _to_smtlib(node: ast.expr, fixed: Mapping[str, Any]) -> str:
-    """Translate a condition over constants to SMT-LIB 2."""
+def _formula(node: ast.expr, fixed: Mapping[str, Any]) -> Formula:
     match node:
-        case ast.Constant(value=bool() as value):
-            return "true" if value else "false"
-        case ast.Constant(value=int() as value):
-            return _number(value)
-        case ast.Name(id=name) if name in fixed:
-            return _to_smtlib(ast.Constant(fixed[name]), {})
-        case ast.Name(id=name):
-            return f"|{name}|"
-        case ast.BinOp(left=left, op=op, right=right) if type(op) in _OPERATORS:
-            return f"({_OPERATORS[type(op)]} {_to_smtlib(left, fixed)} {_to_smtlib(right, fixed)})"
-        case ast.BoolOp(op=op, values=values):
-            return f"({_OPERATORS[type(op)]} {' '.join(_to_smtlib(value, fixed) for value in values)})"
-        case ast.UnaryOp(op=ast.Not(), operand=operand):
-            return f"(not {_to_smtlib(operand, fixed)})"
-        case ast.Compare(left=left, ops=[op], comparators=[right]) if type(op) in _OPERATORS:
-            return f"({_OPERATORS[type(op)]} {_to_smtlib(left, fixed)} {_to_smtlib(right, fixed)})"
+        case ast.BoolOp(op, values):
+            return (conj if isinstance(op, ast.And) else disj)(_formula(value, fixed) for value in values)
+        case ast.UnaryOp(ast.Not(), operand):
+            return neg(_formula(operand, fixed))
+        case ast.Compare(left, ops, others) if all(type(op) in _COMPARISONS for op in ops):
+            pairs = pairwise(_term(operand, fixed) for operand in (left, *others))
+            return conj(_COMPARISONS[type(op)](*pair) for op, pair in zip(ops, pairs, strict=True))
+    return neg(same(_term(node, fixed), linear(())))
+
+
+def _term(node: ast.expr, fixed: Mapping[str, Any]) -> Term:
+    match node:
+        case ast.Constant(int(value)):
+            return linear((), int(value))
+        case ast.Name(name):
+            return _term(ast.Constant(fixed[name]), {}) if name in fixed else constant_term(name)
+        case ast.BinOp(left, ast.Add() | ast.Sub() as op, right):
+            return linear(
+                [(1, _term(left, fixed)), (1 if isinstance(op, ast.Add) else -1, _term(right, fixed))]
+            )
+        case ast.BinOp(left, ast.Mult(), right):
+            return Apply(TIMES, (_term(left, fixed), _term(right, fixed)))
+        case ast.BinOp(left, ast.FloorDiv(), ast.Constant(int(divisor))) if divisor > 0:
+            return Apply(QUOTIENT, (_term(left, fixed), linear((), divisor)))
     raise SpecError(
         CODE,
         f"`{ast.unparse(node)}` is not supported in a `Provided` condition in a proof for any size",

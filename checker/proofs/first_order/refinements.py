@@ -19,6 +19,7 @@ from checker.lang.errors import SpecError
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evaluator import Evaluator, expect
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants
+from checker.proofs.first_order.integers import INTEGER
 from checker.proofs.first_order.logic import (
     TRUE,
     Formula,
@@ -30,7 +31,6 @@ from checker.proofs.first_order.logic import (
     neg,
     sort_variables,
 )
-from checker.proofs.first_order.signature import INTEGER
 from checker.proofs.first_order.transition_formulas import HANDLERS, EncodedPredicate, FormulaModel, Steps
 from checker.proofs.first_order.uniformity import require_uniform
 from checker.proofs.first_order.values import Record, Value

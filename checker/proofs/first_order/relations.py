@@ -16,6 +16,7 @@ from functools import lru_cache
 
 from attrs import define, field, frozen
 
+from checker.proofs.first_order.integers import INTEGER, LESS_EQUAL, at_most
 from checker.proofs.first_order.logic import (
     Apply,
     Atom,
@@ -35,7 +36,6 @@ from checker.proofs.first_order.logic import (
     open_quantifier,
     same,
 )
-from checker.proofs.first_order.signature import INTEGER, LESS_EQUAL, at_most
 
 
 def as_relations(formulas: Iterable[Formula]) -> list[Formula]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import Any, cast
 
 from checker.compiler.ir import nodes
@@ -26,11 +27,11 @@ from checker.proofs.first_order.collections import members_of, set_of
 from checker.proofs.first_order.comparisons import equal, select
 from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
+from checker.proofs.first_order.free_constants import contains
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, Sort, conj, disj, neg
-from checker.proofs.first_order.shapes import constant
+from checker.proofs.first_order.shapes import as_number, constant
 from checker.proofs.first_order.values import (
     NONE,
-    CollectionValue,
     EnumValue,
     Items,
     Number,
@@ -98,6 +99,8 @@ def _let(m: Evaluator, node: nodes.Let, env: Environment) -> Value:
 
 def _if(m: Evaluator, node: nodes.If, env: Environment) -> Value:
     test = m.truth(node.test, env)
+    if contains(node.type, RecordType, SeqType):
+        test = m.decide(test)
     then, other = m.value_under(test, node.then, env), m.value_under(neg(test), node.other, env)
     if then is None and other is None:
         raise AlwaysStuck
@@ -141,31 +144,9 @@ def _or(m: Evaluator, node: nodes.Or, env: Environment) -> Value:
 def _equal(m: Evaluator, node: nodes.Equal, env: Environment) -> Value:
     left, right = m.value(node.left, env), m.value(node.right, env)
     if isinstance(left, Size) or isinstance(right, Size):
-        left, right = _unify_numbers(m, left, right)
-        if isinstance(left, Size):
+        with suppress(Unsupported):
             return cardinality.number_equal(m, left, right)
     return equal(m, left, right)
-
-
-def _unify_numbers(m: Evaluator, left: Value, right: Value) -> tuple[Value, Value]:
-    """Convert two numbers to the same representation, `Size` or `Number`. The size of a sort can be either."""
-    if isinstance(left, Number) and constant_value(left) is None:
-        return left, _size_to_number(m, right)
-    if isinstance(right, Number) and constant_value(right) is None:
-        return _size_to_number(m, left), right
-    return cardinality.as_size(left), cardinality.as_size(right)
-
-
-def _size_to_number(m: Evaluator, value: Value) -> Value:
-    match value:
-        case Size(sets=((1, CollectionValue(all_of=sort)),), halves=(), constant=offset, quorums=()) if (
-            sort is not None
-        ):
-            name = next(name for name, of in m.free.sizes.items() if of is sort.of)
-            return number(constant(m, name), offset)
-        case Size():
-            raise Unsupported("comparing a set's size with an integer in the state", cardinality.INSTEAD)
-    return value
 
 
 def less_equal(m: Evaluator, left: Value, right: Value) -> Formula:
@@ -173,10 +154,9 @@ def less_equal(m: Evaluator, left: Value, right: Value) -> Formula:
     if isinstance(left, Items) and isinstance(right, Items):
         return _lexicographic(m, left.items, right.items)
     if isinstance(left, Size) or isinstance(right, Size):
-        left, right = _unify_numbers(m, left, right)
-        if isinstance(left, Size) and isinstance(right, Size):
-            return cardinality.less_equal(m, left, right)
-    return numbers.less_equal(m.signature, expect(Number, left), expect(Number, right))
+        with suppress(Unsupported):  # a solver does better with quantifiers than with a sum
+            return cardinality.less_equal(m, cardinality.as_size(left), cardinality.as_size(right))
+    return numbers.less_equal(m.signature, as_number(m, left), as_number(m, right))
 
 
 def _lexicographic(m: Evaluator, left: tuple[Value, ...], right: tuple[Value, ...]) -> Formula:
@@ -199,23 +179,27 @@ def _arithmetic(m: Evaluator, node: nodes.Arithmetic, env: Environment) -> Value
     left_constant, right_constant = constant_value(left), constant_value(right)
     if left_constant is not None and right_constant is not None:
         return number(None, _fold_constants(node.operator, left_constant, right_constant))
-    if node.operator in ("+", "-"):
-        sign = 1 if node.operator == "+" else -1
-        if isinstance(left, Number) and right_constant is not None:
-            return numbers.plus(left, sign * right_constant)
-        if isinstance(right, Number) and left_constant is not None and sign == 1:
-            return numbers.plus(right, left_constant)
-        if isinstance(left, Number) and isinstance(right, Number):
-            return numbers.total(left, right, sign)
-        if isinstance(left, Size) or isinstance(right, Size):
-            return cardinality.combine(cardinality.as_size(left), cardinality.as_size(right), sign)
-    if node.operator == "*" and isinstance(right, Size) and left_constant is not None:
-        return cardinality.scale(right, left_constant)
-    if node.operator == "*" and isinstance(left, Size) and right_constant is not None:
-        return cardinality.scale(left, right_constant)
-    if node.operator == "//" and isinstance(left, Size) and right_constant == 2:
-        return cardinality.halve(left)
+    if isinstance(left, Size) or isinstance(right, Size):
+        with suppress(Unsupported):
+            return cardinality.calculate(node.operator, left, right)
+    left, right = as_number(m, left), as_number(m, right)
+    match node.operator:
+        case "+" | "-":
+            return numbers.total(left, right, 1 if node.operator == "+" else -1)
+        case "*":
+            return numbers.product(left, right)
+        case "//":
+            return _divide(m, left, right)
+        case "%":
+            return numbers.total(left, numbers.product(_divide(m, left, right), right), -1)
     raise Unsupported(f"arithmetic with `{node.operator}`")
+
+
+def _divide(m: Evaluator, left: Number, right: Number) -> Number:
+    m.fail(numbers.equal(m.signature, right, number(None)))
+    is_natural = numbers.is_natural(m.signature, right)
+    mirrored = numbers.quotient(numbers.negate(left), numbers.negate(right))
+    return as_number(m, select(m, [(is_natural, numbers.quotient(left, right)), (neg(is_natural), mirrored)]))
 
 
 def _fold_constants(operator: str, left: int, right: int) -> int:

@@ -7,12 +7,12 @@ parts (Booleans, Enum members, None); the terms represent the rest.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from functools import partial
 from itertools import product
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.lang.types import (
     BoolType,
@@ -22,6 +22,7 @@ from checker.lang.types import (
     MapType,
     NoneType,
     RecordType,
+    SeqType,
     SetType,
     SortType,
     TupleType,
@@ -31,6 +32,7 @@ from checker.proofs.first_order import numbers
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evaluator import Evaluator, expect
 from checker.proofs.first_order.free_constants import BoundOf, contains, parts_of
+from checker.proofs.first_order.integers import INTEGER, at_most, constant_term
 from checker.proofs.first_order.logic import (
     FALSE,
     TRUE,
@@ -39,18 +41,24 @@ from checker.proofs.first_order.logic import (
     Sort,
     Symbol,
     Term,
+    Variable,
     conj,
     disj,
+    exists,
     forall,
     fresh,
     implies,
     neg,
+    same,
+    sort_variables,
+    substitute,
 )
-from checker.proofs.first_order.signature import INTEGER, at_most
+from checker.proofs.first_order.sums import Sum
 from checker.proofs.first_order.values import (
     NONE,
     CollectionValue,
     EnumValue,
+    Indexed,
     Items,
     Member,
     MemberGenerator,
@@ -62,6 +70,7 @@ from checker.proofs.first_order.values import (
     Table,
     Value,
     cases_with_tag,
+    constant_value,
     member,
     number,
     tag_of,
@@ -76,14 +85,22 @@ def sort_of(type_: SortType) -> Sort:
 # -- every value of a type ------------------------------------------------------------------------
 
 
-def every(m: Evaluator, type_: FiniteType) -> list[MemberGenerator]:
-    """Describe all values of a type as set-builder terms, one per structure (such as one per message class)."""
+def every(
+    m: Evaluator, type_: FiniteType, collections: Callable[[FiniteType], MemberGenerator] | None = None
+) -> list[MemberGenerator]:
+    """Describe all values of a type as set-builder terms, one per structure (such as one per message class).
+
+    `collections` does so for a set, map or sequence inside the type.
+    """
     match type_:
+        case SetType() | MapType() | SeqType() if collections:
+            return [collections(type_)]
         case SortType():
             element = fresh(sort_of(type_))
             return [MemberGenerator((element,), TRUE, member(element))]
         case IntType():
             integer = fresh(INTEGER)
+            record_minimum(m, integer, type_)
             return [MemberGenerator((integer,), within(m, type_, number(integer)), number(integer))]
         case BoolType():
             return [MemberGenerator((), TRUE, FALSE), MemberGenerator((), TRUE, TRUE)]
@@ -92,7 +109,7 @@ def every(m: Evaluator, type_: FiniteType) -> list[MemberGenerator]:
         case EnumType(cls=cls):
             return [MemberGenerator((), TRUE, EnumValue(cls, ((element, TRUE),))) for element in cls]
         case UnionType(options=parts):
-            return [generator for part in parts for generator in every(m, part)]
+            return [generator for part in parts for generator in every(m, part, collections)]
         case RecordType(cls=cls, fields=fields):
             names = [name for name, _ in fields]
             return [
@@ -102,14 +119,54 @@ def every(m: Evaluator, type_: FiniteType) -> list[MemberGenerator]:
                         cls, tuple(zip(names, [generator.value for generator in generators], strict=True))
                     ),
                 )
-                for generators in product(*(every(m, part) for _, part in fields))
+                for generators in product(*(every(m, part, collections) for _, part in fields))
             ]
         case TupleType(items=parts):
             return [
                 _combine_generators(generators, Items(tuple(generator.value for generator in generators)))
-                for generators in product(*(every(m, part) for part in parts))
+                for generators in product(*(every(m, part, collections) for part in parts))
             ]
     raise Unsupported(f"enumerating the values of type `{type_}`")
+
+
+def record_minimum(m: Evaluator, integer: Symbol | Variable, type_: IntType) -> None:
+    """Record the lower bound of a type, if it is the same in every instance."""
+    low, _ = m.free.bounds(type_)
+    if low is not None and not low[0]:
+        m.signature.minima[integer] = low[1]
+
+
+def generators_of(m: Evaluator, collection: Value) -> Sequence[MemberGenerator]:
+    """Describe the items that a loop over a collection visits."""
+    match collection:
+        case Items(items=items):
+            return [MemberGenerator((), TRUE, item, number(None, index)) for index, item in enumerate(items)]
+        case Indexed(length, at):
+            index = numbers.between(m.signature, number(None), length)
+            return [evolve(index, value=at(expect(Number, index.value)), index=index.value)]
+        case CollectionValue():
+            return collection.generators()
+        case Table(key=key):
+            return every(m, key)
+        case Options(cases):
+            return [
+                evolve(item, condition=conj((condition, item.condition)))
+                for condition, inner in cases
+                for item in generators_of(m, inner)
+            ]
+    raise Unsupported("a loop over this collection")
+
+
+def length_of(collection: Value) -> Value:
+    """Return the length of a set or a sequence."""
+    match collection:
+        case Items(items=items):
+            return number(None, len(items))
+        case Indexed(length):
+            return length
+        case CollectionValue():
+            return Size(((1, collection.counted or collection),))
+    raise Unsupported("the length of this collection")
 
 
 def _combine_generators(generators: tuple[MemberGenerator, ...], value: Value) -> MemberGenerator:
@@ -122,7 +179,7 @@ def _combine_generators(generators: tuple[MemberGenerator, ...], value: Value) -
 
 def constant(m: Evaluator, name: str) -> Term:
     """Return the integer term for a free constant, registering its lower bound as an axiom."""
-    symbol = Symbol(name, (), INTEGER)
+    symbol = constant_term(name).symbol
     if symbol not in m.signature.symbol_axioms:
         least = 1 if name in m.free.sizes else m.free.upper_bounds.get(name)
         m.signature.symbol_axioms[symbol] = []
@@ -164,16 +221,17 @@ def _within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[st
                 TRUE if high is None else numbers.less_equal(m.signature, value, _bound(m, high)),
             ))  # fmt: skip
         case IntType(), Size():
-            raise Unsupported("using a set's size as a key or as a bounded integer")
+            return inside(type_, as_number(m, value))
         case RecordType(fields=fields), Record():
             return conj(inside(part, value[name]) for name, part in fields)
         case TupleType(items=parts), Items(items=items):
             return conj(map(inside, parts, items)) if len(parts) == len(items) else FALSE
-        case SetType(item=item, capacity=None), CollectionValue():
-            return conj(
+        case ((SetType(item=item) | SeqType(item=item)), _):
+            members = [
                 forall(generator.variables, implies(generator.condition, inside(item, generator.value)))
-                for generator in value.generators()
-            )
+                for generator in generators_of(m, value)
+            ]
+            return conj((is_short_enough(m, type_, length_of(value), ignored), *members))
         case MapType(), Table():
             require_same_keys(m, type_.key, value.key)
             return conj(
@@ -184,6 +242,16 @@ def _within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[st
                 for generator in every(m, type_.key)
             )
     raise Unsupported(f"checking a value against the bounds of `{type_}`")
+
+
+def is_short_enough(
+    m: Evaluator, type_: SeqType | SetType, length: Value, ignored: Container[str] = ()
+) -> Formula:
+    """Return the formula that a type allows a collection of this length."""
+    limit = m.free.max_length(type_)
+    if limit is None or limit[0] in ignored:
+        return TRUE
+    return numbers.less_equal(m.signature, as_number(m, length), _bound(m, limit))
 
 
 def may_exceed(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str] = ()) -> Formula:
@@ -214,6 +282,8 @@ def domain_of(m: Evaluator, type_: FiniteType) -> Any:
     if isinstance(type_, IntType):
         return m.free.bounds(type_)
     parts = [domain_of(m, part) for part in parts_of(type_)]
+    if isinstance(type_, SeqType | SetType):
+        parts.append(type_.text or m.free.max_length(type_))
     return frozenset(parts) if isinstance(type_, UnionType) else (tag_of(type_), *parts)
 
 
@@ -235,6 +305,9 @@ def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
                 case TupleType(items=parts), Items(items=items):
                     for part, item in zip(parts, items, strict=True):
                         require_keys(m, part, item)
+                case ((SetType() | SeqType()), _):
+                    for generator in generators_of(m, inner):
+                        require_keys(m, option.item, generator.value)
                 case _:
                     raise Unsupported(f"a map inside `{option}`")
 
@@ -292,15 +365,10 @@ def _decompose(m: Evaluator, value: Value) -> Iterator[Decomposition]:
             yield from _decompose_product(m, (cls,), tuple(inner for _, inner in fields))
         case Items(items=items):
             yield from _decompose_product(m, (len(items),), items)
+        case Size():
+            yield from _decompose(m, as_number(m, value))
         case _:
-            what = (
-                "a set"
-                if isinstance(value, CollectionValue)
-                else "a map"
-                if isinstance(value, Table)
-                else "a count"
-            )
-            raise Unsupported(f"{what} as a member of a set or as a key")
+            raise Unsupported("a collection in a map key, or in the members of a set that is counted,")
 
 
 def _decompose_product(m: Evaluator, label: Label, values: tuple[Value, ...]) -> Iterator[Decomposition]:
@@ -317,8 +385,75 @@ def _add_condition(condition: Formula, case: Decomposition) -> Decomposition:
     return Decomposition(conj((condition, case.condition)), case.label, case.terms)
 
 
-def as_number(value: Value) -> Number:
-    """Return the value as a `Number`. Raises `Unsupported` for a cardinality or any other value."""
-    if isinstance(value, Size):
-        raise Unsupported("using a set's size as an ordinary integer")
-    return expect(Number, value)
+# -- sizes and sums as terms ----------------------------------------------------------------------
+
+
+def as_number(m: Evaluator, value: Value) -> Number:
+    """Return an integer as a `Number`. The size of a set becomes a sum."""
+    if not isinstance(value, Size):
+        return expect(Number, value)
+    addends = [(factor, _count(m, members)) for factor, members in value.sets]
+    addends += [(factor, numbers.quotient(_size(m, sort), number(None, 2))) for factor, sort in value.halves]
+    addends += [(factor, number(constant(m, name))) for factor, name in value.quorums]
+    result = number(None, value.constant)
+    for factor, addend in addends:
+        result = numbers.total(result, addend, factor)
+    return result
+
+
+def _size(m: Evaluator, sort: Sort) -> Number:
+    if sort.of not in m.signature.size_constants:
+        raise Unsupported(f"the size of `{sort.name}` as a number")
+    return number(constant(m, m.signature.size_constants[sort.of]))
+
+
+def _count(m: Evaluator, members: CollectionValue) -> Number:
+    if members.all_of is not None:
+        return _size(m, members.all_of)
+    return sum_over(m, [(generator, number(None, 1)) for generator in members.generators()])
+
+
+ADDEND = Variable("addend", INTEGER)
+
+
+def sum_over(m: Evaluator, addends: Sequence[tuple[MemberGenerator, Number]]) -> Number:
+    """Return the sum of one addend for each distinct member that the generators describe."""
+    graphs: dict[tuple[Label, tuple[Variable, ...]], list[Formula]] = {}
+    for generator, addend in addends:
+        is_addend = disj(conj((c.condition, same(ADDEND, *c.terms))) for c in decompose(m, addend))
+        for case in decompose(m, generator.value):
+            point = tuple(Variable(f"point.{index}", term.sort) for index, term in enumerate(case.terms))
+            body = conj((generator.condition, case.condition, *map(same, point, case.terms), is_addend))
+            graphs.setdefault((case.label, point), []).append(exists(generator.variables, body))
+    is_count = all(constant_value(addend) == 1 for _, addend in addends)
+    result = number(None)
+    for (_, point), graph in graphs.items():
+        result = numbers.total(result, number(_sum_term(m, point, disj(graph), is_count)))
+    return result
+
+
+def _sum_term(m: Evaluator, point: tuple[Variable, ...], graph: Formula, is_count: bool) -> Term:
+    """Return the term for a sum. `graph` relates a point to `ADDEND`; a point without one adds nothing."""
+    arguments, parameters, graph = parameterise(graph, (*point, ADDEND))
+    total = Symbol("sum", tuple(variable.sort for variable in parameters), INTEGER, (graph, point))
+    if total not in m.signature.sums:
+        variables = (*parameters, *point)
+        addend = Apply(Symbol("addend", tuple(x.sort for x in variables), INTEGER, total.label), variables)
+        is_zero = conj((neg(exists((ADDEND,), graph)), same(addend, m.signature.numeral(0))))
+        m.signature.add_axiom(
+            addend.symbol, forall(variables, disj((substitute(graph, {ADDEND: addend}), is_zero)))
+        )
+        m.signature.sums[total] = Sum(total, addend.symbol, is_count)
+    return Apply(total, arguments)
+
+
+def parameterise(
+    formula: Formula, own: Iterable[Variable]
+) -> tuple[tuple[Variable, ...], tuple[Variable, ...], Formula]:
+    """Give a formula's other free variables standard names, so that equal definitions share a symbol.
+
+    Return the old variables, the new ones and the new formula.
+    """
+    arguments = tuple(sort_variables(formula.free.difference(own)))
+    parameters = tuple(Variable(f"given.{index}", variable.sort) for index, variable in enumerate(arguments))
+    return arguments, parameters, substitute(formula, dict(zip(arguments, parameters, strict=True)))

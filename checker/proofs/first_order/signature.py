@@ -6,6 +6,7 @@ Soundness invariant: *every finite instance satisfies every axiom*, under this i
 - `INTEGER` is the integers, `LESS_EQUAL` is their order, and a numeral is its number.
 - A quorum is a minimal majority of a sort, or a subset whose size is a given constant.
 - A constant of the model is its value.
+- The sort of a collection type is the set of its values, and a sum is the sum of its addends.
 
 Omitting an axiom is always safe, but adding one that some instance violates is not. A formula that is
 unsatisfiable under the axioms holds in no instance; a satisfiable one is inconclusive.
@@ -20,6 +21,16 @@ from typing import Any
 
 from attrs import define, field
 
+from checker.proofs.first_order.integers import (
+    INTEGER,
+    LESS_EQUAL,
+    NEXT,
+    PRIOR,
+    at_most,
+    constant_term,
+    linear,
+    meaning,
+)
 from checker.proofs.first_order.logic import (
     Apply,
     Formula,
@@ -39,22 +50,7 @@ from checker.proofs.first_order.logic import (
     symbols,
 )
 from checker.proofs.first_order.quorum_sizes import QuorumFamily, QuorumSizes
-
-INTEGER = Sort("Integer", int)
-"""The sort of integers. Only their order, successor and predecessor are axiomatised."""
-
-LESS_EQUAL = Symbol("le", (INTEGER, INTEGER), None)
-
-NEXT = Symbol("next", (INTEGER,), INTEGER)
-"""The successor function."""
-
-PRIOR = Symbol("prior", (INTEGER,), INTEGER)
-"""The predecessor function."""
-
-
-def at_most(left: Term, right: Term) -> Formula:
-    """Return the formula `left <= right` for integer terms."""
-    return holds(LESS_EQUAL, left, right)
+from checker.proofs.first_order.sums import Sum, quorum_axiom, sum_axioms
 
 
 @define
@@ -71,12 +67,17 @@ class Signature:
     """The axioms about each symbol, which come from its type or its definition."""
     definitions: dict[Symbol, tuple[tuple[Variable, ...], Formula]] = field(factory=dict)
     """The parameters and the defining formula of each defined symbol."""
+    sums: dict[Symbol, Sum] = field(factory=dict)
+    """The sums, by the symbol of their total."""
+    minima: dict[Symbol | Variable, int] = field(factory=dict)
+    """Lower bounds of integers. That of a generator's variable holds only under the generator's condition."""
 
     def numeral(self, number: int) -> Term:
         """Return the term for an integer constant."""
-        symbol = Symbol(str(number), (), INTEGER)
-        self.numerals[symbol] = number
-        return Apply(symbol)
+        term = linear((), number)
+        assert isinstance(term, Apply)
+        self.numerals[term.symbol] = number
+        return term
 
     def quorum(self, members: Sort, size: str = "") -> tuple[Sort, Symbol]:
         """Return the sort of quorums over a sort, and the membership relation between the two.
@@ -97,8 +98,11 @@ class Signature:
         self.definitions[symbol] = tuple(variables), definition
         self.add_axiom(symbol, forall(variables, definition))
 
-    def axioms(self, formulas: Iterable[Formula]) -> list[Formula]:
-        """Return the axioms for the symbols in the formulas, and transitively for the symbols in those axioms."""
+    def axioms(self, formulas: Iterable[Formula], *, has_arithmetic: bool = False) -> list[Formula]:
+        """Return the axioms for the symbols in the formulas, and transitively for the symbols in those axioms.
+
+        A solver that has arithmetic gets the axioms about sums instead of those about the order.
+        """
         used: dict[Symbol, None] = {}
         axioms: list[Formula] = []
         pending = list(formulas)
@@ -110,6 +114,10 @@ class Signature:
             ):
                 new = [LESS_EQUAL, *(symbol for symbol in new if symbol != LESS_EQUAL)]
             used.update(dict.fromkeys(new))
+            if has_arithmetic:
+                addends = [self.sums[symbol].addend for symbol in new if symbol in self.sums]
+                used.update(dict.fromkeys(addends))
+                new = [symbol for symbol in (*new, *addends) if not meaning(symbol)]
             pending = [axiom for symbol in new for axiom in self._axioms_for(symbol)]
             axioms += pending
         quorums = [symbol for symbol in used if symbol in self.quorums]
@@ -119,7 +127,18 @@ class Signature:
             if symbol.arguments[0] == other.arguments[0]
             and self.quorum_sizes.intersect(self.quorums[symbol], self.quorums[other])
         ]
+        if has_arithmetic:
+            return axioms + self._arithmetic_axioms([self.sums[s] for s in used if s in self.sums], quorums)
         return axioms + self._numeral_axioms(symbol for symbol in used if symbol in self.numerals)
+
+    def _arithmetic_axioms(self, sums: list[Sum], memberships: list[Symbol]) -> list[Formula]:
+        sizes = {Sort(cls.__name__, cls): constant_term(name) for cls, name in self.size_constants.items()}
+        return [*self.quorum_sizes.axioms(), *sum_axioms(sums, sizes)] + [
+            quorum_axiom(part, membership, self.quorums[membership].size_term)
+            for membership in memberships
+            for part in sums
+            if part.is_count and part.sorts == membership.arguments[:1] and part.sorts[0] in sizes
+        ]
 
     def _axioms_for(self, symbol: Symbol) -> list[Formula]:
         if symbol in self.quorums:

@@ -1,6 +1,6 @@
 """Format first-order formulas as SMT-LIB 2, both for Z3 and for exported files.
 
-Every sort is uninterpreted, including the integers, which are described only by axioms.
+The integers are either the solver's own, or one more uninterpreted sort.
 """
 
 from __future__ import annotations
@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from attrs import define, field
 
+from checker.proofs.first_order.integers import INTEGER, Linear, Operator, meaning
 from checker.proofs.first_order.logic import (
     Atom,
     Formula,
@@ -30,6 +31,7 @@ ASSUMED = "assumed: "
 class _Names:
     """Assigns unique SMT-LIB names to sorts, symbols and variables."""
 
+    has_arithmetic: bool
     given: dict[Sort | Symbol | Variable, str] = field(factory=dict)
     taken: dict[str, int] = field(factory=dict)
 
@@ -37,23 +39,29 @@ class _Names:
         if entity not in self.given:
             plain = entity.name.replace("|", "!").replace("\\", "!").replace("?", "x")
             count = self.taken[plain] = self.taken.get(plain, 0) + 1
-            self.given[entity] = f"|{plain}|" if count == 1 else f"|{plain}#{count}|"
+            self.given[entity] = (
+                f"|{plain}#{count}|"  # the suffix also avoids the names of the solver's theories
+            )
         return self.given[entity]
 
 
 def format_smtlib(
-    named: Mapping[str, Formula], others: Sequence[Formula], comments: Iterable[str] = ()
+    named: Mapping[str, Formula],
+    others: Sequence[Formula],
+    comments: Iterable[str] = (),
+    *,
+    has_arithmetic: bool = False,
 ) -> str:
     """Return an SMT-LIB script that checks the satisfiability of the formulas. Free variables become constants.
 
     Each formula in `named` is guarded by a Boolean constant, so that the solver can report an unsat core.
     """
     formulas = [*named.values(), *others]
-    names = _Names()
+    names = _Names(has_arithmetic, {INTEGER: "Int"} if has_arithmetic else {})
     lines = [f"; {line}" for line in comments]
     lines += ["(set-info :status unsat)"] if lines else []
-    lines.append("(set-logic UF)")
-    used = list(symbols(formulas))
+    lines.append("(set-logic ALL)" if has_arithmetic else "(set-logic UF)")
+    used = [symbol for symbol in symbols(formulas) if not (has_arithmetic and meaning(symbol))]
     constants = sort_variables(frozenset().union(*(formula.free for formula in formulas)))
     sorts: dict[Sort, None] = {}
     for symbol in used:
@@ -61,7 +69,7 @@ def format_smtlib(
     sorts.update(dict.fromkeys(entry.sort for entry in constants))
     for formula in formulas:
         sorts.update(dict.fromkeys(_bound_sorts(formula)))
-    lines += [f"(declare-sort {names.of(sort)} 0)" for sort in sorts]
+    lines += [f"(declare-sort {names.of(sort)} 0)" for sort in sorts if sort not in names.given]
     for symbol in used:
         arguments = " ".join(map(names.of, symbol.arguments))
         result = "Bool" if symbol.result is None else names.of(symbol.result)
@@ -88,10 +96,7 @@ def _bound_sorts(formula: Formula) -> Iterable[Sort]:
 def _format_formula(names: _Names, formula: Formula) -> str:
     match formula:
         case Atom(symbol=symbol, arguments=arguments):
-            head = "=" if symbol is None else names.of(symbol)
-            text = (
-                f"({head} {' '.join(_format_term(names, term) for term in arguments)})" if arguments else head
-            )
+            text = _format_application(names, symbol, arguments)
             return text if formula.positive else f"(not {text})"
         case Junction(parts=()):
             return "true" if formula.every else "false"
@@ -103,12 +108,28 @@ def _format_formula(names: _Names, formula: Formula) -> str:
     raise TypeError(formula)
 
 
-def _format_term(names: _Names, term: Term) -> str:
-    if isinstance(term, Variable):
-        return names.of(term)
-    text = names.of(term.symbol)
-    return (
-        f"({text} {' '.join(_format_term(names, argument) for argument in term.arguments)})"
-        if term.arguments
-        else text
-    )
+def _format_application(names: _Names, symbol: Symbol | None, terms: Sequence[Term]) -> str:
+    arguments = [
+        names.of(term)
+        if isinstance(term, Variable)
+        else _format_application(names, term.symbol, term.arguments)
+        for term in terms
+    ]
+    match meaning(symbol) if symbol and names.has_arithmetic else None:
+        case Operator(template):
+            return template.format(*arguments)
+        case Linear(coefficients, constant):
+            addends = [
+                x if c == 1 else f"(* {format_number(c)} {x})"
+                for c, x in zip(coefficients, arguments, strict=True)
+            ]
+            return (
+                f"(+ {' '.join(addends)} {format_number(constant)})" if addends else format_number(constant)
+            )
+    head = "=" if symbol is None else names.of(symbol)
+    return f"({head} {' '.join(arguments)})" if arguments else head
+
+
+def format_number(value: int) -> str:
+    """Format an integer. SMT-LIB has no negative literals."""
+    return str(value) if value >= 0 else f"(- {-value})"

@@ -14,17 +14,29 @@ from attrs import frozen
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.lang.errors import InternalError
-from checker.lang.types import MapType, SetType
-from checker.proofs.first_order.collections import COLLECTIONS, from_generators, generators_of
+from checker.lang.types import SetType
+from checker.proofs.first_order.collections import COLLECTIONS, from_generators
 from checker.proofs.first_order.comparisons import equal, is_subset
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
 from checker.proofs.first_order.free_constants import FreeConstants, contains
-from checker.proofs.first_order.fresh_values import fresh_value
+from checker.proofs.first_order.fresh_values import COLLECTION_TYPES, fresh_value
 from checker.proofs.first_order.iteration import ITERATION
-from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, exists, neg, sort_variables
+from checker.proofs.first_order.logic import (
+    FALSE,
+    TRUE,
+    Formula,
+    Variable,
+    conj,
+    disj,
+    exists,
+    neg,
+    parts,
+    sort_variables,
+)
 from checker.proofs.first_order.scalars import SCALARS
-from checker.proofs.first_order.shapes import every, may_exceed, require_keys, within
+from checker.proofs.first_order.sequences import SEQUENCES
+from checker.proofs.first_order.shapes import every, generators_of, may_exceed, require_keys, within
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.values import (
     CollectionValue,
@@ -35,8 +47,10 @@ from checker.proofs.first_order.values import (
     options,
 )
 
-HANDLERS: dict[type[Expr], Handler] = {**SCALARS, **COLLECTIONS, **ITERATION}
+HANDLERS: dict[type[Expr], Handler] = {**SCALARS, **COLLECTIONS, **SEQUENCES, **ITERATION}
 """The evaluator's handler for each class of IR expression."""
+
+MAX_PATHS = 24
 
 
 @frozen
@@ -93,6 +107,7 @@ class FormulaModel:
             quorum_sizes=free.quorum_sizes, size_constants={sort: name for name, sort in free.sizes.items()}
         )
         self.machine = Evaluator(program, free, self.signature, HANDLERS)
+        self._parameters: set[Variable] = set()
 
     @cached_property
     def state(self) -> Record:
@@ -114,8 +129,7 @@ class FormulaModel:
                 for extended in self._bind_choice(transition, choice, path, scope)
             ]
         steps = []
-        for path, scope in paths:
-            outcome = m.value_under(path, transition.body, scope)
+        for path, outcome in (x for choice in paths for x in self._outcomes(transition.body, *choice)):
             for condition, successor in () if outcome is None else options(outcome):
                 taken = conj((path, condition))
                 if taken != FALSE and not isinstance(successor, NoneValue):
@@ -123,12 +137,44 @@ class FormulaModel:
                     steps.append(Step(taken, expect(Record, successor)))
         return Steps(transition.name, tuple(steps), m.stuck)
 
+    def _outcomes(self, body: Expr, path: Formula, env: Environment) -> list[tuple[Formula, Value | None]]:
+        """Evaluate an action once for each path through its branches, which keeps the successors simple.
+
+        After `MAX_PATHS` paths, the remaining branches are merged.
+        """
+        m = self.machine
+        paths = [list(parts(path))]
+        outcomes: list[tuple[Formula, Value | None]] = []
+
+        def decide(test: Formula) -> Formula:
+            taken = paths[len(outcomes)]
+            for outcome, wanted in ((TRUE, test), (FALSE, neg(test))):
+                if wanted in taken or conj((*taken, neg(wanted))) == FALSE:
+                    return outcome
+            if len(paths) >= MAX_PATHS or self._is_abstract or not test.free <= self._parameters:
+                return test
+            paths.append([*taken, neg(test)])
+            taken.append(test)
+            return TRUE
+
+        merge, m.decide = m.decide, decide
+        try:
+            for taken in paths:
+                before, m.stuck = m.stuck, FALSE
+                value = m.value_under(TRUE, body, env)
+                m.stuck = disj((before, conj((*taken, m.stuck))))
+                outcomes.append((conj(taken), value))
+        finally:
+            m.decide = merge
+        return outcomes
+
     def _bind_choice(
         self, transition: Transition, choice: Choice, path: Formula, env: Environment
     ) -> list[tuple[Formula, Environment]]:
         paths = []
         for generator in self._options(transition, choice, path, env):
             condition = conj((path, generator.condition))
+            self._parameters.update(generator.variables)
             if condition != FALSE:
                 paths.append((condition, {**env, choice.name: generator.value}))
         return paths
@@ -138,7 +184,7 @@ class FormulaModel:
     ) -> Sequence[MemberGenerator]:
         m, name = self.machine, f"{transition.name}({choice.name})"  # cannot clash with a field of the state
         if choice.domain is None:
-            if contains(choice.type, SetType, MapType):
+            if contains(choice.type, *COLLECTION_TYPES):
                 value = fresh_value(m, choice.type, name)
                 return [
                     MemberGenerator((), within(m, choice.type, value) if self._is_abstract else TRUE, value)
@@ -170,7 +216,7 @@ class FormulaModel:
         if transition.fault:
             return FALSE
         if any(
-            choice.subsets or (choice.domain is None and contains(choice.type, SetType, MapType))
+            choice.subsets or (choice.domain is None and contains(choice.type, *COLLECTION_TYPES))
             for choice in transition.choices
         ):
             raise Unsupported(

@@ -76,6 +76,14 @@ class Items:
     items: tuple[Value, ...]
 
 
+@frozen(eq=False)
+class Indexed:
+    """A sequence of unknown length. `at` gives the item at a position, and is unspecified beyond the length."""
+
+    length: Number
+    at: Callable[[Number], Value]
+
+
 @frozen
 class Options:
     """A union value, as guarded cases. Several cases may have the same tag."""
@@ -85,26 +93,31 @@ class Options:
 
 @frozen
 class MemberGenerator:
-    """A generator of collection members: the set `{value for variables if condition}`."""
+    """A generator of collection members: the set `{value for variables if condition}`.
+
+    The value is unspecified where the condition is false. `index` is its position in an ordered sequence.
+    """
 
     variables: tuple[Variable, ...]
     condition: Formula
     value: Value
+    index: Value | None = None
 
 
 @frozen(eq=False)
 class CollectionValue:
-    """A symbolic set, or a sequence of unknown length.
+    """A symbolic set, or a sequence of unknown order.
 
     `generators` describes all its members, with fresh variables on each call. `all_of` names a sort if the
     collection holds exactly that sort's members. `counted` gives a sequence its length, as a set with one
-    member per item; it is None for a set.
+    member per item; it is None for a set. A concatenation keeps its operands in `segments`.
     """
 
     has: Callable[[Value], Formula]
     generators: Callable[[], Sequence[MemberGenerator]]
     all_of: Sort | None = None
     counted: CollectionValue | None = None
+    segments: tuple[Value, ...] = ()
 
 
 @frozen(eq=False)
@@ -137,6 +150,7 @@ Value = (
     | NoneValue
     | Record
     | Items
+    | Indexed
     | Options
     | CollectionValue
     | Table
@@ -178,7 +192,7 @@ def tag(value: Value) -> Any:
             return value.cls
         case NoneValue():
             return type(None)
-        case Items():
+        case Items() | Indexed():
             return tuple
         case CollectionValue():
             return frozenset if value.counted is None else tuple

@@ -7,11 +7,13 @@ answers as those of `checker.proofs.theory`, which encodes the spec independentl
 
 from __future__ import annotations
 
+import operator
 from collections.abc import Iterable, Mapping
 from itertools import combinations, product
 
+from checker.proofs.first_order.integers import INTEGER, LESS_EQUAL, LESSER, QUOTIENT, TIMES, Linear, meaning
 from checker.proofs.first_order.logic import Atom, Formula, Junction, Quantified, Sort, Symbol, Term, Variable
-from checker.proofs.first_order.signature import INTEGER, LESS_EQUAL, NEXT, PRIOR, Signature
+from checker.proofs.first_order.signature import Signature
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 
 Cases = Mapping[int, Lit]
@@ -21,6 +23,11 @@ Environment = dict[Variable, int]
 
 MARGIN = 2
 """How far the integer domain extends beyond the known constants, since a bound variable can be any integer."""
+
+COLLECTIONS = 3
+"""The number of distinct collections that the members of sets may contain."""
+
+OPERATORS = {TIMES: operator.mul, LESSER: min, QUOTIENT: lambda a, b: a // b if b > 0 else 1}
 
 
 class Instance:
@@ -48,6 +55,9 @@ class Instance:
 
     def axioms(self, formulas: Iterable[Formula]) -> Lit:
         """Return the condition that the axioms for the formulas hold, which must be satisfiable."""
+        formulas = list(formulas)
+        for part in self.signature.sums.values():
+            formulas.append(Atom(part.addend, ()))
         return self.circuit.all(self.holds(axiom) for axiom in self.signature.axioms(formulas))
 
     def members(self, sort: Sort) -> range:
@@ -56,7 +66,7 @@ class Instance:
             return self._integers
         if isinstance(sort.of, tuple):
             return range(len(self._quorums_of(sort)))
-        return range(self._sizes[sort.of])
+        return range(COLLECTIONS if isinstance(sort.of, frozenset) else self._sizes[sort.of])
 
     def _quorums_of(self, sort: Sort) -> list[frozenset[int]]:
         if sort not in self._quorums:
@@ -123,14 +133,13 @@ class Instance:
         if isinstance(term, Variable):
             return {env[term]: TRUE} if term in env else self._unknown(term, (), term.sort)
         symbol = term.symbol
-        if symbol in self.signature.numerals:
-            return {self.signature.numerals[symbol]: TRUE}
         if not term.arguments and symbol.result == INTEGER and symbol.name in self._constants:
             return {self._constants[symbol.name]: TRUE}
         arguments = [self._term(one, env) for one in term.arguments]
-        if symbol in (NEXT, PRIOR):
-            step = 1 if symbol == NEXT else -1
-            return {value + step: lit for value, lit in arguments[0].items()}
+        if isinstance(form := meaning(symbol), Linear):
+            return self._add(zip(form.coefficients, arguments, strict=True), form.constant)
+        if symbol in OPERATORS:
+            return self._combine(OPERATORS[symbol], *arguments)
         found: dict[int, Lit] = {}
         for values in product(*arguments):
             given = self.circuit.all(cases[value] for cases, value in zip(arguments, values, strict=True))
@@ -138,12 +147,30 @@ class Instance:
                 found[value] = self.circuit.either(found.get(value, FALSE), self.circuit.both(given, lit))
         return found
 
+    def _add(self, addends, constant=0):
+        total = {constant: TRUE}
+        for factor, cases in addends:
+            total = self._combine(operator.add, total, {factor * value: lit for value, lit in cases.items()})
+        return total
+
+    def _combine(self, operation, left, right):
+        lits = {}
+        for a, b in product(left, right):
+            lits.setdefault(operation(a, b), []).append(self.circuit.both(left[a], right[b]))
+        return {value: self.circuit.any(either) for value, either in lits.items()}
+
     def _unknown(self, one: Symbol | Variable, arguments: tuple[int, ...], sort: Sort) -> dict[int, Lit]:
         """Return the cases of an uninterpreted term, constrained only to have exactly one value."""
         key = (one, arguments)
+        if key not in self._values and (part := self.signature.sums.get(one)):
+            points = product(*map(self.members, part.sorts))
+            self._values[key] = self._add(
+                (1, self._unknown(part.addend, arguments + x, sort)) for x in points
+            )
         if key not in self._values:
             name = f"{one.name}{arguments} {len(self._values)}"
-            members = self.members(sort)
+            is_bit = any(part.is_count and part.addend == one for part in self.signature.sums.values())
+            members = range(2) if is_bit else self.members(sort)
             cases = (
                 {value: self.circuit.variable(f"{name} is {value}") for value in members}
                 if len(members) > 1

@@ -92,7 +92,7 @@ def test_each_claim_gets_its_own_answer_in_turn(monkeypatch: pytest.MonkeyPatch)
 def test_the_first_attempt_that_refutes_is_the_proof(monkeypatch: pytest.MonkeyPatch) -> None:
     """A later one that has begun is ended."""
     script = Script({("b", 0): "unsat", ("c", 0): "unsat"})
-    assert [said(one) for one in answers(monkeypatch, script, ["abc"])] == [("b", 4)]
+    assert [said(one) for one in answers(monkeypatch, script, ["abc"])] == [("b", len(QUICK) + 1)]
     assert (("c", 0) in script.asked, script.open) == (True, set())
 
 

@@ -26,7 +26,6 @@ from checker.lang import (
     one_of,
 )
 from checker.proofs.first_order.efforts import QUICK
-from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.induction import InductionProver
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
@@ -103,11 +102,17 @@ def test_quorums_that_need_not_meet_are_not_taken_to() -> None:
     assert "one_side_wins" not in proved(VoteOfHalves())
 
 
-def test_a_quorum_that_there_may_not_be_has_no_formula() -> None:
-    """Solvers take it that each sort has a member."""
-    found = BothWays(VoteOfTooMany()).claims.unsupported["one_side_wins"]
-    assert isinstance(found, Unsupported)
-    assert "which may exceed the size of the sort" in found.what
+@frozen
+class UnreachableQuorum(VoteOfTooMany):
+    @always
+    def unanimity_is_enough(self, s: Votes) -> bool:
+        return s.yes != self.every(Node) or len(s.yes) >= self.quorum
+
+
+@pytest.mark.slow
+def test_quorum_larger_than_the_sort_is_not_assumed_to_exist() -> None:
+    """Solvers assume that each sort has a member, so such quorums are counted instead."""
+    assert {"one_side_wins", "unanimity_is_enough"} & proved(UnreachableQuorum()) == {"one_side_wins"}
 
 
 @pytest.mark.slow

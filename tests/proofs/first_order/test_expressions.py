@@ -15,7 +15,7 @@ from attrs import evolve
 
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
-from checker.lang.types import FiniteType, MapType, RecordType, SetType, SortType, UnionType
+from checker.lang.types import FiniteType, MapType, RecordType, SeqType, SetType, SortType, UnionType
 from checker.lang.values import number_of
 from checker.proofs.first_order.collections import set_of
 from checker.proofs.first_order.comparisons import equal, select
@@ -26,7 +26,7 @@ from checker.proofs.first_order.logic import Variable, fresh
 from checker.proofs.first_order.scalars import lift
 from checker.proofs.first_order.shapes import sort_of
 from checker.proofs.first_order.transition_formulas import EncodedPredicate, FormulaModel
-from checker.proofs.first_order.values import Record, Table, Value, member, tag_of
+from checker.proofs.first_order.values import Items, Record, Table, Value, member, tag_of
 from checker.proofs.solvers.z3_solver import Z3Solver
 from tests.programs.chance import Chance
 from tests.programs.models import load
@@ -54,6 +54,8 @@ def pinned(m: Evaluator, kind: FiniteType, value: Any, members: dict[Variable, i
             )
         case SetType(item=item):
             return set_of(m, [pinned(m, item, one, members) for one in value])
+        case SeqType(item=item):
+            return Items(tuple(pinned(m, item, one, members) for one in value))
         case MapType(key=key, value=of):
             pairs = [(pinned(m, key, one, members), pinned(m, of, value[one], members)) for one in value]
             return Table(key, lambda at: select(m, [(equal(m, one, at), held) for one, held in pairs]))
@@ -87,6 +89,7 @@ class Twins:
             formulas.same(formulas.state, pinned(formulas.machine, formulas.program.state, state, members))
             for state in states
         ]
+        formulas.signature.numeral(4)  # the grounded integers must cover the positions of a concatenation
         instance = Instance(
             formulas.signature,
             {sort: getattr(model, name) for name, sort in self.free.sizes.items()},
@@ -105,7 +108,7 @@ class Twins:
                         wrong = [
                             -lits[question.holds] if getattr(model, name)(state) else lits[question.holds]
                         ]
-                    except (AssertionError, KeyError):
+                    except (AssertionError, LookupError, ValueError, ZeroDivisionError):
                         wrong = []  # any value is wrong
                     if solver.check([lits[pin], -lits[question.stuck], *wrong]).status != "unsat":
                         yield text
@@ -130,6 +133,32 @@ EXACT = (
     "len([s.votes[n] for n in s.up]) >= 2",
     "len(frozenset(s.votes[n] for n in s.up)) >= 2",
     "len([x for x in {s.round, 1}]) == 2",
+    # Counts as numbers.
+    "len(s.up) in s.slots",
+    "len(s.up) in s.slots.keys()",
+    "len(s.up) in self.every(Small)",
+    "(len(s.up), s.flag) in s.grid",
+    "s.slots[len(s.up)]",
+    "len(s.up | {s.me}) == s.round",
+    "sum(s.small for n in s.up | {s.me}) > 3",
+    "3 * len(s.up) > 2 * self.nodes",
+    # Almost a majority.
+    "2 * (len(s.up) + 1) > self.nodes",
+    "2 * len(s.up) >= self.nodes",
+    "len(s.up) < self.nodes // 2",
+    # Python rounds down.
+    "(s.round - 3) // 2 == -1",
+    "(s.round + 1) % (s.small - 3) == -1",
+    "2 // s.round == 1",
+    # Negative and excessive indices.
+    "s.log[s.round - 2] == 1",
+    "len(s.log[s.round - 3 : s.small - 1]) == 1",
+    "s.log[s.round :] == ()",
+    "max(((x, -i) for i, x in enumerate(s.log)), default=(0, 0))[1] == 0",
+    # Collections inside the members of a set.
+    "any(b.log[:1] == s.log[:1] and s.me in b.voters for b in s.batches)",
+    "all(Batch(b.log[:1], b.voters) in s.batches for b in s.batches)",
+    "len(s.batches) >= 2",
     # Partial operations.
     "s.slots == Map.fill(self.every(Round), s.flag)",
     "s.slots[s.round]",
@@ -139,12 +168,6 @@ EXACT = (
 """Expressions that have a formula."""
 
 REFUSED = (
-    # No formula says whether a count is within bounds.
-    "len(s.up) in s.slots",
-    "len(s.up) in s.slots.keys()",
-    "len(s.up) in self.every(Small)",
-    "(len(s.up), s.flag) in s.grid",
-    "s.slots[len(s.up)]",
     # The bounds are more than their text says.
     "s.round in self.every(Padded)",
     "s.round in self.every(Positive)",
@@ -165,12 +188,15 @@ def test_what_is_easy_to_get_wrong_is_exact_or_refused(tmp_path: Path) -> None:
     assert tuple(twins.questions) == EXACT
 
 
-@pytest.mark.parametrize(("seed", "nodes", "top"), [(0, 3, 3), (1, 1, 1), (2, 4, 2)])
+@pytest.mark.parametrize(
+    ("kind", "seed", "nodes", "top"),
+    [("bool", 0, 3, 3), ("bool", 1, 1, 1), ("bool", 2, 4, 2), ("logs", 3, 2, 2)],
+)
 def test_generated_predicates_have_the_values_of_cpython(
-    seed: int, nodes: int, top: int, tmp_path: Path
+    kind: str, seed: int, nodes: int, top: int, tmp_path: Path
 ) -> None:
     chance = Chance.seeded(seed)
-    expressions = list(dict.fromkeys(expression(chance) for _ in range(80)))
+    expressions = list(dict.fromkeys(expression(chance, kind) for _ in range(80)))
     twins = Twins(expressions, tmp_path)
     assert twins.differences(nodes=nodes, top=top) == set()
     assert len(twins.questions) > 0.7 * len(expressions)
