@@ -31,6 +31,7 @@ from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
+from checker.lang.world import World
 from checker.lang.wrappers import as_written, mark_adapted
 
 T = TypeVar("T")
@@ -334,7 +335,7 @@ class Adapter:
             value = thaw(kind, part, iteration)
             if kind is not self._state:
                 value = value if value is part else seal(value)
-            elif isinstance(self._model, Cluster):
+            elif isinstance(value, World):
                 value = evolve(value, links=seal(value.links))
             values.append(value)
         return values

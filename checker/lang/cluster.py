@@ -450,6 +450,7 @@ class RecordingCluster(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H
         """Return the world with a request added to its history."""
         return w
 
+    @action(when="requests > 0")
     def client_requests(
         self, w: World[N, S, M, T, R, H], node: N, command: C
     ) -> World[N, S, M, T, R, H] | None:
