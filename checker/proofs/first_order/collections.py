@@ -6,6 +6,8 @@ from collections.abc import Callable, Sequence
 from functools import cache
 from typing import Any, cast
 
+from attrs import evolve
+
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.lang.types import FiniteType, MapType, SetType, SortType
@@ -56,13 +58,8 @@ def set_of(m: Evaluator, items: Sequence[Value]) -> CollectionValue:
     )
 
 
-def from_generators(
-    m: Evaluator, generators: Callable[[], Sequence[MemberGenerator]], counted: CollectionValue | None = None
-) -> CollectionValue:
-    """Build a set from generators of the form `{value for variables if condition}`.
-
-    If `counted` is given, the result is a sequence instead.
-    """
+def from_generators(m: Evaluator, generators: Callable[[], Sequence[MemberGenerator]]) -> CollectionValue:
+    """Build a set from generators of the form `{value for variables if condition}`."""
 
     def has(value: Value) -> Formula:
         return disj(
@@ -70,7 +67,20 @@ def from_generators(
             for generator in generators()
         )
 
-    return CollectionValue(has, generators, counted=counted)
+    return CollectionValue(has, generators)
+
+
+def unordered_sequence(m: Evaluator, generators: Callable[[], Sequence[MemberGenerator]]) -> CollectionValue:
+    """Build a sequence whose order is not known."""
+
+    def index_of(item: MemberGenerator) -> MemberGenerator:
+        if item.index is None:
+            raise Unsupported("counting the items of a sequence that may contain duplicates")
+        return evolve(item, value=item.index)
+
+    return evolve(
+        from_generators(m, generators), counted=from_generators(m, lambda: [*map(index_of, generators())])
+    )
 
 
 def members_of(sort: Sort) -> CollectionValue:
@@ -137,6 +147,8 @@ def _set_operation(m: Evaluator, node: nodes.SetOperation, env: Environment) -> 
     )
     if node.operator == "&":
         return _filter(left, right.has)
+    if not right.generators():
+        return left
     without = _filter(left, lambda value: neg(right.has(value)))
     if node.operator == "-":
         return without

@@ -12,7 +12,7 @@ from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
 from checker.lang.types import BagType, IntType, MapType, SetType, TupleType
 from checker.proofs.first_order import numbers
-from checker.proofs.first_order.collections import from_generators
+from checker.proofs.first_order.collections import from_generators, unordered_sequence
 from checker.proofs.first_order.comparisons import by_cases, equal, select
 from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
@@ -63,6 +63,13 @@ class Binding:
     identity: tuple[Value, ...] | None = ()
     ordered: tuple[bool, ...] = ()
 
+    @property
+    def label(self) -> Value | None:
+        """The identity as one value."""
+        if self.identity is None:
+            return None
+        return self.identity[0] if len(self.identity) == 1 else Items(self.identity)
+
 
 def bind_qualifiers(m: Evaluator, qualifiers: Sequence[Qualifier], env: Environment) -> list[Binding]:
     """Return all symbolic bindings of the variables in a list of comprehension clauses."""
@@ -74,7 +81,7 @@ def bind_qualifiers(m: Evaluator, qualifiers: Sequence[Qualifier], env: Environm
             for extended in _extend(m, qualifier, binding)
             if extended.condition != FALSE
         ]
-    if len({binding.ordered for binding in bindings}) > 1:  # avoid comparing an index with an item
+    if len({binding.ordered[1:] for binding in bindings}) > 1:  # avoid comparing an index with an item
         return [evolve(binding, identity=None) for binding in bindings]
     return bindings
 
@@ -105,13 +112,14 @@ def _extend(m: Evaluator, qualifier: Qualifier, binding: Binding) -> list[Bindin
 def _extend_identity(
     before: tuple[Value, ...] | None, domain: Value, item: MemberGenerator
 ) -> tuple[Value, ...] | None:
-    if before is None or (
-        isinstance(domain, CollectionValue)
-        and domain.counted is not None
-        and domain.counted.generators is not domain.generators
-    ):
+    if before is None:
         return None
-    return (*before, cast(Value, item.index) if isinstance(domain, Items | Indexed) else item.value)
+    if isinstance(domain, Table) or (isinstance(domain, CollectionValue) and domain.is_distinct):
+        return (*before, item.value)
+    # Two generators of an outer set may describe the same member, and label its unordered items differently.
+    if item.index is None or (before and isinstance(domain, CollectionValue)):
+        return None
+    return (*before, item.index)
 
 
 def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
@@ -133,13 +141,9 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
     def generators() -> list[MemberGenerator]:
         with m.reevaluating():
             return [
-                MemberGenerator(binding.variables, binding.condition, element)
+                MemberGenerator(binding.variables, binding.condition, element, binding.label)
                 for binding, element in _elements(m, node, env)
             ]
-
-    def choices() -> list[MemberGenerator]:
-        with m.reevaluating():
-            return [_iteration_generator(binding) for binding, _ in _elements(m, node, env)]
 
     if isinstance(node.type, SetType):
         return from_generators(m, generators)
@@ -152,7 +156,7 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
             whole = m.value(domain, env)
             if all(isinstance(case, Items | Indexed) for _, case in options(whole)):
                 return by_cases(m, partial(_map_items, _as_function(m, name, node.element, env)), whole)
-    return from_generators(m, generators, counted=from_generators(m, choices))
+    return unordered_sequence(m, generators)
 
 
 def _map_items(function: Callable[[Value], Value], sequence: Items | Indexed) -> Value:
@@ -188,12 +192,9 @@ def _iteration_generator(binding: Binding) -> MemberGenerator:
 
     Counting iterations instead of elements keeps duplicate elements from being counted only once.
     """
-    identity = binding.identity
-    if identity is None:
+    if binding.label is None:
         raise Unsupported("counting the items of a sequence that may contain duplicates")
-    return MemberGenerator(
-        binding.variables, binding.condition, identity[0] if len(identity) == 1 else Items(identity)
-    )
+    return MemberGenerator(binding.variables, binding.condition, binding.label)
 
 
 def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environment) -> Value:

@@ -111,7 +111,9 @@ def between(signature: Signature, low: Number, high: Number) -> MemberGenerator:
     variable = fresh(INTEGER)
     if (least := min((_minimum(signature, case[1:]) for case in low.cases), default=-inf)) > -inf:
         signature.minima[variable] = int(least)
-    return MemberGenerator((variable,), is_between(signature, low, number(variable), high), number(variable))
+    return MemberGenerator(
+        (variable,), is_between(signature, low, number(variable), high), number(variable), number(variable)
+    )
 
 
 def _minimum(signature: Signature, case: Case) -> float:

@@ -6,7 +6,6 @@ A sequence has one of three representations: `Items` if its length is known, `In
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from functools import partial, reduce
 
 from attrs import evolve
@@ -14,7 +13,7 @@ from attrs import evolve
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.proofs.first_order import numbers
-from checker.proofs.first_order.collections import from_generators
+from checker.proofs.first_order.collections import unordered_sequence
 from checker.proofs.first_order.comparisons import by_cases, select
 from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler
@@ -79,20 +78,14 @@ def _join(m: Evaluator, left: Value, right: Value) -> Value:
 
 
 def _join_unordered(m: Evaluator, segments: tuple[Value, ...]) -> CollectionValue:
-    def positions(segment: Value) -> Sequence[MemberGenerator]:
-        if isinstance(segment, CollectionValue):
-            return (segment.counted or segment).generators()
-        return [numbers.between(m.signature, ZERO, _indexed(m, segment).length)]
-
-    def all_positions() -> list[MemberGenerator]:
+    def items() -> list[MemberGenerator]:
         return [
-            evolve(position, value=Items((number(None, index), position.value)))
-            for index, segment in enumerate(segments)
-            for position in positions(segment)
+            evolve(item, index=item.index and Items((number(None, rank), item.index)))
+            for rank, segment in enumerate(segments)
+            for item in generators_of(m, segment)
         ]
 
-    items = from_generators(m, lambda: [item for segment in segments for item in generators_of(m, segment)])
-    return evolve(items, counted=from_generators(m, all_positions), segments=segments)
+    return evolve(unordered_sequence(m, items), segments=segments)
 
 
 def _from_start(m: Evaluator, index: Number, from_end: Number) -> Number:

@@ -143,7 +143,7 @@ def generators_of(m: Evaluator, collection: Value) -> Sequence[MemberGenerator]:
             return [MemberGenerator((), TRUE, item, number(None, index)) for index, item in enumerate(items)]
         case Indexed(length, at):
             index = numbers.between(m.signature, number(None), length)
-            return [evolve(index, value=at(expect(Number, index.value)), index=index.value)]
+            return [evolve(index, value=at(expect(Number, index.value)))]
         case CollectionValue():
             return collection.generators()
         case Table(key=key):

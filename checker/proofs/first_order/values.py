@@ -95,7 +95,8 @@ class Options:
 class MemberGenerator:
     """A generator of collection members: the set `{value for variables if condition}`.
 
-    The value is unspecified where the condition is false. `index` is its position in an ordered sequence.
+    The value is unspecified where the condition is false. In a sequence, `index` tells equal items apart; it is
+    their position if the order is known.
     """
 
     variables: tuple[Variable, ...]
@@ -118,6 +119,11 @@ class CollectionValue:
     all_of: Sort | None = None
     counted: CollectionValue | None = None
     segments: tuple[Value, ...] = ()
+
+    @property
+    def is_distinct(self) -> bool:
+        """True if no item occurs twice."""
+        return self.counted is None or self.counted.generators is self.generators
 
 
 @frozen(eq=False)

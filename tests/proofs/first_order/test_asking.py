@@ -10,7 +10,7 @@ from attrs import define, field, frozen
 
 from checker.proofs.first_order import query_scheduler
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import ClaimProof, Effort
+from checker.proofs.first_order.efforts import QUICK, ClaimProof, Effort
 from checker.proofs.first_order.query_scheduler import MAX_IN_FLIGHT, NO_PROOF, prove_each
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.session import Session

@@ -133,6 +133,8 @@ EXACT = (
     "len([s.votes[n] for n in s.up]) >= 2",
     "len(frozenset(s.votes[n] for n in s.up)) >= 2",
     "len([x for x in {s.round, 1}]) == 2",
+    "sum(1 for x in (s.leader, *(s.votes[n] for n in s.up if s.flag)) if x == s.leader) > 1",
+    "sum(1 for x in (tuple(0 for n in s.up) if s.flag else s.log) if x == 0) == 2",
     # Counts as numbers.
     "len(s.up) in s.slots",
     "len(s.up) in s.slots.keys()",
