@@ -9,13 +9,14 @@ import attrs
 
 from checker.compiler import build
 from checker.compiler.flavours import DICT, MUTABLE, PLAIN, join_flavoured
-from checker.compiler.ir.nodes import Expr, Fill, Literal, MakeRecord, MakeSet, Stuck
+from checker.compiler.ir.nodes import Expr, Fill, Literal, MakeRecord, MakeSet, Put, Stuck
 from checker.compiler.ir.typing import holds_identity, options
 from checker.compiler.unit import Unit
 from checker.lang.errors import Location
 from checker.lang.introspection import is_plain_class
-from checker.lang.plain import field_names, record_class, text_class
+from checker.lang.plain import ABSENT, field_names, is_partial, record_class, text_class
 from checker.lang.shared import Each
+from checker.lang.type_parts import all_parts
 from checker.lang.types import NOTHING, EnumType, FiniteType, MapType, RecordType, SeqType, SetType
 from checker.lang.values import Map, order
 
@@ -87,14 +88,25 @@ def build_constant(
 
 
 def build_frozen(value: Any, type_: FiniteType) -> Expr:
-    """Build a frozen value. A map with one value for all keys becomes a `Fill`, which names no identity."""
-    if not holds_identity(value):
+    """Build a frozen value. A map becomes a `Fill` if possible, so that it names only the keys that stand out."""
+    if not holds_identity(value) and not any(isinstance(part, MapType) for part in all_parts(type_)):
         return Literal(value, type=type_)
     option = next(option for option in options(type_) if option.fault(value) is None)
-    result: Expr = Stuck("a default names an identity", type=option)
+    result: Expr = (
+        Stuck("a default names an identity", type=option)
+        if holds_identity(value)
+        else Literal(value, type=option)
+    )
     if isinstance(option, RecordType):
         parts = tuple(build_frozen(getattr(value, name), part) for name, part in option.fields)
         result = MakeRecord(parts, type=option)
+    elif isinstance(option, MapType) and is_partial(option):
+        result = Fill(build.absent(option), type=option)
+        for key, item in value.pairs():
+            if item is not ABSENT:
+                result = Put(
+                    result, build_frozen(key, option.key), build_frozen(item, option.value), type=option
+                )
     elif isinstance(value, Map) and isinstance(option, MapType) and len(set(value.values())) == 1:
         result = Fill(build_frozen(next(iter(value.values())), option.value), type=option)
     return build.coerce(result, type_)

@@ -172,9 +172,13 @@ def deduplicate(ctx: Context, pairs: Expr, node: Any) -> Expr:
 
 def merge(ctx: Context, table: Expr, other: Expr, node: Any) -> Expr:
     """Build `{**table, **other}` as a sequence of pairs."""
-    both = ctx.template("a + b", node, a=pairs_of(table), b=pairs_of(other))
+    text = (
+        "[(k, [w for j, w in b if j == k][0] if any(j == k for j, _ in b) else v) for k, v in a] "
+        "+ [(j, w) for j, w in b if not any(k == j for k, _ in a)]"
+    )
+    both = ctx.template(text, node, a=pairs_of(table), b=pairs_of(other))
     marks = (SeqType(BOOL, None, mark_of(part)) for part in (table, other))
-    return from_pairs(deduplicate(ctx, both, node), strongest_mark(*marks))
+    return from_pairs(both, strongest_mark(*marks))
 
 
 def equal(ctx: Context, left: Expr, right: Expr, node: Any) -> Expr:

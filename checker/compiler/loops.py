@@ -48,12 +48,17 @@ from checker.compiler.ir.nodes import (
     Expr,
     Fold,
     For,
+    If,
     Is,
     Item,
+    Length,
+    Let,
     Literal,
     Local,
     Range,
+    Stuck,
 )
+from checker.compiler.ir.traversal import iter_subexpressions
 from checker.compiler.ir.typing import is_open, is_subtype, join, same_type
 from checker.compiler.iteration import Domain, collect, compile_domain, domain_of, has_no_order
 from checker.compiler.join_points import shared_continuation
@@ -79,6 +84,8 @@ MAX_WIDENINGS = 12
 
 MAX_ITERATIONS = 32
 """The number of iterations after which a `while` loop is stuck. Proofs unroll that many, so it is small."""
+
+_ORDER_MATTERS = "the result of the loop depends on the order of a set or dict"
 
 
 @frozen
@@ -547,7 +554,7 @@ def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
         once = evolve(fold, domain=ctx.template(text, node, xs=items, k=order))
         same = (Equal(canonical(old, n), canonical(new, n), type=BOOL) for n in range(len(types)))
         agrees = build.disjunction([build.equal(order, build.number(0)), build.conjunction(same)])
-        stuck = ctx.stuck("the result of the loop depends on the order of a set or dict", node)
+        stuck = ctx.stuck(_ORDER_MATTERS, node)
         step = build.let(new.name, once, build.conditional(agrees, build.make_tuple([new]), stuck))
         orders = ctx.template("range(4 if len(xs) > 2 else min(len(xs), 2))", node, xs=items)
         first = evolve(build.make_tuple(list(fold.initial)), type=fold.type)
@@ -558,3 +565,14 @@ def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
     is_sequence = isinstance(fold.domain.type, SeqType)  # for a dict, the fold ranges over the pairs
     items = dicts.pairs_of(fold.domain) if is_sequence else as_list(ctx, fold.domain, node)
     return ctx.share(items, "items", compare)
+
+
+def without_order_check(node: Expr) -> Expr:
+    """Replace the loop over orders that `_in_any_order` builds by one run. Return any other node unchanged."""
+    match node:
+        case Fold(domain=orders, body=Let(_, Fold() as once, If(other=Stuck(reason)))) if (
+            reason is _ORDER_MATTERS
+        ):
+            items = next(part.collection for part in iter_subexpressions(orders) if isinstance(part, Length))
+            return build.make_tuple([evolve(once, domain=items)])
+    return node

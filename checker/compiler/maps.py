@@ -7,6 +7,7 @@ every key of the type occurs.
 from __future__ import annotations
 
 import ast
+from collections.abc import Iterator
 
 from attrs import evolve
 
@@ -19,6 +20,7 @@ from checker.compiler.ir.nodes import (
     INT,
     BagAdd,
     BagRemove,
+    Coerce,
     Comprehension,
     CountOf,
     Every,
@@ -31,6 +33,7 @@ from checker.compiler.ir.nodes import (
     Keys,
     Literal,
     Local,
+    MakeRecord,
     MakeSeq,
     MakeTuple,
     MapComprehension,
@@ -40,6 +43,7 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Range,
     Where,
+    With,
 )
 from checker.compiler.ir.typing import options
 from checker.compiler.iteration import (
@@ -249,13 +253,30 @@ def _dict_of(ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None) -
     pair = build.make_tuple([key, ctx.require_reusable(value, ctx.at(node))])
     pairs = collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, node)
     loops = [clause for clause in qualifiers if isinstance(clause, For)]
-    if len(loops) == 1 and _has_distinct_keys(loops[0], key):
+    parts = list(_components(key, {q.name: q.value for q in qualifiers if isinstance(q, With)}))
+    if all(any(_has_distinct_keys(loop, part) for part in parts) for loop in loops):
         return dicts.from_pairs(pairs, disorder(pairs.type))
     return dicts.deduplicate(ctx, pairs, node)
 
 
+def _components(key: Expr, definitions: dict[str, Expr]) -> Iterator[Expr]:
+    """Yield expressions whose values can be recovered from a key, so that the key differs whenever one of them does."""
+    match key:
+        case Local(name) if name in definitions:
+            yield from _components(definitions[name], definitions)
+        case MakeTuple(parts) | MakeRecord(parts):
+            for part in parts:
+                yield from _components(part, definitions)
+        case Coerce(value):
+            yield from _components(value, definitions)
+        case _:
+            yield key
+
+
 def _has_distinct_keys(loop: For, key: Expr) -> bool:
     domain = loop.domain
+    if isinstance(domain.type, SeqType) and flavour(domain.type) == DICT and isinstance(key, Item):
+        return key == build.tuple_item(Local(loop.name, type=key.tuple.type), 0)
     if isinstance(domain, MakeSeq) and isinstance(key, Item):
         keys = [build.tuple_item(pair, 0) for pair in domain.items if isinstance(pair, MakeTuple | Literal)]
         literals = {part.value for part in keys if isinstance(part, Literal)}

@@ -68,6 +68,15 @@ class Observed:
         """Return the summary of a part of these values."""
         return self._parts.get(name) or self._parts.setdefault(name, Observed())
 
+    def absorb(self, other: Observed) -> None:
+        """Add another summary."""
+        self.classes |= other.classes
+        self.integers |= other.integers
+        self.strings |= other.strings
+        self.sizes |= other.sizes
+        for name, part in other._parts.items():
+            self.part(name).absorb(part)
+
     def to_json(self) -> list[Any]:
         """Return the summary as JSON data."""
         classes = sorted(map(_name_of, self.classes))
@@ -133,6 +142,14 @@ class Guesses:
     def saturate(self) -> None:
         """Widen integers and sizes to their caps, for an engine that cannot notice when they are outgrown."""
         self._saturated = True
+        self.version += 1
+
+    def absorb(self, other: Guesses) -> None:
+        """Add the values that the same model has produced under other constants."""
+        self.max_integer = max(self.max_integer, other.max_integer)
+        self._max_items = max(self._max_items, other._max_items)
+        for (owner, name), seen in other._places.items():
+            self.at(owner, name).absorb(seen)
         self.version += 1
 
     def observe(self, value: Any, seen: Observed, *, given: bool = False, depth: int = 0) -> None:

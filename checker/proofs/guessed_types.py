@@ -12,7 +12,7 @@ from typing import Any
 
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import SpecError
-from checker.lang.guesses import restart_if_outgrown
+from checker.lang.guesses import Outgrown, restart_if_outgrown
 from checker.lang.model import Model
 
 MISFITS = ("state/wrong-type", "action/outside-parameter")
@@ -43,10 +43,23 @@ def may_be_due_to_guess(declaration: Declaration, error: SpecError) -> bool:
     return has_guesses(declaration) and error.problem.code in MISFITS
 
 
+def share_guesses(declaration: Declaration, other: Declaration) -> None:
+    """Give a declaration's types room for the values of another instance. Raises Outgrown if that changes one."""
+    if declaration.adapter is not None and other.adapter is not None and has_guesses(declaration):
+        declaration.adapter.table.absorb(other.adapter.table)
+        if not declaration.adapter.is_current():
+            raise Outgrown(declaration.adapter.table)
+
+
 @restart_if_outgrown
-def declare_with_caps(model: Model[Any]) -> Declaration:
-    """Declare a model with its guessed integers and sizes at their caps, as a proof for any size has them."""
+def declare_with_caps(model: Model[Any], like: Declaration | None = None) -> Declaration:
+    """Declare a model with its guessed integers and sizes at their caps, as a proof for any size has them.
+
+    Its types also have room for the values of the instance `like`.
+    """
     declaration = declare(model)
     if declaration.adapter is not None and declaration.adapter.guesses:
         declaration.adapter.saturate()
+    if like is not None:
+        share_guesses(declaration, like)
     return declaration

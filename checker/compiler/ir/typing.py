@@ -15,6 +15,7 @@ from checker.lang.types import (
     BagType,
     EnumType,
     FiniteType,
+    Guess,
     IntType,
     MapType,
     RecordType,
@@ -119,7 +120,9 @@ def join_keys(left: FiniteType, right: FiniteType) -> FiniteType:
     """Like `join`, for the keys of a dict, whose integers need bounds. An integer without any takes the other's."""
     match left, right:
         case IntType(low=int(a), high=int(b)), IntType(low=int(c), high=int(d)):
-            return IntType(min(a, c), max(b, d))
+            return IntType(
+                min(a, c), max(b, d), guess=right.guess if left.guess is Guess.NONE else left.guess
+            )
         case IntType(), IntType():
             return right if is_unbounded(left) else left
         case TupleType(items=ours), TupleType(items=theirs) if len(ours) == len(theirs):

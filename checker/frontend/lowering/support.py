@@ -24,7 +24,10 @@ class Inexact(Exception):
 
 def free_key(table: Collection[int]) -> int:
     """Return the lowest natural number that is not a key of the table."""
-    return min(key for key in range(len(table) + 1) if key not in table)
+    if 0 not in table:
+        return 0
+    # The default is never needed, but with it a proof for any size does not have to count the keys.
+    return min((key + 1 for key in table if key + 1 not in table), default=max(table) + 1)
 
 
 def assigned(value: T, is_assigned: bool, name: str) -> T:

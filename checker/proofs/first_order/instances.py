@@ -89,7 +89,9 @@ def _with_each_quorum(
                 evaluate_condition(condition, {**values, **quorums}, _PLACE) for condition in free.conditions
             ):
                 continue
-            instance = declare_with_caps(evolve(cast(Any, declaration.model), **changes, **quorums))
+            instance = declare_with_caps(
+                evolve(cast(Any, declaration.model), **changes, **quorums), declaration
+            )
         except (QuorateError, ValueError):  # outside the type of a constant, or refused by a validator
             continue
         yield instance

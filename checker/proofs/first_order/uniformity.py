@@ -25,7 +25,7 @@ from checker.lang.errors import QuorateError, SpecError
 from checker.lang.types import SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
-from checker.proofs.guessed_types import declare_with_caps
+from checker.proofs.guessed_types import declare_with_caps, share_guesses
 
 IGNORED_FIELDS = ("at", "doc", "text", "sources")
 """The fields that are ignored in the comparison: source locations and source text."""
@@ -41,9 +41,13 @@ SLOW_CONSTRUCTOR_S = 0.5
 
 
 def require_uniform(declaration: Declaration, program: Program, free: FreeConstants) -> None:
-    """Raise SpecError if the program depends on the values of free constants."""
+    """Raise SpecError if the program depends on the values of free constants.
+
+    Both instances get the same guessed types. Raises Outgrown if the model must be declared again for that.
+    """
     _require_independent_constants(declaration.model, free)
     other = _other_instance(declaration, free)
+    share_guesses(declaration, other)
     other_program = compile_model(other)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
         original, variant = getattr(program, part), getattr(other_program, part)
@@ -152,7 +156,7 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
             if name in free
         }
         try:
-            return declare_with_caps(type(model)(**{**values, **other}))
+            return declare_with_caps(type(model)(**{**values, **other}), declaration)
         except Exception as error:  # a spec's constructor may raise anything
             failed = error
     raise SpecError(
