@@ -54,6 +54,7 @@ from checker.lang.types import (
     EnumType,
     FiniteType,
     MapType,
+    RecordType,
     SeqType,
     SetType,
     TupleType,
@@ -283,8 +284,19 @@ def compile_clauses(
             qualifiers.extend(With(local.name, value) for _, local, value in walrus)
             qualifiers.append(Where(compiled.value))
             scope = scope.with_walrus(walrus).assume(compiled.if_true)
+            if compiled.value == build.FALSE:
+                scope = _without_class(ctx, test, scope)
     kept = tuple(q for q in qualifiers if not (isinstance(q, Where) and q.test == build.TRUE))
     return kept, scope, ordered
+
+
+def _without_class(ctx: Context, test: ast.expr, scope: Scope) -> Scope:
+    """Return the scope after a test that always fails. If it tests a record's class, the record has no value there."""
+    match test:
+        case ast.Call(function, [ast.Name(name), _]) if ctx.source.static(function, scope.names) is isinstance:
+            if isinstance(value := scope.lookup(name), Local) and isinstance(value.type, RecordType):
+                return scope.bind(name, ctx.stuck("unreachable code", test))
+    return scope
 
 
 def _check_walrus_targets(
