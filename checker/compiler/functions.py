@@ -30,7 +30,15 @@ from checker.compiler.errors import (
     subset_error,
     unknown_field,
 )
-from checker.compiler.flavours import changeable_classes
+from checker.compiler.flavours import (
+    MUTABLE,
+    PLAIN,
+    UNCHECKED,
+    changeable_classes,
+    disorder,
+    flavour,
+    with_flavour,
+)
 from checker.compiler.heap import ANY, CONSTANT, DRAFT, SEALED, Ref
 from checker.compiler.heap import Place as Position
 from checker.compiler.heap import Source as Origin
@@ -44,6 +52,7 @@ from checker.compiler.sharing import may_hold_twice, sources_of
 from checker.compiler.sources import MISSING, Source
 from checker.compiler.unit import Unit
 from checker.frontend.adapter import HANDLERS
+from checker.frontend.owners import is_user_function
 from checker.lang import source as locations
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Errors, InternalError, Location, QuorateError, SpecError
@@ -51,7 +60,7 @@ from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
 from checker.lang.introspection import signature
 from checker.lang.plain import python_class
-from checker.lang.types import FiniteType, IntType, UnionType
+from checker.lang.types import FiniteType, IntType, SeqType, TupleType, UnionType
 
 MAX_DEPTH = 8
 """The depth to which a recursion is unrolled. A deeper call is stuck."""
@@ -100,13 +109,28 @@ def call_method(
         elif isinstance(member, classmethod):
             raise subset_error("subset/call", f"`{name}` is a class method", "The compiler does not support class methods on a model.",
                           "Remove @classmethod.", ctx.at(node))  # fmt: skip
-        isolated = (
-            ctx.unit.plain and isinstance(ctx.unit.model, Cluster) and name in HANDLERS and after is None
-        )
+        is_handler = isinstance(ctx.unit.model, Cluster) and name in HANDLERS and after is None
         source = ctx.unit.source(member, owner, ctx.at(node))
-        return _compile_call(ctx, Callee(source, receiver, isolated=isolated), node, scope)
+        result = _compile_call(
+            ctx, Callee(source, receiver, isolated=is_handler and ctx.unit.plain), node, scope
+        )
+        is_step = is_handler and name not in ("recover", "remember")
+        if is_step and not ctx.unit.plain and not is_user_function(ctx.source.function):
+            return evolve(result, type=_with_tuple_of_effects(result.type))
+        return result
     candidates = [n for n in dir(type(ctx.unit.model)) if not n.startswith("_")]
     raise unknown_field(name, type(ctx.unit.model).__name__, candidates, ctx.at(node))
+
+
+def _with_tuple_of_effects(step: FiniteType) -> FiniteType:
+    """Return the type of a handler's result as the cluster sees it, which only iterates over a list of effects."""
+    match step:
+        case UnionType(parts):
+            return evolve(step, options=tuple(map(_with_tuple_of_effects, parts)))
+        case TupleType([state, SeqType() as effects]) if flavour(effects) == MUTABLE:
+            # A loop over a set gets the same latitude as a comprehension over it.
+            return TupleType((state, with_flavour(effects, PLAIN, UNCHECKED if disorder(effects) else "")))
+    return step
 
 
 def call_record(

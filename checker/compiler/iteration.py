@@ -293,7 +293,9 @@ def compile_clauses(
 def _without_class(ctx: Context, test: ast.expr, scope: Scope) -> Scope:
     """Return the scope after a test that always fails. If it tests a record's class, the record has no value there."""
     match test:
-        case ast.Call(function, [ast.Name(name), _]) if ctx.source.static(function, scope.names) is isinstance:
+        case ast.Call(function, [ast.Name(name), _]) if (
+            ctx.source.static(function, scope.names) is isinstance
+        ):
             if isinstance(value := scope.lookup(name), Local) and isinstance(value.type, RecordType):
                 return scope.bind(name, ctx.stuck("unreachable code", test))
     return scope
