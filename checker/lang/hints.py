@@ -387,6 +387,8 @@ def extends(new: Any, old: Any) -> bool:
         return True
     if isinstance(old, type) and isinstance(new, type) and not get_args(old) and not get_args(new):
         return is_record_class(old) and issubclass(new, old)
+    if is_record_class(base := get_origin(old)) and is_record_class(new) and not get_args(new):
+        return issubclass(new, base) and type_arguments(new, base) == own_arguments(old)
     if get_origin(new) is None or get_origin(new) is not get_origin(old) or len(members(new)) > 1:
         return False
     pairs = zip(get_args(new), get_args(old), strict=False)
