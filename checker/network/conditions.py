@@ -45,7 +45,7 @@ _ACTIONS: dict[str, tuple[str, ...]] = {
 }
 """The domains of each action's parameters. The other parameters range over their types, which a domain can only restrict."""
 
-_READERS = {"all", "any", "frozenset", "isinstance", "len", "max", "min", "sum"}
+_READERS = {"all", "any", "frozenset", "isinstance", "len", "max", "min", "sum", "super"}
 
 _INTROSPECTION = {"eval", "exec", "__dict__", "__getattribute__"}
 

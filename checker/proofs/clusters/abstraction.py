@@ -176,9 +176,9 @@ def _derive_class(cls: type[Any], precision: Precision, removed: frozenset[str])
     for name, (function, role) in marked_methods(cls).items():
         if role.kind == "always" and len(signature(function).parameters) == 3 and name not in removed:
             members[name + STUTTERING] = _when_stuttering(function)
-    bases = (cls, network[tuple(arguments.values())])
-    if issubclass(cls, RecordingCluster):  # after the network, whose unrestricted actions must record too
-        bases += (cast(Any, RecordingCluster)[tuple(arguments.values())],)
+    # `RecordingCluster` comes last, because the unrestricted requests must be recorded too.
+    layers = dict.fromkeys([network, SentNetwork, *[RecordingCluster] * issubclass(cls, RecordingCluster)])
+    bases = (cls, *(layer[tuple(arguments.values())] for layer in layers))
     derived = types.new_class(cls.__name__, bases, exec_body=lambda namespace: namespace.update(members))
     return cast("type[AnyCluster]", records.frozen(slots=False)(derived))
 

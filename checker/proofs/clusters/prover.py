@@ -73,12 +73,17 @@ class ClusterProver:
         self._model = cast(AnyCluster, request.declaration.model)
         self._goals = [prop.name for prop in request.selected if prop.kind != "sometimes"]
         self._why_not: dict[str, str] = {}
+        self._refusal: SpecError | None = None
         self._searched: list[AnyCluster] = []
 
     def run(self) -> Result:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
         best: tuple[Abstraction, Result] | None = None
         for abstraction, is_last in self._abstractions():
+            if (
+                best is not None and not is_last
+            ):  # without a refutation, only the most precise one may do better
+                continue
             goals = [name for name in self._goals if not self._is_excluded(abstraction, name)]
             while goals and (result := self._attempt(abstraction, goals)) is not None:
                 refuted = {prop.name.removesuffix(STUTTERING) for prop in result.violated}.intersection(goals)
@@ -90,10 +95,16 @@ class ClusterProver:
                     return violation
                 self._why_not |= dict.fromkeys(refuted, self._explain_refutation(abstraction, result))
                 goals = [name for name in goals if name not in refuted and is_last]
-            if self._session.out_of_budget() or (goals and best and set(goals) <= self._proved(best[1])):
+            if (
+                self._refusal
+                or self._session.out_of_budget()
+                or (goals and best and set(goals) <= self._proved(best[1]))
+            ):
                 break
         is_complete = best is not None and self._proved(best[1]).issuperset(self._goals)
         violation = None if is_complete else self._find_real_violation({})
+        if violation is None and best is None and self._refusal is not None:
+            raise self._refusal
         return self._report(best) if violation is None else violation
 
     # -- abstractions --
@@ -140,8 +151,11 @@ class ClusterProver:
             return self._prove(abstraction, goals)
         except SpecError as error:
             if error.problem.code.startswith(("prove/", "subset/")):
-                raise
-            self._why_not |= dict.fromkeys(goals, f"{self._assumptions(abstraction)}, {error.problem.what}")
+                self._refusal = self._refusal or error
+            else:
+                self._why_not |= dict.fromkeys(
+                    goals, f"{self._assumptions(abstraction)}, {error.problem.what}"
+                )
             return None
 
     @restart_if_outgrown
