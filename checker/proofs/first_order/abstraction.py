@@ -74,14 +74,17 @@ def _abstractable(formula: Formula) -> Iterator[Quantified]:
 
 @lru_cache(CACHE_SIZE)
 def _shape(formula: Quantified) -> Shape:
-    parameters = tuple(
-        dict.fromkeys(variable for variable in _variables(formula) if variable in formula.free)
-    )
+    parameters = free_in_order(formula)
     positive = neg(formula) if formula.every else formula
     renaming = {
         variable: Variable(f"about.{index}", variable.sort) for index, variable in enumerate(parameters)
     }
     return substitute(positive, renaming), parameters, not formula.every
+
+
+def free_in_order(formula: Formula) -> tuple[Variable, ...]:
+    """Return the free variables of a formula in order of first occurrence."""
+    return tuple(dict.fromkeys(variable for variable in _variables(formula) if variable in formula.free))
 
 
 def _variables(formula: Formula) -> Iterator[Variable]:

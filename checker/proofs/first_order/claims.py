@@ -9,6 +9,7 @@ identical, and no claim is needed.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 
 from attrs import frozen
 
@@ -95,7 +96,9 @@ class Claims:
             self._after = after, {}
         cache = self._after[1]
         if name not in cache:
-            cache[name] = conj((before, self.model.encode(self.predicates[name], after).holds))
+            cache[name] = before
+            with suppress(Unsupported):  # a weaker hypothesis is sound
+                cache[name] = conj((before, self.model.encode(self.predicates[name], after).holds))
         return cache[name]
 
     def holds_in_state(self, name: str) -> Claim:

@@ -21,12 +21,17 @@ from checker.proofs.first_order.shifting import add_shifted_copies
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.simplification import simplify
 from checker.proofs.first_order.smtlib import ASSUMED, format_smtlib
+from checker.proofs.first_order.triggers import ground_terms, skolemise
 
-Encoding = Literal["relations", "functions", "repeated", "integers"]
+Encoding = Literal["relations", "functions", "repeated", "integers", "triggers"]
 """How state functions are encoded (see `relations`). "repeated" also abstracts repeated subformulas into relations.
 
-"integers" keeps the functions, and uses the solver's arithmetic. Every other encoding is an abstraction of it.
+"integers" keeps the functions, and uses the solver's arithmetic. So does "triggers", which also says how to
+instantiate each quantifier.
 """
+
+EXACT: tuple[Encoding, ...] = ("integers", "triggers")
+"""The encodings of which all others are abstractions."""
 
 
 @frozen
@@ -52,19 +57,28 @@ class Condition:
         The result is empty for the "repeated" encoding if no subformula is repeated, and for an encoding without
         arithmetic if the claim needs it.
         """
-        if encoding != "integers" and any(map(is_arithmetic, symbols([self.claim.violation]))):
+        if encoding not in EXACT and any(map(is_arithmetic, symbols([self.claim.violation]))):
             return ""
         assumed, others = self._formulas(signature, encoding)
         if not assumed and not others:
             return ""
         return format_smtlib(
-            dict(zip(self.assumed, assumed, strict=True)), others, has_arithmetic=encoding == "integers"
+            dict(zip(self.assumed, assumed, strict=True)),
+            others,
+            has_arithmetic=encoding in EXACT,
+            has_triggers=encoding == "triggers",
         )
 
     def evidence(self, signature: Signature, encoding: Encoding, comments: Sequence[str]) -> str:
         """Return the query as a standalone SMT-LIB 2 file, with the assumptions asserted directly."""
         assumed, others = self._formulas(signature, encoding)
-        return format_smtlib({}, [*assumed, *others], comments, has_arithmetic=encoding == "integers")
+        return format_smtlib(
+            {},
+            [*assumed, *others],
+            comments,
+            has_arithmetic=encoding in EXACT,
+            has_triggers=encoding == "triggers",
+        )
 
     def _formulas(self, signature: Signature, encoding: Encoding) -> tuple[list[Formula], list[Formula]]:
         """Return the encoded assumptions, and the remaining formulas including the axioms."""
@@ -76,12 +90,15 @@ class Condition:
         shared = frozenset().union(*(assumption.free for assumption in assumed))
         formulas = [*assumed, *simplify(others, shared)] if formulas else []
         formulas = instantiate_definitions(signature, formulas)
-        formulas += signature.axioms(formulas, has_arithmetic=encoding == "integers")
-        if encoding == "integers":
-            formulas = [add_shifted_copies(formula) for formula in formulas]
-        elif encoding != "functions":
+        formulas += signature.axioms(formulas, has_arithmetic=encoding in EXACT)
+        if encoding == "triggers":
+            formulas = [skolemise(add_shifted_copies(formula)) for formula in formulas]
+            formulas += [atom for formula in formulas for atom in ground_terms(formula)]
+        elif encoding in ("relations", "repeated"):
             formulas = as_relations(formulas)
-        return formulas[:count], [part for formula in formulas[count:] for part in parts(formula)]
+        return formulas[:count], list(
+            dict.fromkeys(part for formula in formulas[count:] for part in parts(formula))
+        )
 
     def restrict_to(self, names: frozenset[str]) -> Condition:
         """Return the same condition with only the named assumptions."""

@@ -27,6 +27,7 @@ SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 """Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
 QUICK = (
+    Effort("triggers", SOON),
     Effort("integers", SHORT),
     Effort("repeated", SHORT),
     Effort("relations", SOON),
@@ -36,6 +37,7 @@ QUICK = (
 
 FIRST = (
     *QUICK,
+    Effort("triggers", LAST, 1),
     Effort("integers", LATER, 1),
     Effort("functions", SOON),
     Effort("relations", LATER, 2),
@@ -45,6 +47,7 @@ FIRST = (
 
 MORE = (
     *FIRST,
+    *(Effort("triggers", LAST, seed) for seed in range(2, 5)),
     *(Effort("integers", LATER, seed) for seed in range(2, 5)),
     Effort("integers", LAST, 5),
     *(Effort("relations", LATER, seed) for seed in range(6, 12)),
@@ -68,9 +71,12 @@ class ClaimProof:
 def schedule_attempts(conditions: int, efforts: Sequence[Effort]) -> list[tuple[Effort, int]]:
     """Return the (effort, condition index) pairs in the order in which to try them.
 
-    The first condition is the most promising, so it gets all the quick attempts before the others get any.
+    The first condition is the most promising, so it gets all the quick attempts before the others get any. Only the
+    last, which assumes everything, comes in between: needless hypotheses do little harm to triggers.
     """
     several = conditions > 1 and len(efforts) > len(QUICK)
     first = [(effort, 0) for effort in efforts[: len(QUICK)]] if several else []
+    if efforts[0].encoding == "triggers":
+        first[:0] = [(efforts[0], 0), (efforts[0], conditions - 1)]
     rest = [(effort, index) for effort in efforts for index in range(conditions)]
     return list(dict.fromkeys((*first, *rest)))

@@ -10,15 +10,15 @@ These measures keep the queries small:
   as an induction hypothesis.
 - A claim about a step property may assume the invariant in both states.
 - Hypotheses with quantifier alternation are added only if the simpler ones are not enough.
-- The unsat core of the same claim at a fixed size is tried first.
+- The unsat core of the same claim at a fixed size is tried first, or else those of the conjunct's earlier claims.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Generator, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Generator, Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from itertools import islice
 
 from attrs import define, field
@@ -213,20 +213,24 @@ class InductionProver:
 
     def _prove_inductive(self, result: InductionResult, name: str, actions: Sequence[str]) -> None:
         """Prove all claims of a conjunct for the given actions, and drop the conjunct at the first failure."""
-        queries_for = cache(partial(self._queries, result, name))
-        with closing(
-            self._prove_each(
-                (entry for action in actions for entry in queries_for(action)[0]), self._current_efforts
-            )
-        ) as answers:
+        claims_for = cache(partial(self._encode_claims, name))
+        useful = {name}
+        # Each query is built when its turn comes, and so starts with the hypotheses that earlier ones needed.
+        pending = (
+            self._conditions(result, claim, guess=self.guesses.get((name, action), useful))
+            for action in actions
+            for claim in claims_for(action)[0]
+        )
+        with closing(self._prove_each(pending, self._current_efforts)) as answers:
             for action in actions:
                 started, proved = self.session.seconds, []
-                queries, reason = queries_for(action)
+                queries, reason = claims_for(action)
                 for answer in islice(answers, len(queries)):
                     if isinstance(answer, str):
                         reason = answer
                         break
                     proved.append(answer)
+                    useful.update(answer.condition.assumed)
                 if reason or len(proved) != len(queries):
                     self._give_up(result, name, action, reason, self.session.seconds - started)
                     return
@@ -239,13 +243,10 @@ class InductionProver:
         result.undecided[name] = f"{action or 'the initial states'}: {reason}"
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
-    def _queries(self, result: InductionResult, name: str, action: str) -> tuple[list[list[Condition]], str]:
-        """Return the solver queries for one conjunct and action, and an error message if they cannot be encoded.
-
-        Each claim has a list of alternative queries, any one of which proves it.
-        """
+    def _encode_claims(self, name: str, action: str) -> tuple[list[Claim], str]:
+        """Return the claims for one conjunct and action, and an error message if they cannot be encoded."""
         try:
-            return [self._conditions(result, claim) for claim in self._claims(name, action)], ""
+            return list(self._claims(name, action)), ""
         except Unsupported as error:
             return [], f"{error} is not supported in a proof for any size"
 
@@ -259,7 +260,9 @@ class InductionProver:
             return self.claims.initially(name)
         return self.claims.no_deadlock() if name == DEADLOCK else self.claims.preserved(name, action)
 
-    def _conditions(self, result: InductionResult, claim: Claim, without: str = "") -> list[Condition]:
+    def _conditions(
+        self, result: InductionResult, claim: Claim, without: str = "", guess: Container[str] | None = None
+    ) -> list[Condition]:
         """Return alternative verification conditions for a claim, the most promising first. Any one of them
         proves it.
 
@@ -280,9 +283,12 @@ class InductionProver:
         is_state_claim = claim.action == EVERY_STATE and claim.conjunct != DEADLOCK
         boundary = [] if is_state_claim else self._boundary
         conditions = []
-        guess = self.guesses.get((claim.conjunct, claim.action))
         if guess is not None and claim.after is None and not without:
-            hypotheses = {name: self.claims.hypothesis(name) for name in result.invariant if name in guess}
+            hypotheses = {
+                name: self.claims.hypothesis(name)
+                for name in result.invariant
+                if name in guess and name in self.claims.pre_state
+            }
             conditions = [Condition(claim, hypotheses, boundary)]
         if uses_derived:  # derived properties are the most concise hypotheses
             hypotheses = {name: formula for name, formula in assumed.items() if name in result.derived}
@@ -321,6 +327,7 @@ class InductionProver:
         result.exceeded_guess = next((text for text, name in exceeded.items() if name in guessed), "")
 
 
+@lru_cache(1000)
 def _alternation_depth(formula: Formula, universal: bool = True) -> int:
     """Return the number of quantifier alternations in a formula. Each one makes it harder for a solver to use."""
     if isinstance(formula, Junction):

@@ -39,6 +39,7 @@ from checker.proofs.first_order.values import (
     Indexed,
     Items,
     MemberGenerator,
+    Number,
     Size,
     Table,
     Value,
@@ -257,7 +258,7 @@ def _sum(m: Evaluator, qualifiers: Sequence[Qualifier], body: Expr, env: Environ
     return sum_over(m, [(_iteration_generator(binding), value) for binding, value in addends])
 
 
-PROBE = Variable("value", INTEGER)
+PROBE, BEST = Variable("value", INTEGER), Variable("best", INTEGER)
 
 
 def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
@@ -268,34 +269,40 @@ def _min_or_max(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
         value = m.value_under(binding.condition, node.body, binding.env, binding.variables)
         if value is not None:
             candidates.append((binding, value.items if isinstance(value, Items) else (value,)))
-    non_empty = [exists(binding.variables, binding.condition) for binding, _ in candidates]
     if not isinstance(node.body.type, IntType | TupleType):
         raise Unsupported(f"the {node.which} of values of type `{node.body.type}`")
+    non_empty = disj(exists(binding.variables, binding.condition) for binding, _ in candidates)
+    default = None if node.default is None else m.value(node.default, env)
+    if default is None:
+        m.fail(neg(non_empty))
+    is_default = equal(m, default, number(PROBE)) if isinstance(default, Number) else TRUE
     best: list[Value] = []
     for _ in node.body.type.items if isinstance(node.body.type, TupleType) else [node.body.type]:
         is_value = []
         for binding, parts in candidates:
             ties = [equal(m, as_number(m, a), b) for a, b in zip(parts, [*best, number(PROBE)], strict=False)]
             is_value.append(exists(binding.variables, conj((binding.condition, *ties))))
-        best.append(number(_extreme_of(m, node.which, disj(is_value))))
+        best.append(number(_extreme_of(m, node.which, disj(is_value), is_default)))
     extreme = Items(tuple(best)) if isinstance(node.body.type, TupleType) else best[0]
-    if node.default is None:
-        m.fail(neg(disj(non_empty)))
+    if default is None or (isinstance(default, Number) and isinstance(extreme, Number)):
         return extreme
-    default = m.value(node.default, env)
-    return select(m, [(disj(non_empty), extreme), (neg(disj(non_empty)), default)])
+    return select(m, [(non_empty, extreme), (neg(non_empty), default)])
 
 
-def _extreme_of(m: Evaluator, which: str, is_value: Formula) -> Apply:
-    """Return a term for the minimum or maximum of the set `{PROBE | is_value}`. It is unspecified for an empty set."""
-    arguments, parameters, definition = parameterise(is_value, [PROBE])
+def _extreme_of(m: Evaluator, which: str, is_value: Formula, is_default: Formula) -> Apply:
+    """Return a term for the minimum or maximum of `{PROBE | is_value}`, or else for a `PROBE` that `is_default`."""
+    order = (number(PROBE), number(BEST)) if which == "max" else (number(BEST), number(PROBE))
+    is_extreme = forall((PROBE,), implies(is_value, less_equal(m, *order)))
+    # Outside the guards of the expression, no case of the default may apply.
+    falls_back = implies(exists((PROBE,), is_default), substitute(is_default, {PROBE: BEST}))
+    is_best = disj((
+        conj((substitute(is_value, {PROBE: BEST}), is_extreme)),
+        conj((neg(exists((PROBE,), is_value)), falls_back)),
+    ))  # fmt: skip
+    arguments, parameters, definition = parameterise(is_best, [BEST])
     symbol = Symbol(which, tuple(variable.sort for variable in parameters), INTEGER, (definition,))
     if symbol not in m.signature.symbol_axioms:
-        best = Apply(symbol, parameters)
-        order = (number(PROBE), number(best)) if which == "max" else (number(best), number(PROBE))
-        extreme = forall((PROBE,), implies(definition, less_equal(m, *order)))
-        axiom = implies(exists((PROBE,), definition), conj((substitute(definition, {PROBE: best}), extreme)))
-        m.signature.define(symbol, parameters, axiom)
+        m.signature.define(symbol, parameters, substitute(definition, {BEST: Apply(symbol, parameters)}))
     return Apply(symbol, arguments)
 
 

@@ -12,7 +12,7 @@ from collections.abc import Generator, Iterable, Iterator, Sequence
 
 from attrs import frozen
 
-from checker.proofs.first_order.conditions import Condition, Encoding
+from checker.proofs.first_order.conditions import EXACT, Condition, Encoding
 from checker.proofs.first_order.efforts import ClaimProof, Effort, schedule_attempts
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.smtlib import ASSUMED
@@ -126,7 +126,7 @@ class _Search:
             return []
         effort, index = self._schedule.popleft()
         key, condition = (index, effort.encoding), self._conditions[index]
-        if (index, "integers") in self._satisfiable:
+        if any((index, encoding) in self._satisfiable for encoding in EXACT):
             self._satisfiable.add(key)
         elif key not in self._texts:
             self._texts[key] = condition.text(self._signature, effort.encoding)
@@ -140,6 +140,7 @@ class _Search:
             condition.names,
             steps=effort.steps,
             seed=session.seed + effort.seed,
+            model_based=effort.encoding != "triggers",
             memory_mb=session.memory_mb,
             timeout_s=session.seconds_left(session.query_timeout_s),
             stopped=session.stopped,

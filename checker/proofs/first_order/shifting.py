@@ -14,7 +14,6 @@ from checker.proofs.first_order.fresh_values import ITEM
 from checker.proofs.first_order.integers import expand, linear
 from checker.proofs.first_order.logic import (
     Apply,
-    Atom,
     Formula,
     Junction,
     Quantified,
@@ -27,6 +26,7 @@ from checker.proofs.first_order.logic import (
     open_quantifier,
     substitute,
 )
+from checker.proofs.first_order.triggers import applications
 
 MAX_COPIES = 2
 
@@ -58,16 +58,6 @@ def add_shifted_copies(formula: Formula) -> Formula:
     return conj(forall(variables, copy) for copy in (body, *copies))
 
 
-def _positions(part: Formula | Term) -> Iterator[Term]:
+def _positions(part: Formula) -> Iterator[Term]:
     """Yield the arguments of the symbols that describe the items of sequences."""
-    match part:
-        case Junction(parts=parts):
-            for inner in parts:
-                yield from _positions(inner)
-        case Quantified(body=body):
-            yield from _positions(body)
-        case Atom(symbol, arguments) | Apply(symbol, arguments):
-            if symbol is not None and ITEM in symbol.name:
-                yield from arguments
-            for argument in arguments:
-                yield from _positions(argument)
+    return (x for term in applications(part) if ITEM in term.symbol.name for x in term.arguments)

@@ -20,8 +20,8 @@ from checker.proofs.first_order.logic import (
     Term,
     Variable,
     sort_variables,
-    symbols,
 )
+from checker.proofs.first_order.triggers import triggers_of, weight_of
 
 ASSUMED = "assumed: "
 """Prefix of the Boolean constant that guards an assumption. It avoids clashes with other symbols."""
@@ -32,6 +32,7 @@ class _Names:
     """Assigns unique SMT-LIB names to sorts, symbols and variables."""
 
     has_arithmetic: bool
+    has_triggers: bool
     given: dict[Sort | Symbol | Variable, str] = field(factory=dict)
     taken: dict[str, int] = field(factory=dict)
 
@@ -51,46 +52,33 @@ def format_smtlib(
     comments: Iterable[str] = (),
     *,
     has_arithmetic: bool = False,
+    has_triggers: bool = False,
 ) -> str:
     """Return an SMT-LIB script that checks the satisfiability of the formulas. Free variables become constants.
 
     Each formula in `named` is guarded by a Boolean constant, so that the solver can report an unsat core.
     """
     formulas = [*named.values(), *others]
-    names = _Names(has_arithmetic, {INTEGER: "Int"} if has_arithmetic else {})
+    names = _Names(has_arithmetic, has_triggers, {INTEGER: "Int"} if has_arithmetic else {})
     lines = [f"; {line}" for line in comments]
     lines += ["(set-info :status unsat)"] if lines else []
     lines.append("(set-logic ALL)" if has_arithmetic else "(set-logic UF)")
-    used = [symbol for symbol in symbols(formulas) if not (has_arithmetic and meaning(symbol))]
+    assertions = [f"(=> |{ASSUMED}{name}| {_format_formula(names, entry)})" for name, entry in named.items()]
+    assertions += [_format_formula(names, formula) for formula in others]
     constants = sort_variables(frozenset().union(*(formula.free for formula in formulas)))
-    sorts: dict[Sort, None] = {}
-    for symbol in used:
-        sorts.update(dict.fromkeys((*symbol.arguments, *([symbol.result] if symbol.result else []))))
-    sorts.update(dict.fromkeys(entry.sort for entry in constants))
-    for formula in formulas:
-        sorts.update(dict.fromkeys(_bound_sorts(formula)))
-    lines += [f"(declare-sort {names.of(sort)} 0)" for sort in sorts if sort not in names.given]
-    for symbol in used:
-        arguments = " ".join(map(names.of, symbol.arguments))
-        result = "Bool" if symbol.result is None else names.of(symbol.result)
-        lines.append(f"(declare-fun {names.of(symbol)} ({arguments}) {result})")
-    lines += [f"(declare-fun {names.of(entry)} () {names.of(entry.sort)})" for entry in constants]
-    lines += [f"(declare-fun |{ASSUMED}{name}| () Bool)" for name in named]
-    lines += [
-        f"(assert (=> |{ASSUMED}{name}| {_format_formula(names, entry)}))" for name, entry in named.items()
+    declarations = [
+        f"{names.of(symbol)} ({' '.join(map(names.of, symbol.arguments))}) "
+        + ("Bool" if symbol.result is None else names.of(symbol.result))
+        for symbol in list(names.given)
+        if isinstance(symbol, Symbol)
     ]
-    lines += [f"(assert {_format_formula(names, formula)})" for formula in others]
+    declarations += [f"{names.of(constant)} () {names.of(constant.sort)}" for constant in constants]
+    declarations += [f"|{ASSUMED}{name}| () Bool" for name in named]
+    sorts = [name for sort, name in names.given.items() if isinstance(sort, Sort) and name != "Int"]
+    lines += [f"(declare-sort {name} 0)" for name in sorts]
+    lines += [f"(declare-fun {declaration})" for declaration in declarations]
+    lines += [f"(assert {assertion})" for assertion in assertions]
     return "\n".join([*lines, "(check-sat)", ""])
-
-
-def _bound_sorts(formula: Formula) -> Iterable[Sort]:
-    match formula:
-        case Junction(parts=parts):
-            for part in parts:
-                yield from _bound_sorts(part)
-        case Quantified(variables=variables, body=body):
-            yield from (variable.sort for variable in variables)
-            yield from _bound_sorts(body)
 
 
 def _format_formula(names: _Names, formula: Formula) -> str:
@@ -104,7 +92,14 @@ def _format_formula(names: _Names, formula: Formula) -> str:
             return f"({'and' if formula.every else 'or'} {' '.join(_format_formula(names, part) for part in parts)})"
         case Quantified(variables=variables):
             bound = " ".join(f"({names.of(term)} {names.of(term.sort)})" for term in variables)
-            return f"({'forall' if formula.every else 'exists'} ({bound}) {_format_formula(names, formula.body)})"
+            body = _format_formula(names, formula.body)
+            if names.has_triggers:
+                triggers = (
+                    " ".join(_format_application(names, term.symbol, term.arguments) for term in trigger)
+                    for trigger in triggers_of(formula)
+                )
+                body = f"(! {body} :weight {weight_of(formula)} {' '.join(f':pattern ({terms})' for terms in triggers)})"
+            return f"({'forall' if formula.every else 'exists'} ({bound}) {body})"
     raise TypeError(formula)
 
 

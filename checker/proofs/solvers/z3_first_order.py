@@ -35,7 +35,8 @@ class FirstOrderQuery:
     """A query that Z3 starts solving at once, in its own thread and context, until `answer` or `close` is called.
 
     The query asks whether the assertions in `text` are satisfiable when the Boolean constants named in
-    `assumed` are true. The answer is "unknown" if Z3 exceeds `steps` or the timeout.
+    `assumed` are true. The answer is "unknown" if Z3 exceeds `steps` or the timeout. Without `model_based`,
+    Z3 instantiates quantifiers only by their triggers, and gives up once none matches.
     """
 
     def __init__(
@@ -45,6 +46,7 @@ class FirstOrderQuery:
         *,
         steps: int,
         seed: int = 0,
+        model_based: bool = True,
         memory_mb: int = 4000,
         timeout_s: float | None = None,
         stopped: Callable[[], bool] | None = None,
@@ -61,7 +63,10 @@ class FirstOrderQuery:
         self._refused: FirstOrderAnswer | None = None
         try:
             _set_options(
-                z3, context, self._solver, {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb}
+                z3,
+                context,
+                self._solver,
+                {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb, "mbqi": model_based},
             )
             z3.solver_from_string(context, self._solver, text.encode())
             z3.raise_error(context)
