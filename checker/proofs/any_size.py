@@ -1,8 +1,9 @@
 """Proves properties for every size of a model: `quorate prove --any-size`.
 
-1. The finite-instance prover runs first, with the model's own constants. A counterexample found there is the
-result. Lemma inference, if requested, also happens there.
-2. Whatever it proves is then attempted for all sizes in first-order logic (`checker.proofs.first_order`).
+1. The lemma search looks for lemmas that hold at several sizes. If the spec has lemmas, they are tried alone first.
+2. The finite-instance prover runs with the model's own constants. A counterexample found there is the result.
+Whatever it proves is then attempted for all sizes in first-order logic (`checker.proofs.first_order`). It only
+advises: if its circuit is too large, everything is attempted.
 3. For the remaining properties, the finite-instance prover tries other sizes. A counterexample found there is
 the result. Otherwise the verdict is `unknown`, with the sizes for which the property holds.
 4. The proved properties are cross-checked by searching two larger instances (`checker.proofs.cross_check`).
@@ -13,7 +14,8 @@ Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from pathlib import Path
 
 from attrs import evolve, frozen
@@ -21,22 +23,25 @@ from attrs import evolve, frozen
 from checker.compiler.compile_model import compile_model
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
+from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import FAIRNESS, Declaration
 from checker.lang.errors import InternalError
-from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, proof_of
-from checker.proofs.attempt import Plan
+from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, program_of, proof_of
+from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evidence import recheck_conditions, write_conditions
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
 from checker.proofs.first_order.induction import InductionProver, InductionResult
-from checker.proofs.first_order.instances import small_instances
+from checker.proofs.first_order.instances import SmallInstance, small_instances
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
+from checker.proofs.lemmas.search import LemmaFinder
 from checker.proofs.session import Session
 from checker.proofs.solvers.z3_library import version
+from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.verdicts import overall
 from checker.result.proof import WELL_DEFINED, Obligation
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
@@ -50,7 +55,13 @@ RECHECK_S = 10.0
 INSTANCE_S = 15.0
 """Time limit for each additional instance. Large instances of some models take hours."""
 
-ONE_SIZE = Plan("induction", None, find_lemmas=False)
+LEMMAS_S = 120.0
+"""Time limit for the lemma search, unless it was requested."""
+
+MAX_GATES = 300_000
+"""An instance with a larger circuit is left to the first-order prover."""
+
+ONE_SIZE = Plan("induction", None, find_lemmas=False, max_gates=MAX_GATES)
 
 
 def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
@@ -60,15 +71,50 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     try:
         session.begin("formulas for any size")
         claims, free = claims_of(request)
-        plan = evolve(ONE_SIZE, find_lemmas=bool(request.plan.find_lemmas))
-        small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
-        if _has_violation(small):
-            return small
-        for lemma in attempt.lemmas.found:  # inferred lemmas must be proved for any size too
-            claims.add(lemma.predicate)
-        return _AnySize(request, session, claims, free, small, attempt.rests_on).result()
+        if not request.plan.infers_lemmas:
+            return _prove_with(LemmaSearch(), request, session, claims, free).result()
+        first = None
+        if request.declaration.lemmas:
+            first = _prove_with(LemmaSearch(), request, session, claims, free)
+            if _has_violation(first.small) or not first.undecided or session.out_of_budget():
+                return first.result()
+        search = _search_lemmas(request, session, free)
+        if first is not None and not search.found and not search.failures:
+            return first.result()
+        return _prove_with(search, request, session, claims, free).result()
     finally:
         sys.setrecursionlimit(limit)
+
+
+def _goals(request: ProofRequest) -> list[str]:
+    return [prop.name for prop in request.selected if prop.kind != "sometimes"] + [
+        DEADLOCK
+    ] * request.deadlock
+
+
+def _search_lemmas(request: ProofRequest, session: Session, free: FreeConstants) -> LemmaSearch:
+    """Search for lemmas, unless a sampled state violates a property, which ends the proof anyway."""
+    goals = _goals(request)
+    try:
+        with LemmaFinder(request.declaration, program_of(request), goals, session, free, MAX_GATES) as finder:
+            if finder.refuted([WELL_DEFINED, *goals]):
+                return LemmaSearch(is_refuted=True)
+            return finder.run(goals, None if request.plan.find_lemmas else LEMMAS_S)
+    except (TooLarge, OutOfBudget) as error:
+        return LemmaSearch(stopped=stop_reason_for(error))
+
+
+def _prove_with(
+    search: LemmaSearch, request: ProofRequest, session: Session, claims: Claims, free: FreeConstants
+) -> _AnySize:
+    """Run the finite-instance prover with the inferred lemmas, and prepare the proof for any size."""
+    plan = evolve(ONE_SIZE, inferred=search, is_advisory=not search.is_refuted)
+    if search.is_narrowed and set(_goals(request)) <= set(search.proved):
+        plan = evolve(plan, max_gates=0)  # sets of wide integers are slow, and the search has already advised
+    small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
+    for lemma in search.found:
+        claims.add(lemma.predicate)
+    return _AnySize(request, session, claims, free, small, attempt)
 
 
 def _has_violation(result: Result) -> bool:
@@ -113,23 +159,37 @@ class _AnySize:
     claims: Claims
     free: FreeConstants
     small: Result
-    rests_on: Mapping[tuple[str, str], frozenset[str]]
-    """The hypotheses that each obligation needed at a fixed size. The proof for any size tries them first."""
+    attempt: Attempt
 
-    def result(self) -> Result:
-        """Return the result for all sizes, or the result for an instance that violates a property."""
-        assert self.small.proof is not None
+    @cached_property
+    def induction(self) -> InductionResult:
+        """The first-order proof. For each obligation it first tries the hypotheses that a fixed size needed."""
         self.session.obligations = []
-        names = self._candidates(self.small.proof.invariant)
-        goals = [prop.name for prop in self.small.properties if prop.name in names and prop.kind != "lemma"]
-        inductor = InductionProver(self.claims, self.session, guesses=self.rests_on)
+        everything = [*self.claims.pre_state, *_goals(self.request), WELL_DEFINED]
+        names = self._candidates(
+            list(dict.fromkeys(everything)) if self.attempt.is_too_large else self.attempt.invariant
+        )
+        goals = [name for name in _goals(self.request) if name in names]
+        guesses = {**self.attempt.rests_on, **self.attempt.lemmas.cores}
+        inductor = InductionProver(self.claims, self.session, guesses=guesses)
         induction = inductor.find_inductive_subset(names, [*goals, WELL_DEFINED])
         if self._proves(induction):
             self.session.begin("checking which bounds a step can exceed")
             inductor.record_exceeded_bounds(induction)
-        undecided = [prop.name for prop in self.small.properties if self._is_open(prop, induction)]
+        return induction
+
+    @property
+    def undecided(self) -> list[str]:
+        """The properties that the first-order proof leaves open."""
+        return [prop.name for prop in self.small.properties if self._is_open(prop, self.induction)]
+
+    def result(self) -> Result:
+        """Return the result for all sizes, or the result for an instance that violates a property."""
+        if _has_violation(self.small):
+            return self.small
+        induction, undecided = self.induction, self.undecided
         tried: list[tuple[int, Result | None]] = []
-        for instance in small_instances(self.request.declaration, self.free) if undecided else ():
+        for instance in self._instances() if undecided else ():
             other = self._prove_instance(instance.declaration, undecided)
             if other is not None and _has_violation(other):
                 return other
@@ -142,6 +202,16 @@ class _AnySize:
             [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
         )
         return evolve(self._build_result(results, induction), notes=(*self.small.notes, *notes))
+
+    def _instances(self) -> Iterator[SmallInstance]:
+        """Yield the instances to try for a violation. If the model's own is too large for Z3, so are larger ones."""
+        declaration = self.request.declaration
+        for instance in small_instances(declaration, self.free):
+            if not self.attempt.is_too_large or instance.size in (1, 2):
+                yield instance
+        if self.attempt.is_too_large:
+            own = declaration.properties if self.request.refined is None else self.request.refined.own
+            yield SmallInstance(None, evolve(declaration, properties=own))
 
     def _run_cross_check(self, proved: Sequence[str]) -> list[Diagnostic]:
         """Cross-check the proved properties, and return a note on the extent of the check."""
@@ -211,7 +281,7 @@ class _AnySize:
         if self._is_final(prop):
             return prop
         if self._is_proved(prop, induction):
-            if prop.verdict.evidence is not Evidence.PROVED:
+            if prop.verdict.evidence is not Evidence.PROVED and not self.attempt.is_too_large:
                 raise InternalError(
                     f"`{prop.name}` is proved for any size, but at this size it is {prop.verdict}"
                 )
@@ -219,7 +289,7 @@ class _AnySize:
             evidence = (
                 f"inductive together with {others} other{'s' * (others != 1)}" if others else "inductive"
             )
-            if induction.bounds:
+            if induction.bounds or prop.name in self.free.bounded_lemmas:
                 evidence = f"{evidence}; for states within the bounds only"
             return evolve(prop, verdict=Verdict(Evidence.PROVED_ANY), evidence=evidence)
         evidence = f"{held.get(prop.name, '')}; not proved for any size: {self._why_not(prop, induction)}"
@@ -230,7 +300,14 @@ class _AnySize:
         if prop.name in self.claims.unsupported:
             return str(self.claims.unsupported[prop.name].to_spec_error(prop.name).problem.what)
         if prop.name in induction.undecided:
-            return induction.undecided[prop.name]
+            others = [
+                f"{each.conjunct} in {each.action or 'the initial states'}"
+                for each in induction.obligations
+                if each.outcome == "unknown" and each.conjunct != prop.name and prop.kind != "lemma"
+            ]
+            return induction.undecided[prop.name] + (
+                f"; also unproved: {', '.join(others)}" if others else ""
+            )
         if induction.exceeded_guess and prop.name in induction.invariant:
             return (
                 f"{induction.exceeded_guess}, which are guessed and may be too narrow for a larger size; "
@@ -304,6 +381,7 @@ class _AnySize:
             invariant=tuple(induction.invariant),
             obligations=tuple(obligations),
             bounds=induction.bounds,
+            failures=self.small.proof.failures or (self.attempt.lemmas.failures if self.undecided else ()),
             found=tuple(item for item in self.small.proof.found if item.name in induction.invariant),
             queries=self.session.queries,
             memory_mib=self.session.memory_mib,
@@ -314,7 +392,12 @@ class _AnySize:
             provided=self.free.conditions,
         )
         seconds, verdict = self.session.seconds, overall(results)
-        return evolve(self.small, properties=results, verdict=verdict, seconds=seconds, proof=proof)
+        stopped = self.small.stopped
+        if self.attempt.is_too_large:
+            stopped = (self.session.out_of_budget() or None) if self.undecided else None
+        return evolve(
+            self.small, stopped=stopped, properties=results, verdict=verdict, seconds=seconds, proof=proof
+        )
 
 
 def _holds(name: str, result: Result | None) -> bool:

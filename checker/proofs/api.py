@@ -21,17 +21,14 @@ from checker.lang import source
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
-from checker.proofs.candidates import Candidate
 from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
-from checker.proofs.lemmas.awaits import reads_frames
-from checker.proofs.lemmas.scope import missing_imports
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.theory import INITIAL
 from checker.proofs.verdicts import Verdicts, overall
 from checker.result.places import locate, places_of
-from checker.result.proof import WELL_DEFINED, FoundLemma, Obligation, Proof
+from checker.result.proof import WELL_DEFINED, Obligation, Proof
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.temporal.refinement.explain import explain_refinement
 from checker.temporal.refinement.program import with_refinements
@@ -69,8 +66,7 @@ def proof_of(request: ProofRequest, session: Session) -> Result:
 def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Attempt]:
     """Run a proof and return its result, together with the prover's intermediate findings."""
     session.begin("compiling")
-    _reject_reserved_names(request.declaration)
-    program = _program(request)
+    program = program_of(request)
     caveats = check_exactness(request.declaration)
     limit = sys.getrecursionlimit()
     sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
@@ -107,8 +103,9 @@ def _reject_reserved_names(declaration: Declaration) -> None:
             )
 
 
-def _program(request: ProofRequest) -> Program:
+def program_of(request: ProofRequest) -> Program:
     """Compile the model, adding the refinements to prove as properties."""
+    _reject_reserved_names(request.declaration)
     refined = request.refined
     if refined is None:
         return compile_model(request.declaration)
@@ -166,18 +163,10 @@ def _annotate_solvers(attempt: Attempt, first: str, second: RecheckResults | Non
     return tuple(obligations)
 
 
-def _format_lemma(declaration: Declaration, lemma: Candidate) -> FoundLemma:
-    """Format an inferred lemma as source, preceded by the imports that the spec's module lacks."""
-    if reads_frames(lemma.scope, lemma.text):
-        return FoundLemma(lemma.name, "", lemma.text)
-    needed = [f"# {statement}" for statement in missing_imports(type(declaration.model), lemma.source)]
-    return FoundLemma(lemma.name, "\n".join([*needed, lemma.source]), lemma.text)
-
-
 def _notes(request: ProofRequest, attempt: Attempt, second: RecheckResults | None) -> Iterator[Diagnostic]:
     """Yield the notes of a proof: methods that failed, and what the emitted verification conditions cover."""
     if attempt.lemmas.stopped:
-        text = f"not all candidates for lemmas were tried: {attempt.lemmas.stopped}."
+        text = f"the lemma search did not finish: {attempt.lemmas.stopped}."
         yield Diagnostic(NoteCode.LEMMA_SEARCH_INCOMPLETE, text)
     if attempt.tried_k > (attempt.k or 1) and attempt.method != "bmc":
         text = f"k-induction was tried with up to {attempt.tried_k} states in a row, and proves nothing more."
@@ -245,7 +234,7 @@ def _result(
         invariant=attempt.invariant,
         obligations=_annotate_solvers(attempt, first, second),
         failures=failures,
-        found=tuple(_format_lemma(declaration, item) for item in attempt.lemmas.found),
+        found=tuple(item.printed for item in attempt.lemmas.found),
         depth=attempt.k,
         bounds=attempt.bounds,
         solvers=(first,) if second is None else (first, second.name),

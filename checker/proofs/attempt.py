@@ -6,14 +6,17 @@ and `verdicts` derives the verdicts.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Literal
 
 from attrs import define, evolve, field, frozen
 
-from checker.diagnostics import Diagnostic
+from checker.diagnostics import Diagnostic, StopReason, with_code
+from checker.explore.system import OutOfBudget
 from checker.proofs.bounded import BoundedResult
-from checker.proofs.candidates import Candidate
+from checker.proofs.lemmas.formatting import Candidate
 from checker.proofs.session import Conditions
+from checker.proofs.symbolic.circuit import TooLarge
 from checker.result.proof import InductionFailure, Obligation
 from checker.result.result import Evidence, PropertyResult, Result
 
@@ -24,6 +27,9 @@ SEARCH_S = 20.0
 
 LEMMAS_S = 30.0
 """Time limit for lemma inference in `auto`."""
+
+LEMMAS_GATES = 500_000
+"""`auto` infers no lemmas for a model whose steps take more gates."""
 
 K_S = 30.0
 """Time limit for each k of k-induction in `auto`."""
@@ -45,6 +51,12 @@ class Plan:
     method: Method = "auto"
     depth: int | None = None
     find_lemmas: bool | None = None
+    max_gates: int | None = None
+    """Induction gives up if its circuit is larger."""
+    is_advisory: bool = False
+    """If induction gives up, do not search for violations: another prover goes first."""
+    inferred: LemmaSearch | None = None
+    """The outcome of a lemma search that has already run."""
 
     @property
     def limit(self) -> int:
@@ -67,6 +79,18 @@ class LemmaSearch:
     """The number of candidate lemmas tried; 0 if the search ended early."""
     stopped: str = ""
     """The stop reason, if the search ended early."""
+    proved: tuple[str, ...] = ()
+    """The goals that the search believes to be inductive with these lemmas."""
+    failures: tuple[InductionFailure, ...] = ()
+    """For the other goals, the counterexamples to induction that no lemma excluded."""
+    is_refuted: bool = False
+    """True if there was no search, because a sampled state violates a goal."""
+    is_narrowed: bool = False
+    """True if the search replaced guessed types by narrower ones."""
+    cores: Mapping[tuple[str, str], frozenset[str]] = field(factory=dict)
+    """Like `Attempt.rests_on`, for the largest instance of a search for any size."""
+    idle: tuple[str, ...] = ()
+    """Like `Attempt.idle`, for the same instance."""
 
 
 @define
@@ -93,6 +117,8 @@ class Attempt:
     """The actions that are disabled in every state of the invariant."""
     warnings: tuple[Diagnostic, ...] = ()
     """Reasons why the proof may be weaker than it appears."""
+    is_too_large: bool = False
+    """True if the first round of induction gave up because of the size of its circuit."""
     tried_k: int = 1
     """The largest k tried for k-induction."""
 
@@ -105,6 +131,11 @@ class Attempt:
             why_not=dict(self.why_not),
             conditions=list(self.conditions),
         )
+
+
+def stop_reason_for(error: TooLarge | OutOfBudget) -> Diagnostic:
+    """Convert an exception to a stop reason. `TooLarge` may also mean that time ran out while building a formula."""
+    return error.reason if isinstance(error, OutOfBudget) else with_code(StopReason.TOO_LARGE, error.args[0])
 
 
 def classify_failure(failure: InductionFailure, searched: Result) -> InductionFailure:
@@ -137,5 +168,6 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
         why=violated.why,
         reachable=True,
         minimal=False,
+        resists_search=False,
         explanation=f"{headline}: a behaviour of {number} step{'s' * (number != 1)} from an initial state ends with this step",
     )

@@ -3,9 +3,9 @@
 The method `auto` runs these stages:
 
 1. *Induction*: find the largest inductive subset of the `always` properties and lemmas.
-2. *Search*: look for violations of the remaining properties in the reachable states, for a limited time. This
-also shows whether a counterexample to induction is reachable.
-3. *Lemma inference*: if a property is true but not inductive, infer lemmas and retry induction.
+2. *Lemma search*: infer lemmas for the remaining properties, and retry induction.
+3. *Search*: look for violations of the remaining properties in the reachable states, for a limited time. This
+also shows whether a counterexample to induction is reachable. It comes first if a sampled state violates a property.
 4. *k-induction*, with increasing k.
 5. *Bounded model checking*, if the search was incomplete.
 
@@ -21,7 +21,7 @@ from functools import partial
 from attrs import evolve
 
 from checker.compiler.ir.program import Program
-from checker.diagnostics import Diagnostic, StopReason, WarningCode, with_code
+from checker.diagnostics import WarningCode, with_code
 from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
@@ -30,27 +30,27 @@ from checker.proofs.attempt import (
     AUTO_K,
     BOUNDED_S,
     K_S,
+    LEMMAS_GATES,
     LEMMAS_S,
     Attempt,
     LemmaSearch,
     Plan,
     classify_failure,
+    stop_reason_for,
 )
 from checker.proofs.bounded import BoundedChecker, Target
-from checker.proofs.candidates import Candidate, generate_candidates
 from checker.proofs.counterexamples import CounterexampleBuilder
 from checker.proofs.guessed_types import Unconfirmed
-from checker.proofs.houdini import useful_lemmas
 from checker.proofs.induction import InductionProver, InductionResult
-from checker.proofs.lemmas.instances import small_instance
+from checker.proofs.lemmas.formatting import Candidate
+from checker.proofs.lemmas.search import LemmaFinder
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Conditions, Session
 from checker.proofs.symbolic.circuit import TooLarge
-from checker.proofs.theory import Theory, checked_out_of_bounds
+from checker.proofs.theory import MAX_GATES, Theory, checked_out_of_bounds, initial_conditions
 from checker.proofs.vacuity import check_vacuity
-from checker.result.proof import WELL_DEFINED
+from checker.result.proof import WELL_DEFINED, InductionFailure
 from checker.result.result import Evidence
-from checker.temporal.refinement.program import initially
 
 
 class Prover:
@@ -76,13 +76,9 @@ class Prover:
         self.goals = [prop.name for prop in selected if prop.kind != "sometimes"]
         if deadlock:
             self.goals.append(DEADLOCK)
-        self.attempt = Attempt()
+        self.attempt = Attempt(lemmas=plan.inferred or LemmaSearch())
         self._base_conditions: list[Conditions] = []
-        self._begins = [
-            initially(program, refinement.name)
-            for refinement in declaration.refinements
-            if any(part.name == refinement.name for part in program.properties)
-        ]
+        self._begins = initial_conditions(declaration, program)
 
     def run(self) -> Attempt:
         """Run the methods of the plan."""
@@ -118,7 +114,7 @@ class Prover:
             before.stopped = before.stopped or spent.reason
         except TooLarge as error:
             if seconds is None or self.session.out_of_budget():
-                self.attempt.stopped = self.attempt.stopped or _stop_reason(error)
+                self.attempt.stopped = self.attempt.stopped or stop_reason_for(error)
             if not self.attempt.obligations:
                 self.attempt.obligations = tuple(self.session.obligations)
 
@@ -129,15 +125,19 @@ class Prover:
 
     def _unbounded(self) -> None:
         plan, auto = self.plan, self.plan.method == "auto"
-        self._run_stage(lambda: self._induction(1, ()))
-        if self.missing or self.reachable:
-            self._search_reachable()
-        if auto and self._violated() & set(self.goals) and not plan.find_lemmas:
+        self._run_stage(self._first_induction)
+        if self.attempt.is_too_large and plan.is_advisory:
+            self.attempt.idle = self.attempt.lemmas.idle
+            self._search_reachable(only_witnesses=True)
             return
-        if plan.infers_lemmas and self._should_continue():
-            self._run_stage(self._infer_lemmas, None if plan.find_lemmas else LEMMAS_S, "looking for lemmas")
-        elif plan.infers_lemmas and self._undecided_goals():
-            self.attempt.lemmas = LemmaSearch(stopped=self.session.out_of_budget())
+        needs_lemmas = bool(self.missing)
+        if plan.infers_lemmas and self._undecided_goals() and not self._ends_at_violation():
+            self._infer_lemmas()
+        self._prefer_failures(self.attempt.lemmas.failures)
+        if self.missing or self.reachable or (needs_lemmas and self.attempt.failures):
+            self._search_reachable()
+        if self._ends_at_violation():
+            return
         if plan.method in ("auto", "k-induction"):
             for k in range(2, (min(AUTO_K, plan.limit) if auto else plan.limit) + 1):
                 if self._should_continue():
@@ -150,8 +150,12 @@ class Prover:
         """True if some goal is undecided and budget remains."""
         return bool(self._undecided_goals()) and not self.session.out_of_budget()
 
-    def _is_out_of_budget(self) -> bool:
-        return bool(self.session.out_of_budget())
+    def _ends_at_violation(self) -> bool:
+        return (
+            self.plan.method == "auto"
+            and not self.plan.find_lemmas
+            and bool(self._violated() & set(self.goals))
+        )
 
     def _violated(self) -> set[str]:
         """Return the properties that have a real counterexample, found by the search or one step from an
@@ -183,7 +187,14 @@ class Prover:
         rest = [name for name in self.goals if name == DEADLOCK]
         return [*theory.invariants, *of_steps, WELL_DEFINED, *rest]
 
-    def _induction(self, k: int, lemmas: Sequence[Candidate]) -> None:
+    def _first_induction(self) -> None:
+        try:
+            self._induction(1, self.attempt.lemmas.found, explains=True)
+        except TooLarge:
+            self.attempt.is_too_large = not self.session.out_of_budget()
+            raise
+
+    def _induction(self, k: int, lemmas: Sequence[Candidate], *, explains: bool = False) -> None:
         theory = self._theory(lemmas, k)
         names = self._names(theory)
         base = self._check_base_case(k, names, lemmas) if k > 1 else []
@@ -192,7 +203,8 @@ class Prover:
             outcome = inductor.find_inductive_subset([name for name in names if name not in base])
             if not self.session.out_of_budget():
                 self.attempt.tried_k = max(self.attempt.tried_k, k)
-            if k == 1 and not lemmas:
+            theory.circuit.limit = MAX_GATES
+            if explains:
                 self._record_failures(theory, outcome)
             proved = [name for name in outcome.invariant if name in self.goals]
             if WELL_DEFINED not in outcome.invariant:
@@ -281,13 +293,15 @@ class Prover:
 
     # -- search --
 
-    def _search_reachable(self) -> None:
+    def _search_reachable(self, *, only_witnesses: bool = False) -> None:
         """Search the reachable states for violations of unproved goals, and classify the counterexamples to
         induction.
         """
         lemmas = [failure.conjunct for failure in self.attempt.failures if failure.conjunct != WELL_DEFINED]
-        names = dict.fromkeys([*self.missing, *lemmas, *self.reachable])
-        searched = search_in_session(self.declaration.model, list(names), self.search, self.session)
+        names = dict.fromkeys(self.reachable if only_witnesses else [*self.missing, *lemmas, *self.reachable])
+        searched = self.attempt.searched or search_in_session(
+            self.declaration.model, list(names), self.search, self.session
+        )
         if searched is None:
             return
         self.attempt.searched = searched
@@ -299,44 +313,50 @@ class Prover:
 
     def _infer_lemmas(self) -> None:
         """Infer lemmas that make the undecided goals inductive, and retry induction with them."""
-        before = self.attempt
         try:
-            useful, search = self._find_useful_lemmas()
-            if useful:
-                self.attempt = evolve(before)
-                self._induction(1, useful)
+            search = self._search_lemmas()
         except (TooLarge, OutOfBudget) as error:
-            self.attempt.lemmas = LemmaSearch(stopped=_stop_reason(error))
-            raise
-        if len(self.attempt.proved) > len(before.proved):
-            used = tuple(lemma for lemma in useful if lemma.name in self.attempt.invariant)
-            self.attempt.lemmas = LemmaSearch(used, search.tried)
-            return
-        self.attempt = before
-        stopped = search.stopped or self.session.out_of_budget()
-        before.lemmas = LemmaSearch(stopped=stopped) if stopped else search
-
-    def _find_useful_lemmas(self) -> tuple[list[Candidate], LemmaSearch]:
-        """Return a small set of useful candidate lemmas, and the statistics of the search for them."""
-        session = self.session
-        session.begin("looking for lemmas: enumerating a small instance")
-        instance = small_instance(self.declaration, stopped=self._is_out_of_budget)
-        generated = generate_candidates(
-            self.program, self.declaration, instance, stopped=self._is_out_of_budget
+            search = LemmaSearch(stopped=stop_reason_for(error))
+        before = self.attempt.snapshot()
+        if search.found:
+            self._run_stage(partial(self._induction, 1, search.found))
+        if len(self.attempt.proved) <= len(before.proved):
+            self.attempt = before
+        used = tuple(lemma for lemma in search.found if lemma.name in self.attempt.invariant)
+        stopped = (search.stopped or self.session.out_of_budget()) if self._undecided_goals() else ""
+        self.attempt.lemmas = evolve(
+            search, found=used, stopped=stopped, tried=0 if stopped else search.tried
         )
-        session.begin(f"looking for lemmas: {len(generated)} candidates")
-        useful, stopped = useful_lemmas(self._theory(generated, 1), session, self._lemma_goals(), generated)
-        return useful, LemmaSearch(tried=len(generated), stopped=stopped)
+
+    def _search_lemmas(self) -> LemmaSearch:
+        seconds, max_gates = (None, None) if self.plan.find_lemmas else (LEMMAS_S, LEMMAS_GATES)
+        with LemmaFinder(self.declaration, self.program, self.goals, self.session, None, max_gates) as finder:
+            if finder.refuted([WELL_DEFINED, *self._undecided_goals()]):
+                self._search_reachable()
+            if self._ends_at_violation() or not self._undecided_goals():
+                return LemmaSearch()
+            own = [each.name for each in self.declaration.lemmas if each.name not in self.attempt.invariant]
+            return finder.run(list(dict.fromkeys([*self._undecided_goals(), *own])), seconds)
+
+    def _prefer_failures(self, failures: Sequence[InductionFailure]) -> None:
+        """Report the counterexamples that the lemma search could not exclude, instead of those before it."""
+        harder = {failure.conjunct: failure for failure in failures}
+        self.attempt.failures = [
+            each if each.reachable else harder.get(each.conjunct, each) for each in self.attempt.failures
+        ]
 
     def _theory(self, lemmas: Sequence[Candidate], k: int) -> Theory:
         extra = [candidate.predicate for candidate in lemmas]
         poll = self.session.out_of_budget
-        return Theory(self.program, extra=extra, begins=self._begins, goals=self.goals, k=k, poll=poll)
-
-    def _lemma_goals(self) -> list[str]:
-        """Return the goals that inferred lemmas should help to prove."""
-        defined = WELL_DEFINED in self.attempt.invariant
-        return [*self._undecided_goals(), *([] if defined else [WELL_DEFINED])]
+        return Theory(
+            self.program,
+            extra=extra,
+            begins=self._begins,
+            goals=self.goals,
+            k=k,
+            poll=poll,
+            max_gates=self.plan.max_gates,
+        )
 
     # -- bounded --
 
@@ -367,8 +387,3 @@ class Prover:
             attempt.conditions = [Conditions(checker.circuit, tuple(attempt.bounded.queries), {})]
         else:
             self.session.obligations = before
-
-
-def _stop_reason(error: TooLarge | OutOfBudget) -> Diagnostic:
-    """Convert an exception to a stop reason. `TooLarge` may also mean that time ran out while building a formula."""
-    return error.reason if isinstance(error, OutOfBudget) else with_code(StopReason.TOO_LARGE, error.args[0])

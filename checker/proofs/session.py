@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 import psutil
 from attrs import define, evolve, field, frozen
@@ -86,15 +86,23 @@ class Session:
             return self._until[1]
         return ""
 
-    @contextmanager
-    def time_limit(self, seconds: float | None, what: str) -> Iterator[None]:
+    def time_limit(self, seconds: float | None, what: str) -> AbstractContextManager[None]:
         """Limit the block to `seconds`. `what` names the phase in the stop reason."""
-        before = self._until
-        if seconds is not None:
-            reason = Diagnostic(
-                StopReason.PHASE_TIME_LIMIT, f"the time limit of {seconds:g} s for {what} was reached"
-            )
-            self._until = (self.seconds + seconds, reason)
+        if seconds is None:
+            return nullcontext()
+        text = f"the time limit of {seconds:g} s for {what} was reached"
+        return self._deadline(seconds, Diagnostic(StopReason.PHASE_TIME_LIMIT, text))
+
+    def time_share(self, share: float) -> AbstractContextManager[None]:
+        """Limit the block to a part of what is left of the timeout, so that later phases can still run."""
+        if self.timeout_s is None:
+            return nullcontext()
+        return self._deadline(share * (self.timeout_s - self.seconds), out_of_time(self.timeout_s))
+
+    @contextmanager
+    def _deadline(self, seconds: float, reason: str) -> Iterator[None]:
+        before, until = self._until, (self.seconds + seconds, reason)
+        self._until = min(until, before or until)
         try:
             yield
         finally:

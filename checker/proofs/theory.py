@@ -17,12 +17,17 @@ from attrs import frozen
 
 from checker.compiler.ir.program import Predicate, Program
 from checker.explore.search import DEADLOCK
+from checker.frontend.declarations import Declaration
 from checker.proofs.session import VerificationCondition
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit
 from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
 from checker.proofs.symbolic.values import Value
 from checker.proofs.unrolling import Unrolling
 from checker.result.proof import WELL_DEFINED
+from checker.temporal.refinement.program import initially
+
+MAX_GATES = 20_000_000
+"""The default limit on the size of a circuit."""
 
 INITIAL = ""
 """The pseudo-action for claims about initial states, and about fixed-length traces that start in one."""
@@ -44,6 +49,12 @@ class Claim:
     violation: Lit
     step: Step | None
     inexact: str = ""
+
+
+def initial_conditions(declaration: Declaration, program: Program) -> list[Predicate]:
+    """Return, for each refinement in a program, the predicate that a state maps to an abstract initial state."""
+    names = {prop.name for prop in program.properties}
+    return [initially(program, each.name) for each in declaration.refinements if each.name in names]
 
 
 def checked_out_of_bounds(
@@ -74,9 +85,10 @@ class Theory:
         goals: Container[str] = (),
         k: int = 1,
         poll: Callable[[], str] = lambda: "",
+        max_gates: int | None = None,
     ) -> None:
         self.program = program
-        self.model = SymbolicModel(program, poll=poll)
+        self.model = SymbolicModel(program, MAX_GATES if max_gates is None else max_gates, poll)
         self.circuit = self.model.circuit
         self.path = Unrolling(self.model, initial=False)
         for _ in range(1, k):

@@ -74,9 +74,7 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
     if proof.invariant:
         internal = {lemma.name for lemma in proof.found if not lemma.source}
         names = [name for name in proof.invariant if name not in internal]
-        names += [f"{counted(len(internal), 'lemma')} about the awaits and locals of processes"] * bool(
-            internal
-        )
+        names += [f"{counted(len(internal), 'lemma')} that a spec cannot write"] * bool(internal)
         lines += wrapped(f"inductive invariant: {', '.join(names)}", width)
     lines += [each for agreement in _agreed(proof.obligations) for each in wrapped(agreement, width)]
     if proof.candidates:
@@ -166,6 +164,8 @@ def _claim(failure: InductionFailure) -> str:
 
 
 def _size(failure: InductionFailure) -> str:
+    if failure.resists_search:
+        return "the lemma search found no lemma that excludes its first state"
     fewest = ", which is the minimum" if failure.minimal else ""
     return f"its first state differs from the initial state in {counted(failure.differing, 'part')}{fewest}"
 

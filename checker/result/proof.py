@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Literal
 
-from attrs import frozen
+from attrs import field, frozen
 
 from checker.result.trace import Trace
 
@@ -51,7 +51,8 @@ class InductionFailure:
     "counterexample to induction". `why` holds lines of text that explain how the conjunct fails. `reachable`
     says whether the first state is reachable (None if unknown), and `explanation` says what that implies.
     `differing` counts the fields in which the first state differs from the initial state. If `minimal` is
-    true, no CTI for this conjunct and action differs in fewer.
+    true, no CTI for this conjunct and action differs in fewer. If `resists_search` is true, the lemma search
+    found no lemma that excludes the first state.
     """
 
     conjunct: str
@@ -62,18 +63,21 @@ class InductionFailure:
     explanation: str = ""
     differing: int = 0
     minimal: bool = False
+    resists_search: bool = False
 
 
 @frozen
 class FoundLemma:
     """An inferred lemma: `source` is code to paste into the spec, and `text` is a one-line summary.
 
-    `source` is empty for a lemma about the locals or unlabelled awaits of processes, which properties cannot see.
+    `source` is empty if a spec cannot write the lemma, as for one about the late calls of a process. `imports` has
+    the module and the name of each global that the source uses.
     """
 
     name: str
     source: str
     text: str
+    imports: tuple[tuple[str, str], ...] = field(default=(), eq=False)
 
 
 @frozen

@@ -15,7 +15,7 @@ from checker.frontend.declarations import declare
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
 from checker.lang.errors import SpecError
 from checker.proofs.attempt import LemmaSearch, Plan
-from checker.proofs.candidates import Candidate
+from checker.proofs.lemmas.formatting import Candidate
 from checker.proofs.prover import Prover
 from checker.proofs.session import Session
 

@@ -1,1 +1,14 @@
-"""Candidate lemma generation: build atoms from a spec, and find the clauses that hold in a small instance."""
+"""The lemma search: it learns one lemma for each counterexample to induction (CTI), from sampled states.
+
+| module | job |
+|---|---|
+| `terms`, `translation`, `grounding` | formulas that hold no constants of an instance; their IR; their circuits |
+| `transitions`, `netlist`, `sampling` | next-state functions, and random walks on them |
+| `vocabulary`, `sums` | the atoms of which lemmas are made |
+| `truth_table`, `separation` | the lightest conjunction of atoms that holds in a CTI and in no sample |
+| `consecution`, `learner` | the loop that learns, retracts and minimises lemmas for one instance |
+| `search` | the entry point, which also repeats the loop on larger instances |
+| `scope`, `printing`, `awaits`, `naming`, `formatting`, `saving` | lemmas as Python source |
+
+Nothing here is trusted. The provers check the lemmas like any that a spec declares.
+"""

@@ -1,116 +1,137 @@
-"""Format a clause as a method to paste into the spec, laid out as the code formatter would.
-
-Negative literals come first, like the premises of an implication. The method's name is derived from its
-atoms. The tests check that the generated source agrees with the IR.
-"""
+"""Turns the lemmas that the search has learnt into named methods: merged, compiled to the IR, and laid out."""
 
 from __future__ import annotations
 
-import keyword
+import ast
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Iterator, Sequence
+from itertools import permutations
 
-from checker.proofs.lemmas.atoms import SignedAtom
-from checker.proofs.lemmas.evaluator import Frame
+from attrs import evolve, frozen
+
+from checker.compiler.ir.program import Predicate
+from checker.proofs.lemmas.narrowing import anchor
+from checker.proofs.lemmas.printing import Printer
 from checker.proofs.lemmas.scope import Scope
+from checker.proofs.lemmas.terms import Lemma, Term, disjoin, substitute, subterms
+from checker.proofs.lemmas.translation import STATE_NAME, Translator
+from checker.result.proof import FoundLemma
 
-Words = tuple[str, ...]
+WIDTH = 96
+"""Maximum line length of a method, before it is indented in its class."""
 
-WIDTH = 110
-"""Maximum line length."""
-
-MAX_NAME_LENGTH = 48
-"""Maximum length of a generated lemma name."""
-
-_ABBREVIATIONS: tuple[Callable[[Words], Words], ...] = (
-    lambda words: words,
-    lambda words: words if len(words) < 4 else (words[0], *words[-2:]),
-    lambda words: words if len(words) < 3 else (words[0], words[-1]),
-    lambda words: words[-1:],
-)
-"""Ways to shorten a lemma name, mildest first. Each keeps fewer of the words that describe an atom."""
+INDENT = " " * 4
 
 
-def premises_first(literals: Sequence[SignedAtom]) -> list[SignedAtom]:
-    """Sort the literals so that the premises come first."""
-    return sorted(literals, key=lambda literal: not literal.is_premise)
+@frozen
+class Candidate:
+    """An inferred lemma, as IR for the provers and as source for the report."""
+
+    predicate: Predicate
+    printed: FoundLemma
+
+    @property
+    def name(self) -> str:
+        """The name of the lemma."""
+        return self.predicate.name
 
 
-def suggest_name(literals: Sequence[SignedAtom]) -> str:
-    """Derive a lemma name from the words that describe its atoms, abbreviated to fit; empty if none is valid."""
-    negated = [literal.atom.words for literal in literals if literal.is_premise]
-    premises = [words for words in negated if words[0] not in _NEGATED_WORDS]
-    conclusions = [literal.atom.words for literal in literals if not literal.is_premise]
-    conclusions += [(_NEGATED_WORDS[words[0]], *words[1:]) for words in negated if words[0] in _NEGATED_WORDS]
-    names = [
-        _join_words([shorter(words) for words in premises], [shorter(words) for words in conclusions])
-        for shorter in _ABBREVIATIONS
+def merge(lemmas: Sequence[Lemma]) -> list[Lemma]:
+    """Merge lemmas that differ in one literal: "p implies a" and "p implies b" become "p implies a and b"."""
+    merged: list[Lemma] = []
+    for lemma in lemmas:
+        for index, other in enumerate(merged):
+            if both := next(_merge_pair(other, lemma), None):
+                merged[index] = both
+                break
+        else:
+            merged.append(lemma)
+    return merged
+
+
+def _merge_pair(first: Lemma, second: Lemma) -> Iterator[Lemma]:
+    if len(first.variables) != len(second.variables) or not 1 < len(first.literals) == len(second.literals):
+        return
+    for variables in permutations(first.variables):
+        names = dict(zip(second.variables, variables, strict=True))
+        if any(old.domain != new.domain for old, new in names.items()):
+            continue
+        conditions = [substitute(each, names) for each in second.conditions]
+        own = [each for each in first.conditions if each not in conditions]
+        other = [each for each in conditions if each not in first.conditions]
+        if len(own) == len(other) == 1 and own[0] in first.literals:
+            either = disjoin(*own, *other)
+            both = evolve(first, literals=(*(each for each in first.literals if each not in own), either))
+            # The first-order prover does better if it can leave out a lemma that alternates quantifiers.
+            if anchor(both) and not any(part.operator in ("all", "quorum") for part in subterms(either)):
+                yield both
+
+
+def predicate_of(name: str, formula: Term, translator: Translator) -> Predicate:
+    """Compile a closed formula."""
+    return Predicate(name, "lemma", (STATE_NAME,), translator.translate(formula))
+
+
+def candidate_of(name: str, formula: Term, scope: Scope, translator: Translator) -> Candidate:
+    """Compile and print a closed formula. Comments before the method list the imports that the spec lacks."""
+    printer, predicate = Printer(scope, translator), predicate_of(name, formula, translator)
+    text = printer.lemma(formula)
+    if not printer.is_public:
+        return Candidate(predicate, FoundLemma(name, "", text))
+    annotation = scope.state_annotation()
+    annotated = {
+        (module, each) for each in re.findall(r"\w+", annotation) if (module := scope.origin_of(each))
+    }
+    imports = sorted(printer.imports | annotated)
+    lines = [
+        f"# from {module} import {each}"
+        for module, each in imports
+        if scope.origin_of(each) not in scope.modules[:1]
     ]
-    truncated = re.sub(r"(_(and|or|needs|is|in))+$", "", names[-2][: MAX_NAME_LENGTH + 1].rpartition("_")[0])
-    fitting = [name for name in names if len(name) <= MAX_NAME_LENGTH]
-    return next(
-        (name for name in (*fitting, truncated) if name.isidentifier() and not keyword.iskeyword(name)), ""
-    )
+    lines += ["@lemma", f"def {name}(self, {STATE_NAME}: {annotation}) -> bool:", *format_return(text)]
+    return Candidate(predicate, FoundLemma(name, "\n".join(lines), text, tuple(imports)))
 
 
-_NEGATED_WORDS = {"nowhere": "somewhere", "no": "some"}
-"""For lemma names: the word that replaces an atom's first word when the atom is negated."""
+def format_return(expression: str) -> list[str]:
+    """Lay out the body of a method that returns an expression, in the style of `ruff format`."""
+    return _lay_out(expression, ast.parse(expression, mode="eval").body, INDENT, "return ")
 
 
-def _join_words(premises: list[Words], conclusions: list[Words]) -> str:
-    """Join premises and conclusions into a name such as `a_and_b_needs_c_or_d`."""
-    antecedent, consequent = "_and_".join(map("_".join, premises)), "_or_".join(map("_".join, conclusions))
-    if antecedent and consequent:
-        return f"{antecedent}_needs_{consequent}"
-    return f"never_{antecedent}" if antecedent else consequent
-
-
-def format_method(scope: Scope, name: str, frame: Frame, literals: Sequence[SignedAtom]) -> str:
-    """Format the clause as an unindented `@lemma` method, without a trailing newline."""
-    head = f"def {name}(self, {scope.state.source}: {scope.annotation}) -> bool:"
-    body = _format_body(_disjuncts(literals), [v.loop for v in frame.variables])
-    return "\n".join(["@lemma", head, *[f"    {line}" for line in body]])
-
-
-def format_formula(frame: Frame, literals: Sequence[SignedAtom]) -> str:
-    """Format the clause as a one-line expression."""
-    clause = " or ".join(_disjuncts(literals))
-    loops = [v.loop for v in frame.variables]
-    return f"all({clause} {' '.join(loops)})" if loops else clause
-
-
-def _disjuncts(literals: Sequence[SignedAtom]) -> list[str]:
-    """Return the distinct disjuncts of the clause, with each guard before everything that it guards."""
-    return list(dict.fromkeys(part for literal in premises_first(literals) for part in literal.disjuncts))
-
-
-def _format_body(parts: list[str], loops: list[str]) -> list[str]:
-    """Return the lines of a `return` statement that tests the disjunction for every iteration of the loops."""
-    room = WIDTH - 8  # in a method of a class
-    clause = " or ".join(parts)
-    if not loops:
-        line = f"return {clause}"
-        if len(line) <= room:
-            return [line]
-        if (hanging := _format_hanging_call(parts)) is not None:
-            return hanging
-        whole = [clause] if len(clause) + 4 <= room else [parts[0], *[f"or {part}" for part in parts[1:]]]
-        return ["return (", *[f"    {text}" for text in whole], ")"]
-    line = f"return all({clause} {' '.join(loops)})"
-    if len(line) <= room:
+def _lay_out(source: str, node: ast.expr, indent: str, prefix: str = "") -> list[str]:
+    """Break an expression at its outermost operators or brackets, until each line fits."""
+    text, deeper = ast.get_source_segment(source, node), indent + INDENT
+    if len(line := f"{indent}{prefix}{text}") <= WIDTH:
         return [line]
-    line = f"    {clause} {' '.join(loops)}"
-    if len(line) <= room:
-        return ["return all(", line, ")"]
-    first = [clause] if len(clause) + 4 <= room else [parts[0], *[f"or {part}" for part in parts[1:]]]
-    return ["return all(", *[f"    {text}" for text in (*first, *loops)], ")"]
+    match node:
+        case ast.UnaryOp(ast.Not(), ast.Call() as call):
+            return _lay_out(source, call, indent, f"{prefix}not ")
+        case ast.Call(ast.Name(function), [ast.GeneratorExp() as generator]):
+            return [
+                f"{indent}{prefix}{function}(",
+                *_lay_out_generator(source, generator, deeper),
+                f"{indent})",
+            ]
+        case _ if prefix == "return ":
+            return [f"{indent}return (", *_lay_out(source, node, deeper), f"{indent})"]
+        case ast.BoolOp(operator, operands):
+            lines = []
+            for operand in operands:
+                if not isinstance(operand, ast.BoolOp):
+                    lines += _lay_out(source, operand, indent, prefix)
+                elif len(line := f"{indent}{prefix}({ast.get_source_segment(source, operand)})") <= WIDTH:
+                    lines.append(line)
+                else:
+                    lines += [f"{indent}{prefix}(", *_lay_out(source, operand, deeper), f"{indent})"]
+                prefix = "and " if isinstance(operator, ast.And) else "or "
+            return lines
+    return [line]
 
 
-def _format_hanging_call(parts: list[str]) -> list[str] | None:
-    """Split `a or all(...)` or `a or any(...)` inside the call's parentheses, as the formatter does; None if
-    it cannot.
-    """
-    if len(parts) != 2 or not parts[1].endswith(")") or not parts[1].startswith(("all(", "any(")):
-        return None
-    head, inside = f"return {parts[0]} or {parts[1][:4]}", f"    {parts[1][4:-1]}"
-    return [head, inside, ")"] if max(len(head), len(inside)) <= WIDTH - 8 else None
+def _lay_out_generator(source: str, generator: ast.GeneratorExp, indent: str) -> list[str]:
+    if len(line := indent + str(ast.get_source_segment(source, generator))[1:-1]) <= WIDTH:
+        return [line]
+    lines = _lay_out(source, generator.elt, indent)
+    for loop in generator.generators:
+        lines += _lay_out(source, loop.iter, indent, f"for {ast.unparse(loop.target)} in ")
+        lines += [each for test in loop.ifs for each in _lay_out(source, test, indent, "if ")]
+    return lines

@@ -1,84 +1,21 @@
-"""The names that a lemma can use: the state, the spec's classes, and variables over sorts and small integer types.
-
-A lemma is pasted into the model class, so it can use the names in that module. It can also use names from the
-modules of base classes, which may need an import. A variable ranges over a sort, or over a named integer type
-(`Ballot = Annotated[int, ...]`) that occurs in messages or as a map key.
-"""
+"""The names that the source of a lemma can use: the spec's classes, type aliases and helper methods."""
 
 from __future__ import annotations
 
-import keyword
-import re
+import inspect
 import sys
-from collections.abc import Iterator, Mapping
-from string import ascii_lowercase
+from contextlib import suppress
 from typing import Annotated, Any, get_origin
 
-from attrs import frozen
-
-from checker.compiler.ir.nodes import Local
-from checker.compiler.ir.program import Program
 from checker.frontend.declarations import Declaration
-from checker.frontend.lowering.lowered import Lowering, lowering_of
-from checker.lang.errors import CallError, SpecError
-from checker.lang.hints import Place, evaluate_hint, is_alias, sort_sizes
+from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.errors import QuorateError
+from checker.lang.hints import Place, evaluate_hint, is_alias
 from checker.lang.introspection import own_annotations, signature
-from checker.lang.model import Universe, constants_of, resolver
-from checker.lang.plain import python_class
-from checker.lang.types import (
-    BagType,
-    FiniteType,
-    IntType,
-    MapType,
-    RecordType,
-    SeqType,
-    SetType,
-    SortType,
-    TupleType,
-    UnionType,
-)
+from checker.lang.model import Universe, resolver
+from checker.lang.plain import all_parts, python_class
+from checker.lang.types import EnumType, IntType, RecordType
 from checker.lang.wrappers import as_written
-from checker.proofs.lemmas.atoms import Term, Variable
-
-MAX_INTEGERS = 8
-"""Maximum size of an integer type that variables range over."""
-
-AVOIDED_LETTERS = "lios"
-"""Letters not used as variable names, because they look like digits or conventionally name the state."""
-
-
-@frozen
-class Domain:
-    """The three variables that a lemma can use to quantify over one type.
-
-    `first` and `second` are for its outer quantifier, and `inner` is for a nested `all(...)`.
-    """
-
-    first: Variable
-    second: Variable
-    inner: Variable
-
-    @property
-    def type(self) -> FiniteType:
-        """The type that the variables range over."""
-        return self.first.type
-
-
-@frozen
-class Scope:
-    """The names visible to a lemma. `annotation` is the state's type as the spec writes it."""
-
-    program: Program
-    cls: type[Any]
-    namespace: Mapping[str, Any]
-    state: Term
-    annotation: str
-    domains: tuple[Domain, ...]
-    lowering: Lowering | None
-
-    def class_name(self, cls: type[Any]) -> str | None:
-        """Return the name of a class in the model's module, or None if it is not visible there."""
-        return cls.__name__ if self.namespace.get(cls.__name__) is python_class(cls) else None
 
 
 def written_class(cls: type[Any]) -> type[Any]:
@@ -87,127 +24,85 @@ def written_class(cls: type[Any]) -> type[Any]:
     return cls if lowering is None else lowering.original
 
 
-def visible_names(cls: type[Any]) -> dict[str, Any]:
-    """Return the global names of the model's module and of the modules of its base classes."""
-    namespace: dict[str, Any] = {}
-    for base in written_class(cls).__mro__:
-        if issubclass(base, Universe) and not base.__module__.startswith("checker.lang"):
-            namespace = {**vars(sys.modules[base.__module__]), **namespace}
-    return namespace
+class Scope:
+    """The names that are visible in the module of a model, or in the module of one of its base classes."""
+
+    def __init__(self, declaration: Declaration) -> None:
+        self._declaration = declaration
+        self.cls = written_class(type(declaration.model))
+        self.lowering = lowering_of(declaration.model)
+        self.enums = {
+            each.cls.__name__: each.cls for each in all_parts(declaration.state) if isinstance(each, EnumType)
+        }
+        self.modules = [
+            base.__module__
+            for base in self.cls.__mro__
+            if issubclass(base, Universe) and not base.__module__.startswith("checker.")
+        ]
+        """The modules of the spec, the model's own first."""
+        self._globals = {
+            name: (module, value)
+            for module in reversed(self.modules)
+            for name, value in _names_in(module).items()
+        }
+
+    def origin_of(self, name: str) -> str | None:
+        """Return the first module of the spec that has a global name."""
+        return self._globals[name][0] if name in self._globals else None
+
+    def reference_to(self, cls: type[Any]) -> tuple[str, str | None]:
+        """Return the name of a class, and the module to import it from; None if it cannot be imported."""
+        for name, (module, value) in self._globals.items():
+            if value is cls:
+                return name, module
+        for module in ("quorate", cls.__module__):
+            value = sys.modules.get(module)
+            for part in cls.__qualname__.split("."):
+                value = getattr(value, part, None)
+            if value is cls:
+                return cls.__qualname__, module
+        return cls.__name__, None
+
+    def alias_of(self, type_: IntType) -> tuple[str, str] | None:
+        """Return the module and the name of an alias for an integer type, such as `Ballot`."""
+        resolve = resolver(self._declaration.model).resolve
+        for name, (module, hint) in self._globals.items():
+            if get_origin(hint) is Annotated or is_alias(hint):
+                place = Place(name, lambda: None)
+                with suppress(QuorateError):
+                    other = resolve(evaluate_hint(hint, place), place)
+                    if isinstance(other, IntType) and (other, other.text) == (type_, type_.text):
+                        return module, name
+        return None
+
+    def can_call(self, title: str) -> bool:
+        """True if `self.name(...)` calls the function with the title `Class.name`."""
+        owner, _, name = title.rpartition(".")
+        return owner == next((base.__name__ for base in self.cls.__mro__ if name in vars(base)), None)
+
+    @staticmethod
+    def takes_fields(record: RecordType) -> bool:
+        """True if the constructor of a record takes its fields as positional arguments."""
+        parameters = inspect.signature(python_class(record.cls)).parameters.values()
+        positional = [each.name for each in parameters if each.kind is each.POSITIONAL_OR_KEYWORD]
+        return positional == [name for name, _ in record.fields]
+
+    def state_annotation(self) -> str:
+        """Return the type of the state as the spec's own properties write it."""
+        declaration = self._declaration
+        for prop in declaration.properties:
+            function = getattr(self.cls, prop.name, None)
+            if function is not None and function.__module__ in self.modules:
+                written = as_written(function)
+                hint = own_annotations(written).get(list(signature(written).parameters)[1])
+                if isinstance(hint, str):
+                    return hint
+                if hint is not None and (
+                    names := [name for name, (_, value) in self._globals.items() if value is hint]
+                ):
+                    return names[0]
+        return declaration.state.cls.__name__
 
 
-def missing_imports(cls: type[Any], source: str) -> list[str]:
-    """Return the import lines that the model's module needs for the names in a lemma's source."""
-    own, namespace = vars(sys.modules[written_class(cls).__module__]), visible_names(cls)
-    missing: dict[str, set[str]] = {}
-    for name in set(re.findall(r"[A-Za-z_]\w*", source)) - set(own):
-        module = getattr(namespace.get(name), "__module__", None)
-        if module is not None and name[0].isupper():
-            missing.setdefault(module.removeprefix("quorate."), set()).add(name)
-    return [f"from {module} import {', '.join(sorted(names))}" for module, names in sorted(missing.items())]
-
-
-def scope_of(program: Program, declaration: Declaration) -> Scope:
-    """Build the scope for lemmas of a model."""
-    cls = written_class(type(declaration.model))
-    namespace = visible_names(cls)
-    name, annotation = _state_parameter(declaration)
-    state = Term(name, Local(name, type=program.state), weight=0)
-    taken = {name, "self", *namespace}
-    domains = tuple(_domains(program, declaration, taken))
-    return Scope(program, cls, namespace, state, annotation, domains, lowering_of(declaration.model))
-
-
-def _state_parameter(declaration: Declaration) -> tuple[str, str]:
-    """Return the name and annotation of the spec's state parameter, taken from a property if there is one."""
-    cls = written_class(type(declaration.model))
-    properties = [member.function for member in (*declaration.properties, *declaration.final)]
-    functions = [*properties, *[member.function for member in declaration.actions]]
-    for function in (member for member in functions if member.__module__ == cls.__module__):
-        name = list(signature(as_written(function)).parameters)[1]
-        hint = own_annotations(as_written(function)).get(name, declaration.state.cls)
-        return name, hint if isinstance(hint, str) else getattr(hint, "__name__", str(hint))
-    return "s", declaration.state.cls.__name__
-
-
-def _domains(program: Program, declaration: Declaration, taken: set[str]) -> Iterator[Domain]:
-    types = [*_sorts(declaration, taken), *_integers(program, declaration)]
-    letters = _VariableNames(taken)
-    for type_, text in types:
-        initial = "a" if len(types) == 1 else text[0].lower()
-        first = Variable(letters.next(initial), type_, text)
-        second = Variable(letters.next(first.name), type_, text)
-        yield Domain(first, second, Variable(letters.word(text), type_, text))
-
-
-class _VariableNames:
-    """Allocates variable names that do not shadow any name in the module."""
-
-    def __init__(self, taken: set[str]) -> None:
-        self._taken = set(taken)
-
-    def next(self, start_letter: str) -> str:
-        """Return the first free letter from `start_letter` on, or a longer name if none is free."""
-        start = ascii_lowercase.find(start_letter)
-        letters = ascii_lowercase[start:] + ascii_lowercase[:start]
-        letter = next((x for x in letters if x not in self._taken and x not in AVOIDED_LETTERS), None)
-        return self._take(letter or start_letter + "x")
-
-    def word(self, text: str) -> str:
-        """Return a free name based on the lower-cased class name."""
-        return self._take(text.lower())
-
-    def _take(self, name: str) -> str:
-        while name in self._taken or keyword.iskeyword(name):
-            name += "_"
-        self._taken.add(name)
-        return name
-
-
-def _sorts(declaration: Declaration, known: set[str]) -> Iterator[tuple[FiniteType, str]]:
-    """Yield the model's sorts that are visible in its module, with their names."""
-    model = declaration.model
-    module = visible_names(type(model))
-    for cls, size in sort_sizes(type(model), constants_of(model)).items():
-        if module.get(cls.__name__) is cls:
-            yield SortType(cls, size), cls.__name__
-
-
-def _integers(program: Program, declaration: Declaration) -> Iterator[tuple[FiniteType, str]]:
-    """Yield the small integer types that serve as identifiers, with their names in the module."""
-    identifiers = {
-        (type_.low, type_.high, type_.text) for type_ in _identifier_types(program.state, inside=False)
-    }
-    resolve = resolver(declaration.model).resolve
-    for name, hint in visible_names(type(declaration.model)).items():
-        if get_origin(hint) is not Annotated and not is_alias(hint):
-            continue
-        place = Place(name, lambda: None)
-        try:
-            type_ = resolve(evaluate_hint(hint, place), place)
-        except (SpecError, CallError):
-            continue
-        if isinstance(type_, IntType) and (type_.low, type_.high, type_.text) in identifiers:
-            identifiers.discard((type_.low, type_.high, type_.text))
-            yield type_, name
-
-
-def _identifier_types(type_: FiniteType, *, inside: bool) -> Iterator[IntType]:
-    """Yield the small integer types that occur in map keys or in the items of sets, bags and sequences."""
-    match type_:
-        case IntType(low=int(), high=int()):
-            if inside and 2 <= type_.count() <= MAX_INTEGERS:
-                yield type_
-        case SetType(item=item) | BagType(item=item) | SeqType(item=item):
-            yield from _identifier_types(item, inside=True)
-        case MapType(key=key, value=value):
-            yield from _identifier_types(key, inside=True)
-            yield from _identifier_types(value, inside=inside)
-        case RecordType(fields=fields):
-            for _, part in fields:
-                yield from _identifier_types(part, inside=inside)
-        case UnionType(options=parts) | TupleType(items=parts):
-            for part in parts:
-                yield from _identifier_types(part, inside=inside)
-        case _:
-            pass
+def _names_in(module: str) -> dict[str, Any]:
+    return vars(sys.modules[module]) if module in sys.modules else {}

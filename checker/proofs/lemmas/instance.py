@@ -1,0 +1,151 @@
+"""One instance of a model, with what the search derives from it. Each part is built when it is first needed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import cached_property
+from random import Random
+
+from checker.compiler.ir import nodes as ir
+from checker.compiler.ir.program import Program
+from checker.compiler.ir.traversal import iter_subexpressions
+from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import Declaration
+from checker.lang.bounds import SizeOf
+from checker.lang.errors import SpecError
+from checker.lang.hints import field_hints
+from checker.lang.types import MapType, SetType, SortType
+from checker.proofs.first_order.free_constants import free_constants
+from checker.proofs.lemmas.consecution import Conjunct, Consecution
+from checker.proofs.lemmas.grounding import Grounder
+from checker.proofs.lemmas.narrowing import expressions_of, narrow
+from checker.proofs.lemmas.sampling import THOROUGH, Sampler, Samples
+from checker.proofs.lemmas.scope import Scope
+from checker.proofs.lemmas.sums import MAX_ROWS, sum_templates
+from checker.proofs.lemmas.terms import Lemma, name_variables, substitute
+from checker.proofs.lemmas.transitions import Transitions
+from checker.proofs.lemmas.translation import Untranslatable, tag_of
+from checker.proofs.lemmas.vocabulary import Quorums, Template, Vocabulary
+from checker.proofs.session import Session
+from checker.proofs.theory import MAX_GATES, Theory, initial_conditions
+
+
+class Instance:
+    """A model with values for its constants."""
+
+    def __init__(
+        self,
+        declaration: Declaration,
+        program: Program,
+        goals: Sequence[str],
+        session: Session,
+        max_gates: int | None,
+    ) -> None:
+        narrowed = narrow(program, _size_constants(declaration))
+        begins = initial_conditions(declaration, program)
+        theory = Theory(narrowed, begins=begins, goals=goals, poll=session.out_of_budget, max_gates=max_gates)
+        theory.circuit.limit = MAX_GATES
+        self.declaration, self.theory, self.session = declaration, theory, session
+        self.is_narrowed = narrowed is not program
+        self.scope = Scope(declaration)
+        self.random = Random(session.seed)
+        self.transitions = Transitions(theory)
+        self.grounder = Grounder(theory)
+        self.consecution = Consecution(self.transitions, self.grounder, session)
+
+    def poll(self) -> None:
+        """Raise OutOfBudget if the time is up, or the user has interrupted the proof."""
+        if reason := self.session.out_of_budget():
+            raise OutOfBudget(reason)
+
+    @cached_property
+    def sampler(self) -> Sampler:
+        """The generator of random walks."""
+        return Sampler(self.transitions, self.random, self.poll)
+
+    @cached_property
+    def reachable(self) -> Samples:
+        """A sample of the reachable states."""
+        return self.sampler.walk(self.sampler.initial_states() or self.consecution.initial_states(), THOROUGH)
+
+    @cached_property
+    def vocabulary(self) -> Vocabulary:
+        """The source of templates."""
+        return Vocabulary(self.grounder, self.quorums, self.scope.can_call)
+
+    @cached_property
+    def sums(self) -> list[Template]:
+        """The templates that depend on the samples."""
+        samples = Samples(self.transitions, self.reachable.states[-MAX_ROWS:], self.random)
+        return list(sum_templates(self.vocabulary, samples))
+
+    @cached_property
+    def quorums(self) -> Quorums:
+        """The `Provided` quorum sizes, and majorities of each sort that is counted if the spec halves or doubles."""
+        program, families = self.theory.program, []
+        with suppress(SpecError):
+            free = free_constants(self.declaration)
+            families += [(free.sizes[family.members].__name__, name) for name, family in free.quorums.items()]
+        parts = expressions_of(program)
+        halving = [part for part in parts if isinstance(part, ir.Arithmetic) and part.operator in ("*", "//")]
+        if halving:
+            sorts = _sorts_in(
+                [inner for part in halving for inner in iter_subexpressions(part)]
+            ) or _sorts_in(parts)
+            families += [(sort, "") for sort in sorts or self.grounder.sizes]
+        return families
+
+    def implicit_lemmas(self) -> list[Lemma]:
+        """Return what narrowing has assumed, and a proof with the real types may need: that integers are not negative."""
+        lemmas = []
+        for formula in self.vocabulary.below_range() if self.is_narrowed else ():
+            variables = tuple(name_variables(each.domain for each in formula.free))
+            lemmas.append(
+                Lemma(
+                    variables, (), (substitute(formula, dict(zip(formula.free, variables, strict=True))),), 0
+                )
+            )
+        return lemmas
+
+    def can_express(self, lemma: Lemma) -> bool:
+        """True if a lemma from another instance has a meaning in this one."""
+        try:
+            self.grounder.translator.translate(lemma.formula)
+        except Untranslatable:
+            return False
+        return True
+
+    def surviving(self, conjuncts: Sequence[Conjunct], samples: Samples) -> list[Conjunct]:
+        """Return the conjuncts that no sample violates. Those about steps are tried with random parameters."""
+        consecution = self.consecution
+        violations = [
+            -consecution.hypothesis(each) if consecution.is_predicate(each) else consecution.violation(each)
+            for each in conjuncts
+        ]
+        return [
+            each for each, lanes in zip(conjuncts, samples.evaluate(violations), strict=True) if not lanes
+        ]
+
+
+def _size_constants(declaration: Declaration) -> list[str]:
+    hints = field_hints(type(declaration.model))
+    return [
+        name
+        for name, hint in hints.items()
+        for mark in getattr(hint, "__metadata__", ())
+        if isinstance(mark, SizeOf)
+    ]
+
+
+def _sorts_in(parts: Sequence[ir.Expr]) -> list[str]:
+    """Return the sorts whose members some of the expressions count."""
+    counted = [part.collection.type for part in parts if isinstance(part, ir.Length)]
+    loops = [loop for part in parts if isinstance(part, ir.Aggregate) for loop in part.qualifiers]
+    counted += [loop.domain.type for loop in loops if isinstance(loop, ir.For)]
+    items = [
+        each.item if isinstance(each, SetType) else each.key
+        for each in counted
+        if isinstance(each, SetType | MapType)
+    ]
+    return sorted({tag_of(item) for item in items if isinstance(item, SortType)})

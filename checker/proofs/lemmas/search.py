@@ -1,0 +1,227 @@
+"""The entry point of the lemma search.
+
+Lemmas from one instance overfit: with three nodes, "two nodes" is as good as "a majority". So for a proof for any
+size, each free constant is raised in turn. If the lemmas are not inductive there, learning continues on that instance.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import ExitStack, suppress
+
+from attrs import evolve
+
+from checker.compiler.compile_model import compile_model
+from checker.compiler.ir.program import Program
+from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import Declaration
+from checker.lang.errors import QuorateError
+from checker.proofs.attempt import LemmaSearch, stop_reason_for
+from checker.proofs.counterexamples import CounterexampleBuilder
+from checker.proofs.first_order.free_constants import FreeConstants
+from checker.proofs.first_order.instances import _with_each_quorum
+from checker.proofs.guessed_types import Unconfirmed
+from checker.proofs.lemmas.consecution import Counterexample
+from checker.proofs.lemmas.formatting import candidate_of, merge
+from checker.proofs.lemmas.instance import Instance
+from checker.proofs.lemmas.learner import LANGUAGES, Learner
+from checker.proofs.lemmas.naming import Namer
+from checker.proofs.lemmas.narrowing import anchor
+from checker.proofs.lemmas.terms import Lemma
+from checker.proofs.lemmas.translation import Translator, Untranslatable
+from checker.proofs.session import Session
+from checker.proofs.symbolic.circuit import TooLarge
+from checker.result.proof import WELL_DEFINED, InductionFailure
+from checker.temporal.refinement.program import with_refinements
+
+MAX_GROWTH = 5
+"""Maximum number of times that learning moves to a larger instance."""
+
+LARGER_GATES = 150_000
+"""An instance with other constants is skipped if its steps take more gates than this."""
+
+TIME_SHARE = 0.75
+"""The part of the remaining time that the search may use. The rest is for checking its lemmas."""
+
+
+class LemmaFinder(ExitStack):
+    """One search, as a context that releases its solvers. With `free`, the lemmas should hold for any size.
+
+    Creating it raises TooLarge if the steps of the model take more than `max_gates` gates.
+    """
+
+    def __init__(
+        self,
+        declaration: Declaration,
+        program: Program,
+        goals: Sequence[str],
+        session: Session,
+        free: FreeConstants | None = None,
+        max_gates: int | None = None,
+    ) -> None:
+        super().__init__()
+        session.begin("looking for lemmas: sampling states")
+        self._program, self._session, self._free, self._selected = program, session, free, goals
+        self._base = self._build_learner(declaration, program, max_gates)
+        self._best = self._base
+        """The learner whose proof is the result."""
+        self._witnesses: list[Instance] = []
+        """The instances in whose samples every new lemma must hold."""
+        self._language = 0
+        self._counterexamples = 0
+
+    def refuted(self, goals: Sequence[str]) -> list[str]:
+        """Return the goals that a sample of the reachable states violates."""
+        instance = self._base.instance
+        surviving = instance.surviving(goals, instance.reachable)
+        return [goal for goal in goals if goal not in surviving]
+
+    def run(self, goals: Sequence[str], seconds: float | None) -> LemmaSearch:
+        """Search for lemmas. If time runs out, return those for the goals that are proved by then."""
+        session, stopped = self._session, ""
+        is_predicate = self._base.consecution.is_predicate
+        goals = [WELL_DEFINED, *sorted(goals, key=lambda goal: not is_predicate(goal))]
+        try:
+            with session.time_share(TIME_SHARE), session.time_limit(seconds, "looking for lemmas"):
+                if self._free is None:
+                    self._learn(self._base, goals)
+                else:
+                    self._generalise(self._free, goals)
+        except (OutOfBudget, TooLarge) as error:
+            stopped = stop_reason_for(error)
+        proved = self._best.proved(goals)
+        return evolve(
+            self._name_lemmas(proved),
+            proved=tuple(proved),
+            tried=0 if stopped and proved != goals else self._counterexamples,
+            stopped=stopped,
+            failures=tuple(self._explain([goal for goal in goals if goal not in proved])),
+        )
+
+    # -- one instance --
+
+    def _build_learner(self, declaration: Declaration, program: Program, max_gates: int | None) -> Learner:
+        instance = Instance(declaration, program, self._selected, self._session, max_gates)
+        self.enter_context(instance.consecution.solver)
+        return Learner(instance, self._accepts, self._report_progress)
+
+    def _accepts(self, lemma: Lemma) -> bool:
+        return anchor(lemma) is not None and all(
+            not instance.can_express(lemma) or instance.surviving([lemma], instance.reachable)
+            for instance in self._witnesses
+        )
+
+    def _report_progress(self, learner: Learner, goal: str) -> None:
+        self._counterexamples += 1
+        self._session.begin(
+            f"looking for lemmas for {goal}{self._describe(learner)}: "
+            f"{self._counterexamples} counterexamples, {len(learner.hypotheses)} candidates"
+        )
+
+    def _describe(self, learner: Learner) -> str:
+        model, own = learner.instance.declaration.model, {} if self._free is None else self._free.values
+        changes = [
+            f"{name}={getattr(model, name)}" for name, value in own.items() if getattr(model, name) != value
+        ]
+        return f" with {' '.join(changes)}" if changes else ""
+
+    def _learn(self, learner: Learner, goals: Sequence[str]) -> None:
+        """Prove as many goals as possible, in ever richer languages, and minimise the proof."""
+        instance = learner.instance
+        surviving = instance.surviving(goals, instance.reachable)
+        goals = [goal for goal in goals if goal in surviving and WELL_DEFINED in surviving]
+        guesses = list(filter(instance.can_express, self._best.lemmas))
+        for index in range(self._language, len(LANGUAGES)):
+            before = learner.proved(goals)
+            learner.learn(goals, LANGUAGES[index], guesses)
+            self._language = self._language if learner.proved(goals) == before else index
+            if learner.proved(goals) == goals:
+                break
+        self._session.begin("looking for lemmas: dropping redundant ones")
+        learner.minimise(learner.proved(goals))
+
+    # -- any size --
+
+    def _generalise(self, free: FreeConstants, goals: Sequence[str]) -> None:
+        if self._base.instance.quorums:
+            self._language = 1
+        if smallest := self._resize(free, dict.fromkeys(free.sizes, 1)):
+            self._witnesses.append(smallest.instance)
+        self._learn(self._base, goals)
+        for _ in range(MAX_GROWTH):
+            goals = self._best.proved(goals)
+            if len(goals) < 2:
+                return
+            larger = next(
+                (each for each in self._neighbours(free) if not self._carries_over(each, goals)), None
+            )
+            if larger is None:
+                return
+            self._witnesses.append(self._best.instance)
+            self._learn(larger, goals)
+            self._best = larger
+
+    def _neighbours(self, free: FreeConstants) -> Iterator[Learner]:
+        """Yield the instances with one constant raised. Voters grow by two, since 3 and 4 both tolerate one fault."""
+        instance = self._best.instance
+        values = {
+            name: getattr(instance.declaration.model, name) for name in (*free.sizes, *free.upper_bounds)
+        }
+        for name in sorted(values, key=values.__getitem__):
+            votes = name in free.sizes and free.sizes[name].__name__ in dict(instance.quorums)
+            if larger := self._resize(
+                free, {**values, name: values[name] + 1 + (votes and values[name] % 2)}
+            ):
+                yield larger
+
+    def _resize(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
+        """Return the learner for other constants; None if the model rejects them, or if they are too large."""
+        with suppress(QuorateError, TooLarge):
+            for declaration in _with_each_quorum(self._base.instance.declaration, free, constants):
+                program = compile_model(declaration)
+                own = self._base.instance.declaration.refinements
+                if any(each.name in self._selected for each in own):
+                    program = with_refinements(program, evolve(declaration, refinements=own))
+                return self._build_learner(declaration, program, LARGER_GATES)
+        self._base.instance.poll()
+        return None
+
+    def _carries_over(self, learner: Learner, goals: Sequence[str]) -> bool:
+        self._session.begin(f"looking for lemmas: testing them{self._describe(learner)}")
+        own = [each for each in self._best.proof if each in learner.instance.theory.invariants]
+        lemmas = filter(learner.instance.can_express, self._best.lemmas)
+        return not isinstance(learner.consecution.close(goals, [*own, *lemmas]), Counterexample)
+
+    # -- the result --
+
+    def _name_lemmas(self, goals: Sequence[str]) -> LemmaSearch:
+        instance, scope = self._best.instance, self._base.instance.scope
+        positions = scope.lowering.positions if scope.lowering else {}
+        namer = Namer({frame.__name__: position.name for frame, position in positions.items()})
+        translator, taken = Translator(self._program), {*dir(instance.declaration.model), *goals}
+        found, names = [], {}
+        for lemma in merge(self._best.lemmas) + instance.implicit_lemmas() if goals else ():
+            with suppress(Untranslatable):
+                if formula := anchor(lemma):
+                    found.append(
+                        candidate := candidate_of(namer.name(lemma, taken), formula, scope, translator)
+                    )
+                    taken.add(candidate.name)
+                    names[lemma] = candidate.name
+        search = LemmaSearch(tuple(found), is_narrowed=instance.is_narrowed)
+        if self._free is not None and goals:
+            with suppress(OutOfBudget, TooLarge):
+                conjuncts = {**{each: each for each in self._best.proof if isinstance(each, str)}, **names}
+                cores = dict(instance.consecution.cores_by_action(conjuncts))
+                search = evolve(search, cores=cores, idle=instance.consecution.disabled_actions(conjuncts))
+        return search
+
+    def _explain(self, goals: Sequence[str]) -> Iterator[InductionFailure]:
+        """Yield, for each goal, the counterexample to induction that no lemma excluded."""
+        learner, instance = self._base, self._base.instance
+        for goal in goals:
+            if goal in learner.unexcluded and goal not in learner.proof:
+                with suppress(OutOfBudget, TooLarge, Unconfirmed):
+                    builder = CounterexampleBuilder(instance.declaration, instance.theory, self._session)
+                    failure = builder.build(learner.consecution.as_failure(goal, learner.unexcluded[goal]))
+                    yield evolve(failure, minimal=False, resists_search=True)

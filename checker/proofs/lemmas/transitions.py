@@ -1,0 +1,159 @@
+"""Next-state functions: for each variable of a theory's pre-state, its value after a step.
+
+With them a circuit can be run like a program, and a formula about the next state follows by substitution.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from attrs import frozen
+
+from checker.compiler.ir.nodes import INT
+from checker.lang import types as ty
+from checker.proofs.solvers.solver import gates_below
+from checker.proofs.symbolic import integers
+from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
+from checker.proofs.symbolic.comparisons import copies_of, member, parts_of
+from checker.proofs.symbolic.iteration import items
+from checker.proofs.symbolic.lifting import lift, lits_of
+from checker.proofs.symbolic.sequences import compact
+from checker.proofs.symbolic.transition_formulas import Step
+from checker.proofs.symbolic.values import BagOf, Bits, Cases, Product, Seq, SetOf, Table, Truth, Union, Value
+from checker.proofs.theory import Theory
+
+Wires = Iterator[tuple[Lit, Lit]]
+
+
+@frozen
+class Update:
+    """One action or initialiser: if `taken` holds, the state variables get these `values`."""
+
+    name: str
+    taken: Lit
+    values: tuple[Lit, ...]
+
+
+class Transitions:
+    """The state variables of a theory, with its initialisers (`start`) and its actions (`step`)."""
+
+    def __init__(self, theory: Theory) -> None:
+        self.theory = theory
+        self.circuit = theory.circuit
+        self.well_typed = theory.path.frames[0].reached
+        self.variables = _variables_of(self.circuit, [self.well_typed, *lits_of(theory.state)])
+        self.start = self._choice(theory.initial, TRUE, "initialiser")
+        steps = [theory.step(action) for action in theory.actions]
+        self.step = self._choice(steps, theory.model.within_boundary(theory.state), "action")
+
+    def _choice(self, steps: Sequence[Step], context: Lit, name: str) -> UpdateChoice:
+        c, theory, updates = self.circuit, self.theory, []
+        for step in steps:
+            if (taken := c.all((context, step.taken, step.within))) != FALSE:
+                values = dict(_wire(c, theory.program.state, theory.state, step.successor, TRUE))
+                updates.append(
+                    Update(step.name, taken, tuple(values.get(each, FALSE) for each in self.variables))
+                )
+        return UpdateChoice(c, self.variables, updates, name)
+
+
+class UpdateChoice:
+    """A choice of exactly one of several updates, made by new variables. `values` is the resulting state."""
+
+    def __init__(self, c: Circuit, variables: Sequence[Lit], updates: Sequence[Update], name: str) -> None:
+        self.circuit, self.updates = c, updates
+        options = {c.variable(f"{name} {index}"): update for index, update in enumerate(updates)}
+        self.chosen = {update.name: chosen for chosen, update in options.items()}
+        enabled = [c.implies(chosen, update.taken) for chosen, update in options.items()]
+        self.taken = c.all((c.exactly_one(options), *enabled))
+        self._image = {TRUE: TRUE}
+        for index, variable in enumerate(variables):
+            sources: dict[Lit, list[Lit]] = defaultdict(list)
+            for chosen, update in options.items():
+                sources[update.values[index]].append(chosen)
+            ranked = sorted(sources.items(), key=lambda source: -len(source[1]))
+            value = ranked[0][0] if ranked else variable
+            for lit, choices in ranked[1:]:
+                value = c.ite(c.any(choices), lit, value)
+            self._image[variable] = value
+        self.values = [self._image[variable] for variable in variables]
+
+    def after(self, lit: Lit) -> Lit:
+        """Return the condition that a formula over the state variables holds in the resulting state."""
+        c, image = self.circuit, self._image
+        for number in gates_below(c, [lit], image):
+            gate = c.gates[number]
+            inputs = [image[each] if each > 0 else -image[-each] for each in gate.inputs]
+            if gate.kind == "and":
+                image[number] = c.all(inputs)
+            else:
+                image[number] = c.ite(*inputs) if gate.kind == "if" else c.same(*inputs)
+        return image[lit] if lit > 0 else -image[-lit]
+
+
+def _variables_of(c: Circuit, lits: Iterable[Lit]) -> list[Lit]:
+    return [number for number in gates_below(c, lits, {}) if number in c.names]
+
+
+def _wire(c: Circuit, type_: ty.FiniteType, old: Value, new: Value, used: Lit) -> Wires:
+    """Yield each literal of the fresh value `old` with its value in `new`.
+
+    Variables that are not `used`, such as those of an empty slot, become false, so equal states look alike.
+    """
+    if used == FALSE:
+        return
+    match type_, old, new:
+        case _, Truth(lit), Truth(value):
+            yield lit, c.both(used, value)
+        case _, Bits(lits), (Bits() | Cases()) as integer:
+            bits = integers.to_bits(c, integer).bits
+            yield from ((lit, c.both(used, bits[min(at, len(bits) - 1)])) for at, lit in enumerate(lits))
+        case _, Cases(cases), Cases(values):
+            yield from ((lit, c.both(used, values.get(case, FALSE))) for case, lit in cases.items())
+        case _, Cases(cases), Bits() as wide:
+            for case, lit in cases.items():
+                yield lit, c.both(used, integers.equal(c, wide, integers.constant(case)))
+        case (ty.RecordType() | ty.TupleType()) as product, Product(before), Product(after):
+            for part in zip(parts_of(product), before, after, strict=True):
+                yield from _wire(c, *part, used)
+        case ty.MapType(value=item), Table(before), Table(after):
+            for pair in zip(before, after, strict=True):
+                yield from _wire(c, item, *pair, used)
+        case ty.UnionType(options=options), Union(slots), Union(entries):
+            yield from _wire_slots(c, options, slots, entries, used)
+        case ty.SeqType(item=item), Seq(slots), Seq() as sequence:
+            yield from _wire_slots(c, [item] * len(slots), slots, compact(c, sequence).entries, used)
+        case ty.SetType(item=item), SetOf(concrete, slots), SetOf() as collection:
+            for known, lit in concrete.items():
+                yield lit, c.both(used, member(c, item, lift(item, known), collection))
+            if slots:
+                entries = compact(c, Seq(tuple(items(c, type_, collection)), False)).entries
+                yield from _wire_slots(c, [item] * len(slots), slots, entries, used)
+        case ty.BagType(item=item), BagOf() as old_bag, BagOf() as new_bag:
+            yield from _wire_bag(c, item, old_bag, new_bag, used)
+
+
+def _wire_slots(
+    c: Circuit,
+    types: Sequence[ty.FiniteType],
+    slots: Sequence[tuple[Lit, Value]],
+    entries: Sequence[tuple[Lit, Value]],
+    used: Lit,
+) -> Wires:
+    for type_, (lit, old), (present, new) in zip(types, slots, entries, strict=False):
+        yield lit, c.both(used, present)
+        yield from _wire(c, type_, old, new, c.both(used, present))
+
+
+def _wire_bag(c: Circuit, item: ty.FiniteType, old: BagOf, new: BagOf, used: Lit) -> Wires:
+    for known, count in old.concrete.items():
+        yield from _wire(c, INT, count, copies_of(c, item, lift(item, known), new), used)
+    for (slot, count), (value, new_count) in zip(old.symbolic, new.symbolic, strict=False):
+        present = c.both(used, -integers.equal(c, new_count, integers.constant(0)))
+        yield from _wire(c, item, slot, value, present)
+        # A slot's count is a gate over a variable for its presence, and one for each number of copies.
+        for variable in _variables_of(c, lits_of(count)):
+            copies = c.names[variable].rpartition(" = ")[2]
+            has = integers.equal(c, new_count, integers.constant(int(copies))) if copies.isdigit() else TRUE
+            yield variable, c.both(present, has)
