@@ -38,6 +38,9 @@ from checker.compiler.loops import without_order_check
 from checker.compiler.renaming import make_names_unique
 from checker.lang.types import FiniteType, IntType, MapType, RecordType, SeqType, SetType, TupleType
 
+DOMAIN = "#domain"
+"""The variable in which a summary expects the collection that the loop ranges over."""
+
 _numbers = count(1)
 
 
@@ -46,14 +49,17 @@ class _Dependent(Exception):
 
 
 def summarise_loop(fold: Fold, functions: Mapping[str, Function], *, is_indexed: bool) -> Expr | None:
-    """Return the summary of a loop, or None. With `is_indexed`, it may use the positions of the domain's items."""
-    plain = make_names_unique(rewrite_bottom_up(fold, without_order_check), free_variables(fold))
+    """Return the summary of a loop, or None. With `is_indexed`, it may use the positions of the domain's items.
+
+    The caller binds `DOMAIN`, and the accumulators to their values so far.
+    """
+    taken = {*free_variables(fold.body), *fold.accumulators, fold.name}
+    plain = make_names_unique(rewrite_bottom_up(fold.body, without_order_check), taken)
     plain = rewrite_bottom_up(fuse_updates(plain), _as_extreme)
     try:
-        summary = _Summary(cast(Fold, plain), functions).build(is_indexed=is_indexed)
+        return _Summary(evolve(fold, body=plain), functions).build(is_indexed=is_indexed)
     except _Dependent:
         return None
-    return make_names_unique(summary, free_variables(fold))
 
 
 def summarise_map(node: nodes.MapComprehension) -> Expr:
@@ -73,7 +79,7 @@ class _Summary:
         types = cast(TupleType, fold.type).items
         self.before = {name: Local(name, type=t) for name, t in zip(fold.accumulators, types, strict=True)}
         self.item = Local(fold.name, type=cast(FiniteType, item_type_of(fold.domain.type)))
-        self.domain = _fresh(fold.domain.type)
+        self.domain = Local(DOMAIN, type=fold.domain.type)
         self.each: tuple[Qualifier, ...] = (For(fold.name, self.domain),)
         self.effects = Effects(fold, functions)
         self.targets: dict[Path, list[Write]] = {}
@@ -87,9 +93,6 @@ class _Summary:
         fold, writes = self.fold, list[Write]()
         tests = fold.until.operands if isinstance(fold.until, nodes.Or) else filter(None, [fold.until])
         flags = {_flag_of(test): test for test in tests}
-        initial = dict(zip(fold.accumulators, fold.initial, strict=True))
-        if any(_is_set(test, (Other(initial[name]),)) for name, test in flags.items()):
-            raise _Dependent
         for result in self.effects.results:
             if not isinstance(result, Items):
                 raise _Dependent
@@ -117,12 +120,8 @@ class _Summary:
         # An iteration can be stuck even if its result is not needed.
         runs = _all((*self.each, With(_fresh(fold.type).name, fold.body)), build.TRUE)
         result = nodes.Let(_fresh(BOOL).name, runs, result, type=fold.type)
-        for name, value in (
-            (self.domain.name, fold.domain),
-            *zip(fold.accumulators, fold.initial, strict=True),
-        ):
-            result = nodes.Let(name, value, result, type=fold.type, at=fold.at)
-        return result
+        unchanged = nodes.MakeTuple(tuple(self.before.values()), type=fold.type)
+        return result if fold.until is None else nodes.If(fold.until, unchanged, result, type=fold.type)
 
     def _early_exit(self, exits: Expr, *, is_indexed: bool) -> Expr:
         fold = self.fold

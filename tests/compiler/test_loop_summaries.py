@@ -11,9 +11,9 @@ import pytest
 from checker.compiler.compile_model import compile_model
 from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.interpreter.stuck import Stuck
-from checker.compiler.ir.nodes import Expr, Fold, MapComprehension
+from checker.compiler.ir.nodes import Expr, Fold, Let, MapComprehension
 from checker.compiler.ir.traversal import iter_subexpressions, map_operands, rewrite_bottom_up
-from checker.compiler.loop_summaries import summarise_loop, summarise_map
+from checker.compiler.loop_summaries import DOMAIN, summarise_loop, summarise_map
 from checker.compiler.loops import without_order_check
 from checker.compiler.renaming import make_names_unique
 from checker.frontend.declarations import declare
@@ -37,7 +37,13 @@ def compare(body: str, folder: Path) -> bool:
 
     def summarise(node: Expr) -> Expr:
         if isinstance(node, Fold):
-            node = summarise_loop(node, functions, is_indexed=isinstance(node.domain.type, SeqType)) or node
+            if summary := summarise_loop(node, functions, is_indexed=isinstance(node.domain.type, SeqType)):
+                for name, value in (
+                    *zip(node.accumulators, node.initial, strict=True),
+                    (DOMAIN, node.domain),
+                ):
+                    summary = Let(name, value, summary, type=node.type)
+                node = summary
         elif isinstance(node, MapComprehension):
             return summarise_map(map_operands(node, summarise))  # type: ignore[arg-type]
         return map_operands(node, summarise)

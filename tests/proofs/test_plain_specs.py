@@ -74,10 +74,10 @@ def test_a_guess_that_is_not_inductive_is_named_and_not_widened() -> None:
     assert declare(Voting()).state == before
 
 
-def test_a_guess_that_grows_with_the_size_is_not_proved_for_any_size() -> None:
+def test_a_guess_that_grows_with_the_size_is_no_bound_for_any_size() -> None:
     result = prove(Voting(nodes=3), deadlock=False, any_size=True)
-    assert evidence(result, "not_negative") is Evidence.UNKNOWN
-    assert "`count`, which are guessed" in result["not_negative"].evidence
+    assert evidence(result, "not_negative") is Evidence.PROVED_ANY
+    assert not result.limits
 
 
 @frozen

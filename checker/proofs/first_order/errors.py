@@ -23,7 +23,7 @@ class Unsupported(Exception):
         return SpecError(
             CODE,
             f"{self.what} is not supported in a proof for any size",
-            why=f"`{about}` uses it. The first-order encoding covers sets, maps and integer comparisons, but not arithmetic.",
+            why=f"`{about}` uses it, and it has no encoding in first-order logic.",
             instead=self.instead,
             at=self.at,
         )

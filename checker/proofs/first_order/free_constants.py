@@ -5,6 +5,8 @@ The size of each sort is free. So is an integer that is the upper bound of a typ
 differently, an action's condition refers to it, or it is a `Relaxed` assumption, which not every value
 satisfies. A constant marked `Provided` is also free, and the proof then covers the values that satisfy its
 condition. All other constants keep their values, and the report lists them.
+
+A guessed bound is no part of the spec, so a plain `int`, `list` or `set` is unbounded, as are the keys of a `dict`.
 """
 
 from __future__ import annotations
@@ -28,7 +30,7 @@ from checker.lang.bounds import Provided, SizeOf
 from checker.lang.errors import SpecError
 from checker.lang.hints import Place, field_hints
 from checker.lang.model import Model, constants_of
-from checker.lang.types import FiniteType, IntType, MapType, SeqType, SetType
+from checker.lang.types import FiniteType, Guess, IntType, MapType, SeqType, SetType
 from checker.lang.values import Sort
 from checker.proofs.first_order.errors import CODE, Unsupported
 from checker.proofs.first_order.quorum_sizes import QuorumFamily, QuorumSizes
@@ -70,6 +72,8 @@ class FreeConstants:
 
     def bounds(self, type_: IntType) -> tuple[BoundOf | None, BoundOf | None]:
         """Return the bounds of an integer type, None where it is unbounded. Raises `Unsupported` for complex bounds."""
+        if type_.guess is not Guess.NONE:
+            return None, None
         if not any(name in self for name in identifiers_in(type_.text)):
             return (
                 None if type_.low is None else ("", type_.low),
@@ -86,7 +90,7 @@ class FreeConstants:
     def max_length(self, type_: SeqType | SetType) -> BoundOf | None:
         """Return the maximum length of a sequence or set, None if it has none. Raises `Unsupported` if it is complex."""
         limit = _limit_of(type_)
-        if limit is None:
+        if limit is None or type_.guess is not Guess.NONE:
             return None
         if not any(name in self for name in identifiers_in(type_.text)):
             return "", limit

@@ -14,6 +14,7 @@ from typing import Any
 
 from attrs import evolve
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BoolType,
     EnumType,
@@ -114,7 +115,8 @@ class FreshValueBuilder:
                 return EnumValue(
                     cls, tuple(zip(cls, self._one_of([enum_member.name for enum_member in cls]), strict=True))
                 )
-            case UnionType(options=parts):
+            case UnionType():
+                parts = tuple(filter(_has_values, type_.options))
                 texts = [str(part) for part in parts]  # classes from different modules may share a name
                 names = [
                     text if texts.count(text) == 1 else f"{text} {index}" for index, text in enumerate(texts)
@@ -130,7 +132,7 @@ class FreshValueBuilder:
                 return Record(cls, tuple((name, self._part(name).build(part)) for name, part in fields))
             case TupleType(items=parts):
                 return Items(tuple(self._part(str(index)).build(part) for index, part in enumerate(parts)))
-            case SeqType() if self.m.free.max_length(type_) == ("", 0):
+            case SeqType() if self.m.free.max_length(type_) == ("", 0) or not _has_values(type_.item):
                 return Items(())
             case SeqType(item=item):
                 return Indexed(self._length(type_), cache(lambda at: self._part(ITEM)._at(at, item)))
@@ -299,6 +301,13 @@ class FreshValueBuilder:
             )
             choices.append((case.condition, builder.build(value)))
         return select(self.m, choices)
+
+
+def _has_values(type_: FiniteType) -> bool:
+    """False for a type that was inferred from no values, such as that of the locals at an unreachable await."""
+    if isinstance(type_, UnionType):
+        return any(map(_has_values, type_.options))
+    return not isinstance(type_, RecordType | TupleType) or all(map(_has_values, direct_parts(type_)))
 
 
 def _shape(case: Decomposition) -> Shape:

@@ -10,6 +10,8 @@ from attrs import evolve, frozen
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
+from checker.compiler.loop_summaries import DOMAIN, summarise_loop, summarise_map
+from checker.compiler.loops import without_order_check
 from checker.lang.types import BagType, IntType, MapType, SetType, TupleType
 from checker.proofs.first_order import numbers
 from checker.proofs.first_order.collections import from_generators, unordered_sequence
@@ -157,7 +159,8 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
             whole = m.value(domain, env)
             if all(isinstance(case, Items | Indexed) for _, case in options(whole)):
                 return by_cases(m, partial(_map_items, _as_function(m, name, node.element, env)), whole)
-    return unordered_sequence(m, generators)
+    is_sorted = all(all(binding.ordered) and binding.label is not None for binding, _ in elements)
+    return evolve(unordered_sequence(m, generators), is_sorted=is_sorted)
 
 
 def _map_items(function: Callable[[Value], Value], sequence: Items | Indexed) -> Value:
@@ -205,9 +208,7 @@ def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environm
         case [For(name=name, domain=domain)], nodes.Local(name=key) if key == name:
             keys = m.value(domain, env)
         case _:
-            raise Unsupported(
-                "a map whose keys are computed", "Write Map({key: ... for key in self.every(Node)})."
-            )
+            return m.value(summarise_map(node), env)
     for generator in generators_of(m, keys):
         m.fail(
             exists(
@@ -310,12 +311,14 @@ def _extreme_of(m: Evaluator, which: str, is_value: Formula, is_default: Formula
 
 
 def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
+    if (once := without_order_check(node)) is not node:  # no encoding relies on the order of a set
+        return m.value(once, env)
     initial = Items(tuple(m.value(value, env) for value in node.initial))
     return by_cases(m, partial(_iterate, m, node, env, initial), m.value(node.domain, env))
 
 
 def _iterate(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value) -> Items:
-    """Unroll a loop. Where the number of iterations is unknown, none of them may change an accumulator."""
+    """Unroll a loop. Where an unknown number of iterations change an accumulator, evaluate its summary."""
     if isinstance(domain, CollectionValue) and domain.segments:
         return reduce(partial(_iterate, m, node, env), domain.segments, accumulators)
     running: Formula = TRUE
@@ -331,12 +334,20 @@ def _iterate(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Ite
         if after is None or after == accumulators:
             continue
         if not isinstance(domain, Items):
-            raise Unsupported(
-                "a loop with assignments over a collection of unknown size",
-                "Write it with all(...), any(...) or a comprehension.",
-            )
+            return _summarise(m, node, env, accumulators, domain)
         accumulators = expect(Items, select(m, [(running, after), (neg(running), accumulators)]))
     return accumulators
+
+
+def _summarise(m: Evaluator, node: nodes.Fold, env: Environment, accumulators: Items, domain: Value) -> Items:
+    summary = summarise_loop(node, m.functions, is_indexed=isinstance(domain, Indexed))
+    if summary is None:
+        raise Unsupported(
+            "sorting, or a loop whose iterations depend on each other,",
+            "Write it with all(...), any(...), sum(...), max(...) or a comprehension.",
+        )
+    scope = {**env, **dict(zip(node.accumulators, accumulators.items, strict=True)), DOMAIN: domain}
+    return expect(Items, m.value(summary, scope))
 
 
 ITERATION: dict[type[Expr], Handler] = {

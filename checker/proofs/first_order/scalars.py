@@ -8,6 +8,7 @@ from typing import Any, cast
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.typing import options
+from checker.lang.plain import ABSENT, is_partial
 from checker.lang.types import (
     BoolType,
     EnumType,
@@ -69,6 +70,14 @@ def lift(m: Evaluator, type_: FiniteType, value: Any) -> Value:
             return Items(tuple(lift(m, item, element) for element in value))
         case SetType(item=item):
             return set_of(m, [lift(m, item, element) for element in sorted_members(value)])
+        case MapType(key=key, value=inner) if is_partial(type_):  # it also lacks the keys beyond a guess
+            entries = [(lift(m, key, k), lift(m, inner, v)) for k, v in value.pairs() if v is not ABSENT]
+
+            def look_up(at: Value) -> Value:
+                hits = [(equal(m, element, at), to) for element, to in entries]
+                return select(m, [*hits, (neg(disj(hit for hit, _ in hits)), lift(m, inner, ABSENT))])
+
+            return Table(key, look_up)
         case MapType(key=key, value=inner):
             pairs = [(lift(m, key, element), lift(m, inner, value[element])) for element in value]
             return Table(key, lambda at: select(m, [(equal(m, element, at), to) for element, to in pairs]))

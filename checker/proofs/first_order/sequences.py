@@ -18,6 +18,7 @@ from checker.proofs.first_order.comparisons import by_cases, select
 from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler
 from checker.proofs.first_order.logic import Formula, conj, disj, neg
+from checker.proofs.first_order.only_item import end_item
 from checker.proofs.first_order.shapes import as_number, generators_of
 from checker.proofs.first_order.values import (
     CollectionValue,
@@ -100,6 +101,8 @@ def _index(m: Evaluator, node: nodes.Index, env: Environment) -> Value:
     def item_of(value: Value) -> Value:
         if value == EMPTY:
             raise AlwaysStuck
+        if isinstance(value, CollectionValue) and constant_value(index) in (0, -1):
+            return end_item(m, value, first=constant_value(index) == 0)
         sequence = _indexed(m, value)
         position = _from_start(m, index, numbers.total(sequence.length, index))
         m.fail(neg(numbers.is_between(m.signature, ZERO, position, sequence.length)))

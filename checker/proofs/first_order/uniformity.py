@@ -17,12 +17,17 @@ from typing import Any, cast
 import attrs
 
 from checker.compiler.compile_model import compile_model
+from checker.compiler.ir.nodes import Every
+from checker.compiler.ir.passes.rewriting import root_expressions
 from checker.compiler.ir.program import Program
+from checker.compiler.ir.traversal import iter_subexpressions
 from checker.frontend.bytecode import names_in
 from checker.frontend.declarations import Declaration
 from checker.lang import source
 from checker.lang.errors import QuorateError, SpecError
-from checker.lang.types import SortType
+from checker.lang.plain import is_guessed, is_partial
+from checker.lang.type_parts import all_parts, direct_parts
+from checker.lang.types import IntType, MapType, SeqType, SetType, SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
 from checker.proofs.guessed_types import declare_with_caps, share_guesses
@@ -46,6 +51,7 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
     Both instances get the same guessed types. Raises Outgrown if the model must be declared again for that.
     """
     _require_independent_constants(declaration.model, free)
+    _require_written_keys(program)
     other = _other_instance(declaration, free)
     share_guesses(declaration, other)
     other_program = compile_model(other)
@@ -58,6 +64,24 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
                 f"the definition of {changed or part} depends on the value of {', '.join(free.names)}",
                 why="A proof for any size needs the same program for all values of these constants.",
                 instead=INSTEAD,
+            )
+
+
+def _require_written_keys(program: Program) -> None:
+    """Raise SpecError if a set or a total map ranges over a guessed type, which would make it infinite."""
+    bodies = [*root_expressions(program), *(function.body for function in program.functions)]
+    for node in (node for body in bodies for node in iter_subexpressions(body)):
+        is_total = isinstance(node.type, MapType) and not is_partial(node.type)
+        keys = direct_parts(node.type)[:1] if is_total or isinstance(node, Every) else ()
+        if any(
+            isinstance(part, IntType | SeqType | SetType) and is_guessed(part) for part in all_parts(*keys)
+        ):
+            raise SpecError(
+                CODE,
+                "the keys of this map have no written bounds",
+                why="A Map has an entry for every value of its key type, and a plain `int` has infinitely many.",
+                instead='Use a dict, or bound the keys: Annotated[int, Between(0, "limit")].',
+                at=node.at,
             )
 
 

@@ -111,7 +111,8 @@ class CollectionValue:
 
     `generators` describes all its members, with fresh variables on each call. `all_of` names a sort if the
     collection holds exactly that sort's members. `counted` gives a sequence its length, as a set with one
-    member per item; it is None for a set. A concatenation keeps its operands in `segments`.
+    member per item; it is None for a set. A concatenation keeps its operands in `segments`. With `is_sorted`,
+    the items come in the order of their generators' indices.
     """
 
     has: Callable[[Value], Formula]
@@ -119,6 +120,7 @@ class CollectionValue:
     all_of: Sort | None = None
     counted: CollectionValue | None = None
     segments: tuple[Value, ...] = ()
+    is_sorted: bool = False
 
     @property
     def is_distinct(self) -> bool:
