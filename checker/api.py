@@ -234,7 +234,7 @@ def prove(
     from checker.proofs.api import ProofRequest, proof_of
     from checker.proofs.attempt import Plan
     from checker.proofs.beyond_induction import search_beyond_proof
-    from checker.proofs.clusters.prover import ClusterProver, fields_in_lemmas
+    from checker.proofs.clusters.prover import prove_cluster
     from checker.proofs.session import Session, memory_of
     from checker.temporal.refinement.step_property import prepare_refinements
 
@@ -268,8 +268,8 @@ def prove(
         refined=refined,
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
-    if isinstance(model, Cluster) and (any_size or (method != "bmc" and fields_in_lemmas(model))):
-        result = ClusterProver(request, session, widen, any_size=any_size).run()
+    if isinstance(model, Cluster):
+        result = prove_cluster(request, session, widen, any_size=any_size)
     else:
         result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
     result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))

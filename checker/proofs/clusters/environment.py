@@ -155,24 +155,12 @@ class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
         )
 
     def _packets_of(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Packet[N, M]]:
-        return frozenset(packet for effect in step[1] for packet in self._packet_in(me, effect))
+        return frozenset(
+            Packet(me, effect.to, effect.message) for effect in step[1] if isinstance(effect, Send)
+        )
 
     def _replies_of(self, step: Step[S, N, M, T, R]) -> frozenset[R]:
-        return frozenset(reply for effect in step[1] for reply in self._reply_in(effect))
-
-    # Unlike a filter in a comprehension, `match` also compiles for a handler that never has such an effect.
-
-    def _packet_in(self, me: N, effect: Any) -> frozenset[Packet[N, M]]:
-        match effect:
-            case Send(to, message):
-                return frozenset({Packet(me, to, message)})
-        return frozenset()
-
-    def _reply_in(self, effect: Any) -> frozenset[R]:
-        match effect:
-            case Reply(value):
-                return frozenset({value})
-        return frozenset()
+        return frozenset(effect.value for effect in step[1] if isinstance(effect, Reply))
 
     def _timers_after(self, timers: frozenset[T], step: Step[S, N, M, T, R]) -> frozenset[T]:
         for effect in step[1]:
@@ -215,9 +203,9 @@ class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
 
     def _sent_twice(self, me: N, step: Step[S, N, M, T, R]) -> frozenset[Packet[N, M]]:
         return frozenset(
-            packet
+            Packet(me, effect.to, effect.message)
             for effect in step[1]
-            for packet in self._packet_in(me, effect)
+            if isinstance(effect, Send)
             if sum(1 for other in step[1] if other == effect) > 1
         )
 

@@ -29,7 +29,7 @@ from checker.lang.guesses import restart_if_outgrown
 from checker.network.conditions import Unsupported
 from checker.proofs.any_size import proof_for_any_size
 from checker.proofs.api import ProofRequest, proof_of
-from checker.proofs.attempt import SEARCH_S
+from checker.proofs.attempt import SEARCH_S, Plan
 from checker.proofs.clusters.abstraction import (
     COUNTERS,
     STUTTERING,
@@ -57,14 +57,68 @@ _UNKNOWN = Verdict(Evidence.UNKNOWN)
 _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 
 
-def fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
+def prove_cluster(
+    request: ProofRequest, session: Session, widen: Callable[[Declaration], None], *, any_size: bool
+) -> Result:
+    """Prove the properties of a cluster. `widen` prepares the guessed types of a derived model."""
+    if any_size:
+        return _ClusterProver(request, session, widen, any_size=True).run()
+    # At a fixed size, an abstraction serves only to find lemmas, or to use those about its network.
+    plan, declaration = request.plan, request.declaration
+    infers = plan.infers_lemmas and not declaration.lemmas
+    if plan.method == "bmc" or not (infers or _fields_in_lemmas(cast(AnyCluster, declaration.model))):
+        return proof_of(request, session)
+    real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
+    proved = {prop.name for prop in real.properties if prop.verdict.evidence is Evidence.PROVED}
+    goals = tuple(prop for prop in request.selected if prop.kind != "sometimes")
+    if not real.violated and any(goal.name not in proved for goal in goals):
+        safety = evolve(request, selected=goals, deadlock=False)
+        with suppress(SpecError):  # it has no abstraction
+            abstract = _ClusterProver(safety, session, widen, any_size=False).run()
+            if any(
+                prop.holds and prop.kind != "lemma" and prop.name not in proved
+                for prop in abstract.properties
+            ):
+                return _merge(real, abstract)
+    is_decided = all(prop.name in proved or prop.kind == "sometimes" for prop in real.properties)
+    return real if is_decided or real.violated or session.out_of_budget() else proof_of(request, session)
+
+
+def _merge(real: Result, abstract: Result) -> Result:
+    """Return the result of a proof on an abstraction, with the cluster's own verdicts on what it leaves open."""
+    assert real.proof is not None
+    assert abstract.proof is not None
+    proved = {prop.name: prop for prop in abstract.properties if prop.holds}
+    properties = tuple(({prop.name: prop for prop in real.properties} | proved).values())
+    kept = {prop.name for prop in real.properties if prop.holds} - proved.keys()
+    proof = abstract.proof
+    if kept.intersection(real.proof.invariant):
+        proof = evolve(
+            proof,
+            bounds=tuple(dict.fromkeys((*proof.bounds, *real.proof.bounds))),
+            obligations=(
+                *proof.obligations,
+                *(item for item in real.proof.obligations if item.conjunct in kept),
+            ),
+        )
+    return evolve(
+        abstract,
+        properties=properties,
+        verdict=overall(properties),
+        proof=proof,
+        notes=tuple(dict.fromkeys((*abstract.notes, *real.warnings))),
+        warnings=tuple(dict.fromkeys((*abstract.warnings, *real.warnings))),
+    )
+
+
+def _fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
     """Return the fields of an abstract network that the lemmas of a cluster read."""
     lemmas = [name for name, (_, role) in marked_methods(type(model)).items() if role.kind == "lemma"]
     return frozenset().union(*(proof_fields_in(type(model), name) for name in lemmas))
 
 
-class ClusterProver:
-    """Runs one proof. `widen` prepares the guessed types of a derived model."""
+class _ClusterProver:
+    """Runs one proof on the abstractions of a cluster."""
 
     def __init__(
         self, request: ProofRequest, session: Session, widen: Callable[[Declaration], None], *, any_size: bool
@@ -111,7 +165,7 @@ class ClusterProver:
 
     def _abstractions(self) -> Iterator[tuple[Abstraction, bool]]:
         """Yield the distinct abstractions, those that cover most first, and whether each is the last."""
-        fields = fields_in_lemmas(self._model)
+        fields = _fields_in_lemmas(self._model)
         networks = (
             [False] if self._model.duplicating or "sent" in fields else [True] if fields else [False, True]
         )
@@ -235,22 +289,20 @@ class ClusterProver:
         return {name: value for name, value in constants.items() if type(value) is int and value != own[name]}
 
     def _find_real_violation(self, constants: dict[str, Any]) -> Result | None:
-        """Search the cluster with these constants, and for a proof of any size with more messages in flight."""
+        """Search the cluster with these constants, and more messages. At a fixed size, the caller has searched it."""
         model = evolve(self._model, **self._changes(constants))
-        if model in self._searched or not self._goals or self._session.out_of_budget():
+        if not self._any_size or model in self._searched or not self._goals or self._session.out_of_budget():
             return None
         self._searched.append(model)
         options = evolve(self._request.search, keep_going=False, deadlock=False, temporal=False)
         names, result = self._goals, None
-        if self._any_size:
-            self._session.begin("searching on an unbounded network")
-            budget = evolve(options.budget, timeout_s=self._session.seconds_left(SEARCH_S))
-            with suppress(Unsupported):
-                result = check_unbounded(model, evolve(options, properties=names, budget=budget)).result
-                names = [] if result.violated or result.cluster is None else list(result.cluster.bounded)
-            model = with_many_messages(model)
+        self._session.begin("searching on an unbounded network")
+        budget = evolve(options.budget, timeout_s=self._session.seconds_left(SEARCH_S))
+        with suppress(Unsupported):
+            result = check_unbounded(model, evolve(options, properties=names, budget=budget)).result
+            names = [] if result.violated or result.cluster is None else list(result.cluster.bounded)
         if names:
-            result = search_in_session(model, names, options, self._session)
+            result = search_in_session(with_many_messages(model), names, options, self._session)
         if result is None or not result.violated:
             return None
         properties = tuple(
@@ -310,7 +362,7 @@ class ClusterProver:
         if request.deadlock:
             deadlock = decided.pop(DEADLOCK, PropertyResult(DEADLOCK, "deadlock", "", _UNKNOWN, ""))
             why = "the proof does not count the messages in flight; for the model's own constants, a search says: "
-            if not self._any_size or deadlock.verdict.evidence is Evidence.VIOLATED:
+            if deadlock.verdict.evidence is Evidence.VIOLATED:
                 properties.append(deadlock)
             elif request.all_lemmas and self._goals:  # it was not selected by name
                 note = Diagnostic(
