@@ -12,11 +12,11 @@ value. A value is chosen once a majority has voted for it in one ballot.
 At most one value is chosen, despite crashes and lost, late or duplicated messages. Liveness needs further
 assumptions; see `PaxosNodesReliable`.
 
-`specs.consensus.paxos` has the same protocol without nodes, and the proof. Each step of a node is a step of
-that spec or a stuttering step.
+`specs.consensus.paxos` has the same protocol without nodes. Each step of a node is a step of that spec or a
+stuttering step.
 
     paxos_node.py   the protocol of one node
-    paxos_nodes.py  the cluster model, its properties, and broken variants
+    paxos_nodes.py  the cluster model, its properties and lemmas, and broken variants
 
 Modelling decisions.
 
@@ -47,6 +47,7 @@ from checker.lang import (
     final,
     frozen,
     leads_to,
+    lemma,
     one_of,
     refines,
     sometimes,
@@ -256,6 +257,127 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
             max_vbal=Map({n: self.last_ballot(w, n) for n in w.nodes}),
             max_val=w.nodes.map(lambda local: None if local.voted is None else local.voted.val),
             msgs=w.history.msgs,
+        )
+
+    # -- lemmas --
+
+    @lemma
+    def ballots_have_one_owner(self, w: State) -> bool:
+        """No ballot belongs to two nodes."""
+        return all(
+            a == n or b not in w.nodes[a].mine for n in w.nodes for b in w.nodes[n].mine for a in w.nodes
+        )
+
+    @lemma
+    def messages_are_in_the_history(self, w: State) -> bool:
+        """Every message that was sent has its counterpart in the history."""
+        return all(self.is_in_history(w, p.sender, p.message) for p in w.sent)
+
+    def is_in_history(self, w: State, sender: Acceptor, message: Message) -> bool:
+        match message:
+            case Prepare(bal):
+                return OneA(bal) in w.history.msgs
+            case Promise(bal, last):
+                return self.report(sender, bal, last) in w.history.msgs
+            case Accept(bal, val):
+                return TwoA(bal, val) in w.history.msgs
+            case Accepted(bal):
+                return any(TwoB(sender, bal, val) in w.history.msgs for val in self.every(Value))
+
+    @lemma
+    def proposers_use_their_own_ballots(self, w: State) -> bool:
+        """A proposer works in a ballot of its own, and only for a pending request."""
+        return all(
+            local.proposed is None if local.wants is None else local.tried in local.mine
+            for local in w.nodes.values()
+        )
+
+    @lemma
+    def owners_know_their_proposals(self, w: State) -> bool:
+        """A ballot with a proposal has been started, and its owner is not in its phase 1."""
+        return all(
+            m.bal < local.tried
+            or (m.bal == local.tried and (local.wants is None or local.proposed is not None))
+            for m in w.history.msgs
+            for local in w.nodes.values()
+            if isinstance(m, TwoA) and m.bal in local.mine
+        )
+
+    @lemma
+    def votes_follow_proposals(self, w: State) -> bool:
+        """Every vote is for the proposal of its ballot."""
+        return all(TwoA(m.bal, m.val) in w.history.msgs for m in w.history.msgs if isinstance(m, TwoB))
+
+    @lemma
+    def last_votes_were_cast(self, w: State) -> bool:
+        """A node's last vote is in the history, and is not above its promise."""
+        return all(
+            TwoB(n, local.voted.bal, local.voted.val) in w.history.msgs and local.voted.bal <= local.promised
+            for n, local in w.nodes.items()
+            if local.voted is not None
+        )
+
+    @lemma
+    def promises_report_last_votes(self, w: State) -> bool:
+        """A promise is kept, and reports the acceptor's highest vote below its ballot."""
+        return all(
+            m.mbal < m.bal <= w.nodes[m.acc].promised
+            and (m.mbal == -1 if m.mval is None else TwoB(m.acc, m.mbal, m.mval) in w.history.msgs)
+            and not any(
+                isinstance(v, TwoB) and v.acc == m.acc and m.mbal < v.bal < m.bal for v in w.history.msgs
+            )
+            for m in w.history.msgs
+            if isinstance(m, OneB)
+        )
+
+    @lemma
+    def phase_1_counts_promises(self, w: State) -> bool:
+        """In phase 1, each acceptor that was heard has promised, and reported no vote above `last`."""
+        return all(
+            any(
+                m.acc == a
+                and m.bal == local.tried
+                and m.mbal <= (-1 if local.last is None else local.last.bal)
+                for m in w.history.msgs
+                if isinstance(m, OneB)
+            )
+            for local in w.nodes.values()
+            if local.proposed is None
+            for a in local.heard
+        )
+
+    @lemma
+    def phase_1_adopts_a_reported_vote(self, w: State) -> bool:
+        """`last` is set only in phase 1, to the report of an acceptor that was heard."""
+        return all(
+            local.proposed is None
+            and any(self.report(a, local.tried, local.last) in w.history.msgs for a in local.heard)
+            for local in w.nodes.values()
+            if local.last is not None
+        )
+
+    @lemma
+    def phase_2_counts_votes(self, w: State) -> bool:
+        """In phase 2, the proposal is in the history, and each acceptor that was heard has voted for it."""
+        return all(
+            TwoA(local.tried, local.proposed) in w.history.msgs
+            and all(TwoB(a, local.tried, local.proposed) in w.history.msgs for a in local.heard)
+            for local in w.nodes.values()
+            if local.proposed is not None
+        )
+
+    @lemma
+    def proposals_are_safe(self, w: State) -> bool:
+        """No other value than a proposed one has been chosen in a lower ballot, or still can be."""
+        return not any(
+            self.is_most(
+                frozenset(a for a in w.nodes if TwoB(a, b, v) in w.history.msgs or w.nodes[a].promised <= b)
+            )
+            for m in w.history.msgs
+            if isinstance(m, TwoA)
+            for b in range(m.bal)
+            for v in self.every(Value)
+            if v != m.val
         )
 
     # -- trace display --

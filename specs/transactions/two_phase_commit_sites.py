@@ -168,15 +168,12 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     @lemma
     def the_coordinator_decides_first_or_lacks_a_yes(self, w: State) -> bool:
-        """While the coordinator is undecided, no site has committed, and any abort began at a site without a yes."""
+        """No site commits while a coordinator is undecided, and any abort began at a site without a yes."""
         # That vote never comes, so the coordinator does not commit.
         logs = frozenset(w.nodes[n].log for n in w.nodes)
-        return Record.START not in logs or (
-            Outcome.COMMIT not in logs
-            and (
-                Outcome.ABORT not in logs
-                or any(w.nodes[n].log is Outcome.ABORT and not self.says_yes(w, n) for n in w.nodes)
-            )
+        return (Record.START not in logs or Outcome.COMMIT not in logs) and (
+            Outcome.ABORT not in logs
+            or any(w.nodes[n].log is Outcome.ABORT and not self.says_yes(w, n) for n in w.nodes)
         )
 
     # -- liveness --

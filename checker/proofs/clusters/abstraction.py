@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 import types
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence, Set
 from functools import cache
 from typing import Annotated, Any, cast
 
@@ -98,17 +98,18 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
         removed |= inexact
     uses = Uses(program)
     excluded |= {p.name: why for p in program.properties if (why := _why_excluded(model, program, uses, p))}
-    removed |= excluded.keys() - {lemma.name for lemma in derived.lemmas}
-    read = {use for _, use in _uses_in_steps(derived, program)}.union(
-        *(
-            uses.of_expression(p.body)
-            for p in (*program.properties, *program.boundary)
-            if p.name not in removed
-        ),
-        _constants_in_types(derived),
+    lemmas = {lemma.name for lemma in derived.lemmas}
+    removed |= excluded.keys() - lemmas
+    reads = {p.name: uses.of_expression(p.body) for p in (*program.properties, *program.boundary)}
+    needed = {use for _, use in _uses_in_steps(derived, program)} | _constants_in_types(derived)
+    needed.update(*(reads[name] for name in reads.keys() - removed - lemmas))
+    counters = (
+        precision.counters | _counters_in(needed) | {name for name in COUNTERS if getattr(model, name) == 0}
     )
-    counters = {name for name in COUNTERS if {name, f"self.{name}"} & read or getattr(model, name) == 0}
-    precision = evolve(precision, counters=precision.counters | counters)
+    precision = evolve(precision, counters=counters)
+    uncounted = {name for name in lemmas if not _counters_in(reads[name]) <= counters}
+    excluded |= dict.fromkeys(uncounted, "it reads the number of crashes or requests")
+    removed |= uncounted
     ignored = removed & {*_ACTIONS, "may_fire", *(boundary.name for boundary in declaration.boundary)}
     return Abstraction(_derive(model, precision, removed), precision, excluded, ignored)
 
@@ -329,6 +330,10 @@ def _why_excluded(model: AnyCluster, program: Program, uses: Uses, predicate: Pr
         if predicate.is_refinement or not is_antitone(program, predicate, growing):
             return f"it {_describe(use)}, and may become false when one of them is delivered or lost"
     return ""
+
+
+def _counters_in(uses: Set[str]) -> set[str]:
+    return {name for name in COUNTERS if name in uses or f"self.{name}" in uses}
 
 
 def _describe(use: str) -> str:
