@@ -233,7 +233,10 @@ class _ClusterProver:
         result = proof_for_any_size(request, session) if self._any_size else proof_of(request, session)
         assert result.proof is not None
         if may_drop_outputs(self._model) and may_prune_lost_outputs(derived, result.proof, session):
-            why = "a message or a reply may exceed the bounds of its type and be lost; widen them"
+            why = (
+                session.out_of_budget()
+                or "a message or a reply may exceed the bounds of its type and be lost; widen them"
+            )
             properties = [
                 evolve(prop, verdict=_UNKNOWN, evidence=why) if prop.holds else prop
                 for prop in result.properties
