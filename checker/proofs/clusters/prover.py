@@ -65,8 +65,12 @@ def prove_cluster(
         return _ClusterProver(request, session, widen, any_size=True).run()
     # At a fixed size, an abstraction serves only to find lemmas, or to use those about its network.
     plan, declaration = request.plan, request.declaration
-    infers = plan.infers_lemmas and not declaration.lemmas
-    if plan.method == "bmc" or not (infers or _fields_in_lemmas(cast(AnyCluster, declaration.model))):
+    if plan.method != "bmc" and _fields_in_lemmas(cast(AnyCluster, declaration.model)):
+        with suppress(
+            SpecError
+        ):  # a subclass may have no abstraction; an error in the spec is raised again below
+            return _ClusterProver(request, session, widen, any_size=False).run()
+    if plan.method == "bmc" or not plan.infers_lemmas or declaration.lemmas:
         return proof_of(request, session)
     real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
     proved = {prop.name for prop in real.properties if prop.verdict.evidence is Evidence.PROVED}
@@ -76,7 +80,7 @@ def prove_cluster(
         with suppress(SpecError):  # it has no abstraction
             abstract = _ClusterProver(safety, session, widen, any_size=False).run()
             if any(
-                prop.holds and prop.kind != "lemma" and prop.name not in proved
+                prop.verdict.evidence is Evidence.PROVED and prop.kind != "lemma" and prop.name not in proved
                 for prop in abstract.properties
             ):
                 return _merge(real, abstract)
@@ -88,7 +92,7 @@ def _merge(real: Result, abstract: Result) -> Result:
     """Return the result of a proof on an abstraction, with the cluster's own verdicts on what it leaves open."""
     assert real.proof is not None
     assert abstract.proof is not None
-    proved = {prop.name: prop for prop in abstract.properties if prop.holds}
+    proved = {prop.name: prop for prop in abstract.properties if prop.verdict.evidence is Evidence.PROVED}
     properties = tuple(({prop.name: prop for prop in real.properties} | proved).values())
     kept = {prop.name for prop in real.properties if prop.holds} - proved.keys()
     proof = abstract.proof
@@ -292,7 +296,7 @@ class _ClusterProver:
         return {name: value for name, value in constants.items() if type(value) is int and value != own[name]}
 
     def _find_real_violation(self, constants: dict[str, Any]) -> Result | None:
-        """Search the cluster with these constants, and more messages. At a fixed size, the caller has searched it."""
+        """Search the cluster with these constants, and more messages. At a fixed size, the report does that."""
         model = evolve(self._model, **self._changes(constants))
         if not self._any_size or model in self._searched or not self._goals or self._session.out_of_budget():
             return None
@@ -347,16 +351,18 @@ class _ClusterProver:
 
     def _report(self, best: tuple[Abstraction, Result] | None) -> Result:
         request = self._request
-        reachable = [prop.name for prop in request.selected if prop.kind == "sometimes"]
+        decided = {} if best is None else {prop.name: prop for prop in self._carry_over(*best)}
+        names = [
+            prop.name
+            for prop in request.selected
+            if prop.kind == "sometimes" or not (self._any_size or decided.get(prop.name))
+        ]
         options = evolve(request.search, temporal=False)
         searched = search_in_session(
-            self._model, reachable + [DEADLOCK] * request.deadlock, options, self._session
+            self._model, names + [DEADLOCK] * request.deadlock, options, self._session
         )
-        decided = {prop.name: prop for prop in (searched.properties if searched else ())}
-        result = self._blank_result()
-        if best is not None:
-            decided |= {prop.name: prop for prop in self._carry_over(*best)}
-            result = self._with_proof(result, *best)
+        decided |= {prop.name: prop for prop in (() if searched is None else searched.properties)}
+        result = self._blank_result() if best is None else self._with_proof(self._blank_result(), *best)
         properties = []
         for prop in request.selected:
             why = self._why_not.get(prop.name) or self._session.out_of_budget() or "time ran out"
@@ -365,7 +371,7 @@ class _ClusterProver:
         if request.deadlock:
             deadlock = decided.pop(DEADLOCK, PropertyResult(DEADLOCK, "deadlock", "", _UNKNOWN, ""))
             why = "the proof does not count the messages in flight; for the model's own constants, a search says: "
-            if deadlock.verdict.evidence is Evidence.VIOLATED:
+            if not self._any_size or deadlock.verdict.evidence is Evidence.VIOLATED:
                 properties.append(deadlock)
             elif request.all_lemmas and self._goals:  # it was not selected by name
                 note = Diagnostic(
