@@ -258,7 +258,7 @@ class _AnySize:
 
     @staticmethod
     def _is_proved(prop: PropertyResult, induction: InductionResult) -> bool:
-        return {prop.name, WELL_DEFINED} <= set(induction.invariant) and not induction.exceeded_guess
+        return {prop.name, WELL_DEFINED} <= set(induction.invariant)
 
     def _is_open(self, prop: PropertyResult, induction: InductionResult) -> bool:
         return prop.kind != "lemma" and not self._is_final(prop) and not self._is_proved(prop, induction)
@@ -307,11 +307,6 @@ class _AnySize:
             ]
             return induction.undecided[prop.name] + (
                 f"; also unproved: {', '.join(others)}" if others else ""
-            )
-        if induction.exceeded_guess and prop.name in induction.invariant:
-            return (
-                f"{induction.exceeded_guess}, which are guessed and may be too narrow for a larger size; "
-                'write a bound, such as Annotated[int, Between(0, "limit")]'
             )
         if WELL_DEFINED in induction.undecided:
             return f"an error could not be ruled out in {induction.undecided[WELL_DEFINED]}"

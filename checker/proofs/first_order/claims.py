@@ -105,22 +105,21 @@ class Claims:
         """Return the claim that the pre-state satisfies a conjunct."""
         return Claim(name, EVERY_STATE, self.pre_state[name].violation)
 
-    def holds_out_of_bounds(self, name: str) -> Iterator[tuple[Claim, Claim]]:
-        """Yield the claims that a conjunct also holds in successors that exceed their type bounds.
-
-        A search checks such successors, but `holds_in_state` does not cover them. Each step gives a pair of
-        claims, and proving either is enough: the step exceeds no bound, or the conjunct holds whenever it
-        does.
-        """
+    def overflows(self) -> Iterator[tuple[Claim, Record]]:
+        """Yield for each step the claim that it exceeds no type bound, and its successor."""
         for action in self.actions:
             for step in self.steps(action).steps:
                 exceeds = conj((step.taken, disj(self.model.overflows(step.successor).values())))
                 if exceeds != FALSE:
-                    violation = self.model.encode(self.predicates[name], step.successor).violation
-                    yield (
-                        Claim(name, action, exceeds),
-                        Claim(name, action, conj((exceeds, violation)), step.successor),
-                    )
+                    yield Claim(BOUNDS, action, exceeds), step.successor
+
+    def holds_out_of_bounds(self, name: str, overflow: Claim, successor: Record) -> Claim:
+        """Return the claim that a conjunct also holds in a successor that exceeds its type bounds.
+
+        A search checks such successors, but `holds_in_state` does not cover them.
+        """
+        violation = self.model.encode(self.predicates[name], successor).violation
+        return Claim(name, overflow.action, conj((overflow.violation, violation)), successor)
 
     def boundary(self) -> list[Formula]:
         """Return the constraints that the pre-state is within the boundary, omitting those that cannot be encoded."""

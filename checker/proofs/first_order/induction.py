@@ -24,7 +24,6 @@ from itertools import islice
 from attrs import define, field
 
 from checker.explore.search import DEADLOCK
-from checker.lang.plain import is_guessed
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, ClaimProof, Effort
@@ -57,8 +56,6 @@ class InductionResult:
     obligations: tuple[Obligation, ...] = ()
     bounds: tuple[str, ...] = ()
     """Descriptions of the bounds that a behaviour might exceed. The proof holds only within them."""
-    exceeded_guess: str = ""
-    """Describes a guessed bound that a behaviour might exceed. The user has not accepted it, so nothing is proved."""
     unneeded: tuple[str, ...] = ()
     """The lemmas that were not checked, because no goal depends on them."""
 
@@ -90,6 +87,7 @@ class InductionProver:
         self.guesses = guesses or {}
         """For each (conjunct, action) pair, a set of hypotheses that is likely to suffice."""
         self._current_efforts = efforts[0]
+        self._overflows: dict[Claim, ClaimProof | str] = {}
         self._boundary = claims.boundary()
 
     def find_inductive_subset(self, names: Sequence[str], goals: Sequence[str]) -> InductionResult:
@@ -189,22 +187,29 @@ class InductionProver:
 
         Other derived conjuncts are not assumed, since that could be circular.
         """
-        conditions = partial(self._conditions, result, without=name)
-        in_bounds = [conditions(self.claims.holds_in_state(name))]
-        out_of_bounds = (
-            [*conditions(exceeds), *conditions(violates)]
-            for exceeds, violates in self.claims.holds_out_of_bounds(name)
-        )
-        proofs = []
-        for queries in (in_bounds, out_of_bounds):
-            try:
-                with closing(self._prove_each(queries, QUICK)) as answers:
-                    for answer in answers:
-                        if isinstance(answer, str):
-                            return
-                        proofs.append(answer)
-            except Unsupported:
-                return
+        lemmas = {other for other, predicate in self.claims.predicates.items() if predicate.kind == "lemma"}
+        conditions = partial(self._conditions, result, without=name, guess=lemmas)
+        (in_bounds,) = self._prove_each([conditions(self.claims.holds_in_state(name))], QUICK)
+        if isinstance(in_bounds, str):
+            return
+        proofs = [in_bounds]
+        try:
+            for overflow, successor in self.claims.overflows():
+                answer = self._overflows.get(overflow)
+                if answer is None or (
+                    isinstance(answer, ClaimProof) and not self._is_still_valid(result, [answer])
+                ):
+                    (answer,) = self._prove_each([conditions(overflow, guess=())], QUICK)
+                    self._overflows[overflow] = answer
+                if isinstance(answer, str):
+                    (answer,) = self._prove_each(
+                        [conditions(self.claims.holds_out_of_bounds(name, overflow, successor))], QUICK
+                    )
+                if isinstance(answer, str):
+                    return
+                proofs.append(answer)
+        except Unsupported:
+            return
         result.derived[name] = proofs
         seconds = sum(proof.seconds for proof in proofs)
         self.session.settle(Obligation(name, EVERY_STATE, "proved", seconds, ("z3",)))
@@ -283,11 +288,11 @@ class InductionProver:
         is_state_claim = claim.action == EVERY_STATE and claim.conjunct != DEADLOCK
         boundary = [] if is_state_claim else self._boundary
         conditions = []
-        if guess is not None and claim.after is None and not without:
+        if guess is not None and claim.after is None:
             hypotheses = {
                 name: self.claims.hypothesis(name)
                 for name in result.invariant
-                if name in guess and name in self.claims.pre_state
+                if name in guess and name in (assumed if without else self.claims.pre_state)
             }
             conditions = [Condition(claim, hypotheses, boundary)]
         if uses_derived:  # derived properties are the most concise hypotheses
@@ -303,28 +308,26 @@ class InductionProver:
 
     def record_exceeded_bounds(self, result: InductionResult) -> None:
         """Record the bounds that initial states and actions are not proved to stay within."""
-        exceeded: dict[str, str | None] = {}
-        pending: deque[tuple[str, str | None]] = deque()
+        exceeded: dict[str, None] = {}
+        pending: deque[str] = deque()
 
         def queries() -> Iterator[list[Condition]]:
             for claim in self.claims.starts_within_boundary():
-                pending.append(("an initial state may lie beyond the boundary", None))
+                pending.append("an initial state may lie beyond the boundary")
                 yield self._conditions(result, claim)
             for action in self.claims.actions:
                 for name, claim in self.claims.stays_in_bounds(action):
                     bound = "the boundary" if name is None else f"the bounds of `{name}`"
                     text = f"`{action}` may leave {bound}"
                     if text not in exceeded:
-                        pending.append((text, name))
-                        yield self._conditions(result, claim)
+                        pending.append(text)
+                        yield self._conditions(result, claim, guess=())
 
         for answer in self._prove_each(queries(), QUICK):
-            text, name = pending.popleft()
+            text = pending.popleft()
             if isinstance(answer, str):
-                exceeded[text] = name
-        guessed = {name for name, kind in self.claims.model.program.state.fields if is_guessed(kind)}
+                exceeded[text] = None
         result.bounds = tuple(exceeded)
-        result.exceeded_guess = next((text for text, name in exceeded.items() if name in guessed), "")
 
 
 @lru_cache(1000)

@@ -26,7 +26,7 @@ from checker.proofs.first_order.logic import (
     open_quantifier,
     substitute,
 )
-from checker.proofs.first_order.triggers import applications
+from checker.proofs.first_order.triggers import applications, premises
 
 MAX_COPIES = 2
 
@@ -42,10 +42,11 @@ def add_shifted_copies(formula: Formula) -> Formula:
     variables, body = open_quantifier(formula)
     if not formula.every:
         return exists(variables, add_shifted_copies(body))
+    triggered = {argument for premise in premises(body) for argument in premise.arguments}
     shifts: dict[tuple[Variable, Term], None] = {}
     for position in _positions(body):
         coefficients, _ = expand([(1, position)])
-        for variable in variables:
+        for variable in (x for x in variables if x not in triggered):
             offset = linear([(1, position), (-1, variable)])
             if (
                 position != variable

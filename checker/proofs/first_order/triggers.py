@@ -91,12 +91,7 @@ def triggers_of(formula: Quantified) -> list[Trigger]:
         for term in dict.fromkeys(applications(formula.body))
         if term.free & own and term.free <= formula.body.free and _is_matchable(term, own)
     ]
-    premises = [
-        Apply(part.symbol, part.arguments)
-        for part in alternatives(formula.body)
-        if isinstance(part, Atom) and part.symbol and not part.positive and len(part.arguments) > 1
-    ]
-    chosen = tuple(term for term in premises if term in candidates)
+    chosen = tuple(term for term in premises(formula.body) if term in candidates)
     return list(islice(_complete(chosen, formula.variables, candidates), MAX_TRIGGERS))
 
 
@@ -108,6 +103,19 @@ def weight_of(formula: Quantified) -> int:
         for term in applications(formula.body)
     )
     return WITNESS_WEIGHT if creates else 1
+
+
+def premises(body: Formula) -> list[Apply]:
+    """Return the membership tests on which a quantifier's body is conditional."""
+    return [
+        Apply(part.symbol, part.arguments)
+        for part in alternatives(body)
+        if isinstance(part, Atom)
+        and part.symbol
+        and not meaning(part.symbol)
+        and not part.positive
+        and len(part.arguments) > 1
+    ]
 
 
 def _complete(
