@@ -165,8 +165,11 @@ def deduplicate(ctx: Context, pairs: Expr, node: Any) -> Expr:
         "[(k, [w for j, w in pairs if j == k][-1]) for i, (k, _) in enumerate(pairs) "
         "if all(j != k for j, _ in pairs[:i])]"
     )
-    if mark == UNORDERED:  # no value is the last one
-        text += " if all(v == w for k, v in pairs for j, w in pairs if j == k) else stuck"
+    if mark == UNORDERED:  # no position is the first one, and no value the last
+        text = (
+            "[(k, [w for j, w in pairs if j == k][0]) for k in {j for j, _ in pairs}] "
+            "if all(v == w for k, v in pairs for j, w in pairs if j == k) else stuck"
+        )
     return from_pairs(ctx.template(text, node, pairs=pairs_of(pairs)), mark)
 
 

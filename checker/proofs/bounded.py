@@ -21,6 +21,7 @@ from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError
 from checker.proofs.guessed_types import Unconfirmed
+from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.session import Session, VerificationCondition
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
@@ -79,6 +80,7 @@ class BoundedChecker:
         self.program = program
         self.session = session
         self.system = ReferenceSystem(declaration)
+        self.titles = step_titles(declaration)
         self.declared = {prop.name for prop in (*declaration.properties, *declaration.lemmas)}
         self.model = SymbolicModel(program, poll=session.out_of_budget)
         self.circuit = self.model.circuit
@@ -128,7 +130,7 @@ class BoundedChecker:
             self.system.validate_initial()
             for source in sources:
                 if self.model.is_true(answer.assignment, source.stuck):
-                    return str(Unconfirmed(source.name))
+                    return str(Unconfirmed(self.titles.get(source.name, source.name)))
             raise InternalError("Z3 finds an invalid initial state, but CPython does not")
         return answer.reason
 
@@ -202,7 +204,7 @@ class BoundedChecker:
                 list(self.system.successors(moves[-1].state))  # raises the spec's own error, or Outgrown
             steps_from_last = self.unrolling.frames[-1].steps
             stuck = [step.name for step in steps_from_last if self.model.is_true(assignment, step.stuck)]
-            raise Unconfirmed(stuck[0] if stuck else "@boundary")
+            raise Unconfirmed(self.titles.get(stuck[0], stuck[0]) if stuck else "@boundary")
         for name in hits:
             target = next(each for each in targets if each.name == name)
             if name == DEADLOCK and self._untried and self._has_successor(moves[-1].state):

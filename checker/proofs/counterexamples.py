@@ -26,6 +26,7 @@ from checker.frontend.declarations import Declaration, Property
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.guessed_types import Unconfirmed, may_be_due_to_guess, without_widening
 from checker.proofs.induction import Failure
+from checker.proofs.lemmas.awaits import describe_for_lemmas, step_titles
 from checker.proofs.session import Session
 from checker.proofs.state_distance import count_differences, encode_differences
 from checker.proofs.symbolic.circuit import Lit
@@ -92,6 +93,9 @@ class CounterexampleBuilder:
             explanation += [
                 f"in state 0, {line}" for line in ProcessView(self.declaration).whereabouts(moves[0].state)
             ]
+        explanation += [
+            f"for a lemma, {line}" for line in describe_for_lemmas(self.declaration, moves[0].state)
+        ]
         is_initial = self._is_initial(moves[0].state)
         return InductionFailure(
             claim.conjunct,
@@ -220,13 +224,14 @@ class CounterexampleBuilder:
     def _explain_error(self, claim: Claim, before: Any) -> list[str]:
         if claim.action == INITIAL:
             raise Unconfirmed("@initial")  # `_check_initial_states` has found no error
+        title = step_titles(self.declaration).get(claim.action, claim.action)
         try:
             for _, after in self.system.transitions(self.theory.actions.index(claim.action), before):
                 if self.system.fault(after, None) is None:
                     self.system.inside(after)
         except SpecError as error:
-            return [self._describe_error(claim.action, error)]
-        raise Unconfirmed(claim.action)
+            return [self._describe_error(title, error)]
+        raise Unconfirmed(title)
 
     def _describe_error(self, name: str, error: SpecError) -> str:
         if may_be_due_to_guess(self.declaration, error):

@@ -7,12 +7,14 @@ proof. Only the first is an error in the spec, and only CPython can tell them ap
 
 from __future__ import annotations
 
+from collections import defaultdict
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 from checker.frontend.declarations import Declaration, declare
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import SpecError
-from checker.lang.guesses import Outgrown, restart_if_outgrown
+from checker.lang.guesses import Guesses, Observed, Outgrown, restart_if_outgrown
 from checker.lang.model import Model
 
 MISFITS = ("state/wrong-type", "action/outside-parameter")
@@ -47,8 +49,22 @@ def share_guesses(declaration: Declaration, other: Declaration) -> None:
     """Give a declaration's types room for the values of another instance. Raises Outgrown if that changes one."""
     if declaration.adapter is not None and other.adapter is not None and has_guesses(declaration):
         declaration.adapter.table.absorb(other.adapter.table)
+        _guess_unseen_locals(declaration, declaration.adapter.table)
         if not declaration.adapter.is_current():
             raise Outgrown(declaration.adapter.table)
+
+
+def _guess_unseen_locals(declaration: Declaration, table: Guesses) -> None:
+    """Give a local its values from other awaits where it has none, since a larger instance may get there."""
+    lowering = lowering_of(declaration.model)
+    places: defaultdict[tuple[str, str], list[Observed]] = defaultdict(list)
+    for position in lowering.positions.values() if lowering else ():
+        for field in position.locals:
+            places[position.process.name, field].append(table.at(position.frame, field))
+    for summaries in places.values():
+        seen = [summary for summary in summaries if summary.classes]
+        for unseen in (summary for summary in summaries if seen and not summary.classes):
+            unseen.absorb(seen[0])
 
 
 @restart_if_outgrown

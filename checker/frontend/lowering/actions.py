@@ -312,6 +312,10 @@ class ProcessWriter:
     def _late_condition(self) -> str:
         return f"late and {' + '.join(sorted(self.setting.faults - {'late'}))} > 0"
 
+    def _late_groups(self) -> str:
+        """Return code for the numbers of the groups of late calls. None is empty, but no lemma could say so."""
+        return f"{{task for task, frame in {self.setting.own('_late')}.items() if frame}}"
+
     def _remove_late_call(self) -> str:
         table = self.setting.own("_late")
         return f"del {table}[group][task]\nif not {table}[group]:\n    del {table}[group]"
@@ -321,7 +325,7 @@ class ProcessWriter:
         table, calls, at = self.setting.own("_late"), f"({', '.join(self.calls)},)", self.at
         code = (
             f"group = {{task: {self.code(snapshot)}(frame) for task, frame in group.items() if isinstance(frame, {calls})}}"
-            f"\nif self.late and group:\n    {table}[{self.code(support.free_key)}({table})] = group"
+            f"\nif self.late and group:\n    {table}[{self.code(support.free_key)}({self._late_groups()})] = group"
         )
         header = f"_{self.setting.field}_abandon({self.parameters}, group) -> None"
         self.module.method(header, lines(code if self.calls else "pass", at), at)
@@ -339,9 +343,13 @@ class ProcessWriter:
         code = [f"if {is_over}:\n    return None", self._spend("crashes", "return None")]
         if self.process.late:
             code.append(self.setting.call_own("abandon", f"{{0: {own}}}"))
-            for table in tables:
+            nested = {point.join.field for point in self.frames if point.join and point.thread.gather}
+            for gather, table in zip(self.builder.gathers, tables, strict=True):
+                # A proof for any size cannot sort, so do that only if several groups can exist.
+                is_single = not gather.can_be_abandoned and self.setting.field + gather.suffix not in nested
+                head = f"group = 0\n    if group in {table}" if is_single else f"for group in sorted({table})"
                 abandon = self.setting.call_own("abandon", f"{table}[group].running")
-                code.append(f"for group in sorted({table}):\n    {abandon}")
+                code.append(f"if self.late:\n    {head}:\n        {abandon}")
         code += [
             *self._end_tasks(),
             f"{own} = {self.first_frame(self._start()) if self.role.restart else f'{self.done}()'}",
@@ -356,8 +364,9 @@ class ProcessWriter:
     # -- properties --
 
     def _write_has_ended(self) -> None:
-        suffixes = [gather.suffix for gather in self.builder.gathers] + ["_late"] * bool(self.process.late)
-        code = "".join(f"if {self.setting.own(suffix)}:\n    return False\n" for suffix in suffixes)
+        tables = [self.setting.own(gather.suffix) for gather in self.builder.gathers]
+        tables += [self._late_groups()] if self.process.late else []
+        code = "".join(f"if {table}:\n    return False\n" for table in tables)
         body = lines(f"{code}frame = {self.setting.own()}", self.at)
         for point, frame in self.frames.items():
             step = Step(self.analysis, point, (Outcome.NORMAL, 0), str, self.first_frame)

@@ -26,6 +26,7 @@ from checker.lang.types import (
 from checker.proofs.first_order import cardinality, numbers
 from checker.proofs.first_order.collections import members_of, set_of
 from checker.proofs.first_order.comparisons import equal, select
+from checker.proofs.first_order.distinctness import as_distinctness
 from checker.proofs.first_order.errors import AlwaysStuck, Unsupported
 from checker.proofs.first_order.evaluator import Environment, Evaluator, Handler, expect
 from checker.proofs.first_order.free_constants import contains
@@ -151,6 +152,8 @@ def _or(m: Evaluator, node: nodes.Or, env: Environment) -> Value:
 
 
 def _equal(m: Evaluator, node: nodes.Equal, env: Environment) -> Value:
+    if (formula := as_distinctness(m, node, env)) is not None:
+        return formula
     left, right = m.value(node.left, env), m.value(node.right, env)
     if isinstance(left, Size) or isinstance(right, Size):
         with suppress(Unsupported):

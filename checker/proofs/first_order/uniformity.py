@@ -23,6 +23,7 @@ from checker.compiler.ir.program import Program
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.frontend.bytecode import names_in
 from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang import source
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.plain import is_guessed, is_partial
@@ -31,6 +32,7 @@ from checker.lang.types import IntType, MapType, SeqType, SetType, SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
 from checker.proofs.guessed_types import declare_with_caps, share_guesses
+from checker.proofs.lemmas.awaits import step_titles
 
 IGNORED_FIELDS = ("at", "doc", "text", "sources")
 """The fields that are ignored in the comparison: source locations and source text."""
@@ -59,11 +61,19 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
         original, variant = getattr(program, part), getattr(other_program, part)
         if _skeleton(original, free) != _skeleton(variant, free):
             changed = _first_difference(original, variant, free)
+            at, name = getattr(changed, "at", None), getattr(changed, "title", getattr(changed, "name", part))
+            is_helper = part == "functions" and lowering_of(declaration.model) is not None
+            subject = (
+                "this code"
+                if is_helper
+                else f"the definition of `{step_titles(declaration).get(name, name)}`"
+            )
             raise SpecError(
                 CODE,
-                f"the definition of {changed or part} depends on the value of {', '.join(free.names)}",
+                f"{subject} depends on the value of {', '.join(free.names)}",
                 why="A proof for any size needs the same program for all values of these constants.",
                 instead=INSTEAD,
+                at=at,
             )
 
 
@@ -160,11 +170,11 @@ def _names(function: Any) -> set[str]:
     return {"__setattr__"} if code is None else {*names_in(code), *code.co_freevars}
 
 
-def _first_difference(original: Any, variant: Any, free: FreeConstants) -> str:
+def _first_difference(original: Any, variant: Any, free: FreeConstants) -> Any:
     if not isinstance(original, tuple):
-        return ""
+        return None
     pairs = zip(original, variant, strict=False)
-    return next((f"`{a.name}`" for a, b in pairs if _skeleton(a, free) != _skeleton(b, free)), "")
+    return next((a for a, b in pairs if _skeleton(a, free) != _skeleton(b, free)), None)
 
 
 def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaration:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any
+from collections.abc import Iterator
+from typing import Any, cast
 
-from checker.frontend.lowering.lowered import Lowering
+from checker.display.process_view import ProcessView, format_locals
+from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.lowered import Lowering, lowering_of
+from checker.lang.plain import ABSENT
 
 
 def format_await(lowering: Lowering, state: str, field: str, key: str, frame: type[Any]) -> str | None:
@@ -40,3 +44,32 @@ def _format_call(
         return None
     arguments = [key, *(f'"{name}"' for name in (position.name, *names))]
     return f"{state}.{method}({', '.join(filter(None, arguments))})"
+
+
+def step_titles(declaration: Declaration) -> dict[str, str]:
+    """Map each generated action to a name for reports: its await as lemmas name it, and its fault."""
+    lowering = lowering_of(declaration.model)
+    if lowering is None:
+        return {}
+    titles = {
+        entry.name: "@initial" for entry in declaration.initial if not hasattr(lowering.original, entry.name)
+    }
+    for action, step in lowering.steps.items():
+        where = step.process.name if step.start is None else lowering.positions[step.start.frame].name
+        fault = f"{step.outcome} {step.timeout + 1}" if step.timeout else step.outcome
+        titles[action] = f"{where} ({fault})" if fault else where
+    return titles
+
+
+def describe_for_lemmas(declaration: Declaration, state: Any) -> Iterator[str]:
+    """Describe the processes, tasks and late calls of a frozen state by the names that a lemma would use."""
+    view = ProcessView(declaration)
+    for instance in view.instances:
+        frames = list(view.frames(instance, state))
+        groups = instance.read(state, instance.process.late).values() if instance.process.late else ()
+        calls = [frame for group in groups if group is not ABSENT for frame in group.values()]
+        frames += [(f"a late call of {instance.name}", frame) for frame in calls if frame is not ABSENT]
+        for who, frame in frames:
+            position = cast(Lowering, view.lowering).positions[type(frame)]
+            values = [(name, getattr(frame, field)) for field, name in position.locals.items()]
+            yield f'{who} is at "{position.name}"{format_locals(values)}'
