@@ -7,7 +7,7 @@ assert check(Raft(nodes=3)).holds
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Sequence
-from functools import cache, partial
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, get_args
 
@@ -242,10 +242,10 @@ def prove(
     declaration = declare(model)
     lints = lint_warnings(declaration)
     _reject_order_dependence(declaration)
-    budget = Budget(WIDENING_STATES, timeout_s=timeout_s)
-    widen = partial(_widen_for_proof, budget=budget, stopped=stopped, any_size=any_size)
     if not (any_size and isinstance(model, Cluster)):
-        widen(declaration)
+        _widen_for_proof(
+            declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size
+        )
     selection = only_safety(
         select(declaration, properties, deadlock),
         properties,
@@ -269,7 +269,7 @@ def prove(
     )
     session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
     if isinstance(model, Cluster):
-        result = prove_cluster(request, session, widen, any_size=any_size)
+        result = prove_cluster(request, session, any_size=any_size)
     else:
         result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
     result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))

@@ -101,7 +101,9 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     lemmas = {lemma.name for lemma in derived.lemmas}
     removed |= excluded.keys() - lemmas
     reads = {p.name: uses.of_expression(p.body) for p in (*program.properties, *program.boundary)}
-    needed = {use for _, use in _uses_in_steps(derived, program)} | _constants_in_types(derived)
+    needed = {use for _, use in _uses_in_steps(derived, program)} | _constants_in_types(derived, removed)
+    if "max_in_flight" in needed:
+        raise Unsupported("one of its own types, or a model that it refines, depends on `max_in_flight`")
     needed.update(*(reads[name] for name in reads.keys() - removed - lemmas))
     counters = (
         precision.counters | _counters_in(needed) | {name for name in COUNTERS if getattr(model, name) == 0}
@@ -344,7 +346,7 @@ def _describe(use: str) -> str:
     return "reads the messages in flight" if use in PROOF_FIELDS else f"reads `{use}`"
 
 
-def _constants_in_types(derived: Declaration) -> set[str]:
+def _constants_in_types(derived: Declaration, removed: Set[str]) -> set[str]:
     """Return the constants that the spec's own bounds mention, or that it gives to an abstract model."""
     roots = [type_ for name, type_ in derived.state.fields if name not in COUNTERS]
     roots += [
@@ -352,5 +354,6 @@ def _constants_in_types(derived: Declaration) -> set[str]:
     ]
     texts = [getattr(part, "text", "") for part in all_parts(*roots)]
     for refinement in derived.refinements:
-        texts += [*attrs.fields_dict(cast(Any, refinement.abstract)), *dict(refinement.given).values()]
+        if refinement.name not in removed:
+            texts += [*attrs.fields_dict(cast(Any, refinement.abstract)), *dict(refinement.given).values()]
     return set().union(*map(identifiers_in, texts))

@@ -6,7 +6,7 @@ the real cluster.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from itertools import product
 from typing import Any, cast
@@ -21,7 +21,7 @@ from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import Budget
 from checker.explore.options import CheckOptions, Walks
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import STEPS, Declaration, declare
+from checker.frontend.declarations import STEPS, declare
 from checker.frontend.marks import marked_methods
 from checker.frontend.network_lemmas import proof_fields_in
 from checker.lang.errors import SpecError
@@ -50,26 +50,24 @@ from checker.result.proof import Proof
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.temporal.refinement.step_property import prepare_refinements
 
-WALKS, WALKS_S = Walks(behaviours=20, depth=30, swarm=True), 3.0
+WALKS, WALKS_S = Walks(behaviours=10, depth=30, swarm=True), 3.0
 """The random walks that rule out an abstraction before a proof is tried on it, and their time limit."""
 
 _UNKNOWN = Verdict(Evidence.UNKNOWN)
 _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 
 
-def prove_cluster(
-    request: ProofRequest, session: Session, widen: Callable[[Declaration], None], *, any_size: bool
-) -> Result:
-    """Prove the properties of a cluster. `widen` prepares the guessed types of a derived model."""
+def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -> Result:
+    """Prove the properties of a cluster."""
     if any_size:
-        return _ClusterProver(request, session, widen, any_size=True).run()
+        return _ClusterProver(request, session, any_size=True).run()
     # At a fixed size, an abstraction serves only to find lemmas, or to use those about its network.
     plan, declaration = request.plan, request.declaration
     if plan.method != "bmc" and _fields_in_lemmas(cast(AnyCluster, declaration.model)):
         with suppress(
             SpecError
         ):  # a subclass may have no abstraction; an error in the spec is raised again below
-            return _ClusterProver(request, session, widen, any_size=False).run()
+            return _ClusterProver(request, session, any_size=False).run()
     if plan.method == "bmc" or not plan.infers_lemmas or declaration.lemmas:
         return proof_of(request, session)
     real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
@@ -78,7 +76,7 @@ def prove_cluster(
     if not real.violated and any(goal.name not in proved for goal in goals):
         safety = evolve(request, selected=goals, deadlock=False)
         with suppress(SpecError):  # it has no abstraction
-            abstract = _ClusterProver(safety, session, widen, any_size=False).run()
+            abstract = _ClusterProver(safety, session, any_size=False).run()
             if any(
                 prop.verdict.evidence is Evidence.PROVED and prop.kind != "lemma" and prop.name not in proved
                 for prop in abstract.properties
@@ -124,13 +122,12 @@ def _fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
 class _ClusterProver:
     """Runs one proof on the abstractions of a cluster."""
 
-    def __init__(
-        self, request: ProofRequest, session: Session, widen: Callable[[Declaration], None], *, any_size: bool
-    ) -> None:
-        self._request, self._session, self._widen, self._any_size = request, session, widen, any_size
+    def __init__(self, request: ProofRequest, session: Session, *, any_size: bool) -> None:
+        self._request, self._session, self._any_size = request, session, any_size
         self._model = cast(AnyCluster, request.declaration.model)
         self._goals = [prop.name for prop in request.selected if prop.kind != "sometimes"]
         self._why_not: dict[str, str] = {}
+        self._walks: dict[object, Result] = {}
         self._refusal: SpecError | None = None
         self._searched: list[AnyCluster] = []
 
@@ -149,7 +146,9 @@ class _ClusterProver:
                     if best is None or len(self._proved(result)) > len(self._proved(best[1])):
                         best = abstraction, result
                     break
-                if (violation := self._find_real_violation(dict(result.constants))) is not None:
+                # Ruling out the next abstraction by walks is cheaper than a search.
+                is_due = is_last or result.proof is not None
+                if is_due and (violation := self._find_real_violation(dict(result.constants))) is not None:
                     return violation
                 self._why_not |= dict.fromkeys(refuted, self._explain_refutation(abstraction, result))
                 goals = [name for name in goals if name not in refuted and is_last]
@@ -220,10 +219,12 @@ class _ClusterProver:
     def _prove(self, abstraction: Abstraction, goals: Sequence[str]) -> Result:
         session, derived = self._session, evolve(declare(abstraction.model), diagnostics=())
         names = [*goals, *(name + STUTTERING for name in goals if name + STUTTERING in names_of(derived))]
-        walked = self._walk(abstraction.model, names)
-        if walked.violated:
-            return walked
-        self._widen(derived)
+        if (key := (abstraction.precision, *names)) not in self._walks:  # they also widen the guessed types
+            self._walks[key] = self._walk(abstraction.model, names)
+        if self._walks[key].violated:
+            return self._walks[key]
+        if derived.adapter is not None and derived.adapter.guesses:
+            derived.adapter.saturate()
         selection = select(derived, names, deadlock=False)
         refined = prepare_refinements(derived, selection.refinements)
         request = evolve(

@@ -11,7 +11,7 @@ from typing import cast
 
 from attrs import frozen
 
-from checker.compiler.ir.nodes import Expr
+from checker.compiler.ir.nodes import Call, Every, Expr
 from checker.compiler.ir.program import Choice, Predicate, Program, Transition
 from checker.lang.errors import InternalError
 from checker.lang.types import SetType
@@ -36,7 +36,14 @@ from checker.proofs.first_order.logic import (
 )
 from checker.proofs.first_order.scalars import SCALARS
 from checker.proofs.first_order.sequences import SEQUENCES
-from checker.proofs.first_order.shapes import every, generators_of, may_exceed, require_keys, within
+from checker.proofs.first_order.shapes import (
+    domain_of,
+    every,
+    generators_of,
+    may_exceed,
+    require_keys,
+    within,
+)
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.first_order.values import (
     CollectionValue,
@@ -183,7 +190,7 @@ class FormulaModel:
         self, transition: Transition, choice: Choice, path: Formula, env: Environment
     ) -> Sequence[MemberGenerator]:
         m, name = self.machine, f"{transition.name}({choice.name})"  # cannot clash with a field of the state
-        if choice.domain is None:
+        if choice.domain is None or self._is_whole_type(choice):
             if contains(choice.type, *COLLECTION_TYPES):
                 value = fresh_value(m, choice.type, name)
                 return [
@@ -207,6 +214,17 @@ class FormulaModel:
         )
         return [MemberGenerator((), is_subset(value, members), value)]
 
+    def _is_whole_type(self, choice: Choice) -> bool:
+        """True if a parameter has no domain, or one that is `every` value of its type."""
+        m, domain = self.machine, choice.domain
+        while isinstance(domain, Call) and not domain.arguments:
+            domain = m.functions[domain.function].body
+        return domain is None or (
+            isinstance(domain, Every)
+            and not choice.subsets
+            and domain_of(m, cast(SetType, domain.type).item) == domain_of(m, choice.type)
+        )
+
     def enabled(self, transition: Transition, state: Value) -> Formula:
         """Return the formula that an action is enabled for some arguments.
 
@@ -216,7 +234,7 @@ class FormulaModel:
         if transition.fault:
             return FALSE
         if any(
-            choice.subsets or (choice.domain is None and contains(choice.type, *COLLECTION_TYPES))
+            choice.subsets or (self._is_whole_type(choice) and contains(choice.type, *COLLECTION_TYPES))
             for choice in transition.choices
         ):
             raise Unsupported(
