@@ -7,6 +7,7 @@ other answer is inconclusive.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Literal
 
 from attrs import frozen
@@ -15,7 +16,7 @@ from checker.proofs.first_order.abstraction import abstract_repeated
 from checker.proofs.first_order.claims import Claim
 from checker.proofs.first_order.definitions import instantiate_definitions
 from checker.proofs.first_order.integers import is_arithmetic
-from checker.proofs.first_order.logic import Formula, parts, symbols
+from checker.proofs.first_order.logic import Formula, conj, parts, symbols
 from checker.proofs.first_order.relations import as_relations
 from checker.proofs.first_order.shifting import add_shifted_copies
 from checker.proofs.first_order.signature import Signature
@@ -83,8 +84,10 @@ class Condition:
     def _formulas(self, signature: Signature, encoding: Encoding) -> tuple[list[Formula], list[Formula]]:
         """Return the encoded assumptions, and the remaining formulas including the axioms."""
         formulas = [*self.assumed.values(), *self.background, self.claim.violation]
+        if encoding not in EXACT:
+            formulas = [*map(_without_arithmetic, formulas[:-1]), formulas[-1]]
         if encoding == "repeated":  # must precede Skolemisation, which makes the occurrences differ
-            formulas = abstract_repeated(formulas, self.unused) or []
+            formulas = abstract_repeated(formulas, [*map(_without_arithmetic, self.unused)]) or []
         count = len(self.assumed)
         assumed, others = formulas[:count], formulas[count:]
         shared = frozenset().union(*(assumption.free for assumption in assumed))
@@ -105,3 +108,9 @@ class Condition:
         kept = {name: formula for name, formula in self.assumed.items() if name in names}
         unused = [formula for name, formula in self.assumed.items() if name not in names]
         return Condition(self.claim, kept, self.background, (*self.unused, *unused))
+
+
+@lru_cache(1000)
+def _without_arithmetic(assumption: Formula) -> Formula:
+    """Drop the conjuncts that would only slow down a solver without arithmetic."""
+    return conj(part for part in parts(assumption) if not any(map(is_arithmetic, symbols([part]))))

@@ -27,7 +27,7 @@ SHORT, SOON, LATER, LAST = 100_000, 400_000, 1_000_000, 4_000_000
 """Step limits for Z3, worth about 0.1 s, 0.4 s, 1 s and 4 s."""
 
 QUICK = (
-    Effort("triggers", SOON),
+    Effort("triggers", LATER),
     Effort("integers", SHORT),
     Effort("repeated", SHORT),
     Effort("relations", SOON),

@@ -26,7 +26,7 @@ from attrs import define, field
 from checker.explore.search import DEADLOCK
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, ClaimProof, Effort
+from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, SHORT, ClaimProof, Effort
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import Formula, Junction, Quantified
 from checker.proofs.first_order.query_scheduler import prove_each
@@ -234,14 +234,23 @@ class InductionProver:
                     if isinstance(answer, str):
                         reason = answer
                         break
-                    proved.append(answer)
-                    useful.update(answer.condition.assumed)
+                    proved.append(self._minimise(answer, useful.union(self.guesses.get((name, action), ()))))
+                    useful.update(proved[-1].condition.assumed)
                 if reason or len(proved) != len(queries):
                     self._give_up(result, name, action, reason, self.session.seconds - started)
                     return
                 result.proved[name, action] = proved
                 seconds = sum(entry.seconds for entry in proved)
                 self.session.settle(Obligation(name, action, "proved", seconds, ("z3",) if proved else ()))
+
+    def _minimise(self, proof: ClaimProof, expected: Container[str]) -> ClaimProof:
+        """Try to do without each unexpected hypothesis of a proof. It would need a proof too, and may have none."""
+        for name in reversed([name for name in proof.condition.assumed if name not in expected]):
+            if name in proof.condition.assumed:
+                weaker = proof.condition.restrict_to(frozenset(proof.condition.assumed) - {name})
+                (answer,) = self._prove_each([[weaker]], [Effort(proof.encoding, SHORT)])
+                proof = proof if isinstance(answer, str) else answer
+        return proof
 
     def _give_up(self, result: InductionResult, name: str, action: str, reason: str, seconds: float) -> None:
         result.invariant.remove(name)

@@ -32,7 +32,7 @@ from checker.proofs.first_order.logic import (
 )
 
 MAX_TRIGGERS = 12
-WITNESS_WEIGHT = 3
+NEW_TERM_WEIGHT, TERMS_PER_WEIGHT, MAX_SIZE_WEIGHT = 3, 40, 6
 CACHE_SIZE = 20_000
 
 Trigger = tuple[Apply, ...]
@@ -97,12 +97,15 @@ def triggers_of(formula: Quantified) -> list[Trigger]:
 
 @lru_cache(CACHE_SIZE)
 def weight_of(formula: Quantified) -> int:
-    """Return the cost of an instance. New witnesses trigger further instances, so the solver should put them off."""
+    """Return the cost of an instance. The solver should put off large ones, and new terms that trigger further ones."""
+    terms = list(applications(formula.body))
     creates = any(
-        term.symbol.name == _WITNESS and term.free <= formula.body.free and not term.free <= formula.free
-        for term in applications(formula.body)
+        not meaning(term.symbol)
+        and term.free <= formula.body.free
+        and not _is_matchable(term, frozenset(formula.variables))
+        for term in terms
     )
-    return WITNESS_WEIGHT if creates else 1
+    return (NEW_TERM_WEIGHT if creates else 1) + min(len(terms) // TERMS_PER_WEIGHT, MAX_SIZE_WEIGHT)
 
 
 def premises(body: Formula) -> list[Apply]:
