@@ -48,6 +48,9 @@ if TYPE_CHECKING:
     from checker.proofs.attempt import Method
     from checker.result.proof import ProofSink
 
+SATURATED_STATES = 200
+"""Maximum number of states in the search that precedes a proof for any size."""
+
 WIDENING_STATES = 5_000
 """State limit of the search that widens guessed types before a proof."""
 
@@ -298,7 +301,10 @@ def _widen_for_proof(
     """
     if declaration.adapter is None or not declaration.adapter.guesses:
         return
-    options = CheckOptions(budget=budget, engine="python", stopped=stopped)
+    if any_size:  # only strings and classes are left to find, and a proof fails if it lacks one
+        declaration.adapter.saturate()
+        budget = evolve(budget, max_states=SATURATED_STATES)
+    options = CheckOptions(budget=budget, engine="python", symmetry=not any_size, stopped=stopped)
     task = Task(declaration, (), options, options.start_meter(), deadlock=False)
     try:
         is_complete = search_by_python(task).exploration.complete

@@ -27,6 +27,9 @@ from checker.proofs.session import Session
 MAX_STATES = 300
 """Maximum number of states in each search."""
 
+MAX_CLUSTER_STATES = 100
+"""The same for a cluster, whose states have many successors."""
+
 MAX_CHOICES = 10_000
 """Maximum number of argument tuples for one action. The search tries all of them in every state."""
 
@@ -60,16 +63,16 @@ def cross_check(
     for instance, order in zip(instances, ORDERS, strict=False):
         constants = " ".join(f"{name}={getattr(instance.model, name)}" for name in free.names)
         session.begin(f"cross-checking with {constants}")
+        model, names = real_cluster(instance.model, proved) or (instance.model, proved)
         options = CheckOptions(
             search=order,
-            budget=Budget(max_states=MAX_STATES),
+            budget=Budget(max_states=MAX_STATES if model is instance.model else MAX_CLUSTER_STATES),
             engine="python",
             symmetry=False,
             deadlock=DEADLOCK in proved,
             temporal=False,
             hangs=False,  # the proof claims only that a step is enabled
         )
-        model, names = real_cluster(instance.model, proved) or (instance.model, proved)
         try:
             result = search_reachable_states(
                 model, names, options, timeout_s=session.seconds_left(), stopped=session.stopped
