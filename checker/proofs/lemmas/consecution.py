@@ -13,11 +13,14 @@ from checker.proofs.induction import Failure
 from checker.proofs.lemmas.grounding import Grounder
 from checker.proofs.lemmas.sampling import State
 from checker.proofs.lemmas.terms import Lemma
-from checker.proofs.lemmas.transitions import Transitions
+from checker.proofs.lemmas.transitions import Transitions, Update
+from contextlib import ExitStack
+from collections import defaultdict
+from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.session import Session
 from checker.proofs.solvers.solver import Answer
-from checker.proofs.symbolic.circuit import Lit, holds
-from checker.proofs.theory import Claim
+from checker.proofs.symbolic.circuit import FALSE, Lit, holds
+from checker.proofs.theory import Claim, INITIAL, EVERY_STATE
 
 Conjunct = Lemma | str
 """An inferred lemma, or the name of a goal, invariant or lemma of the spec."""
@@ -28,24 +31,33 @@ MAX_DEPENDENTS = 4
 
 @frozen
 class Counterexample:
-    """A step that violates a conjunct, or an initial state that does."""
+    """A step that violates a conjunct, or an initial state that does. A deadlock has no `update`."""
 
     conjunct: Conjunct
+    action: str
+    update: Update | None
     assignment: Mapping[int, bool]
-    is_initial: bool = False
 
 
-class Consecution:
-    """Checks conjuncts with one incremental solver, and remembers the *support* of each: its unsat core."""
+class Consecution(ExitStack):
+    """Checks conjuncts with one incremental solver for each action, and remembers the unsat cores.
+
+    It is a context that releases the solvers.
+    """
 
     def __init__(self, transitions: Transitions, grounder: Grounder, session: Session) -> None:
+        super().__init__()
         self.transitions, self.grounder, self.session = transitions, grounder, session
         self.theory, self.circuit = transitions.theory, transitions.circuit
-        self.solver = session.solver(self.circuit)
-        self.solver.require(transitions.well_typed)
-        self.supports: dict[Conjunct, list[Conjunct]] = {}
+        self.cores: dict[Conjunct, dict[str, list[Conjunct]]] = defaultdict(dict)
         self.violation = cache(self._encode_violation)
+        self._solver = cache(self._create_solver)
+        self._orbits = cache(self._list_orbits)
         self._check_initial = cache(self._find_initial_violation)
+
+    def actions_for(self, conjunct: Conjunct) -> Iterable[str]:
+        """Return the actions for which a conjunct has a proof obligation."""
+        return (EVERY_STATE,) if conjunct == DEADLOCK else self.transitions.actions
 
     def hypothesis(self, conjunct: Conjunct) -> Lit:
         """Return the condition that a state predicate holds."""
@@ -54,34 +66,37 @@ class Consecution:
         )
 
     def check(self, conjunct: Conjunct, hypotheses: Collection[Conjunct]) -> Counterexample | None:
-        """Return a counterexample to the induction step for a conjunct, or else record its support."""
-        if conjunct in self.supports and all(each in hypotheses for each in self.supports[conjunct]):
-            return None
-        lits = {self.hypothesis(each): each for each in sorted(hypotheses, key=_weight)}
-        answer = self._solve([self.violation(conjunct), *lits])
-        if answer.status == "sat":
-            return Counterexample(conjunct, answer.assignment)
-        self.supports[conjunct] = [each for lit, each in lits.items() if lit in answer.core]
+        """Return a counterexample to the induction step for a conjunct, or else record its unsat cores."""
+        cores, lits = self.cores[conjunct], dict[Lit, Conjunct]()
+        for action in self.actions_for(conjunct):
+            if action in cores and all(each in hypotheses for each in cores[action]):
+                continue
+            lits = lits or {self.hypothesis(each): each for each in sorted(hypotheses, key=_weight)}
+            answer = self._solve(action, [self.violation(conjunct, action), *lits])
+            if answer.status == "sat":
+                return Counterexample(conjunct, action, self.transitions.actions.get(action), answer.assignment)
+            cores[action] = [lits[lit] for lit in answer.core if lit in lits]
         return None
 
-    def close(
+    def closure(
         self, goals: Iterable[Conjunct], hypotheses: Collection[Conjunct]
     ) -> list[Conjunct] | Counterexample:
-        """Follow the supports from the goals. Return the inductive set that they reach, or the first failure."""
+        """Follow the unsat cores from the goals. Return the inductive set that they reach, or the first failure."""
         reached = list(goals)
         seen = set(reached)
         for conjunct in reached:
             if failure := self.check(conjunct, hypotheses):
                 return failure
-            reached += [each for each in self.supports[conjunct] if each not in seen]
-            seen.update(self.supports[conjunct])
+            for core in self.cores[conjunct].values():
+                reached += [each for each in core if each not in seen]
+                seen.update(core)
         return next(filter(None, map(self._check_initial, reached)), reached)
 
     def without(self, lemma: Lemma, goals: Sequence[str], proof: Sequence[Conjunct]) -> list[Conjunct] | None:
         """Return a subset of a proof that lacks a lemma and still proves the goals, or None if none is found."""
         rest = dict.fromkeys(each for each in proof if each != lemma and self.is_predicate(each))
         for _ in range(MAX_DEPENDENTS):
-            outcome = self.close(goals, rest)
+            outcome = self.closure(goals, rest)
             if not isinstance(outcome, Counterexample):
                 return list(dict.fromkeys([*goals, *(each for each in rest if each in outcome)]))
             if outcome.conjunct in goals:
@@ -89,35 +104,12 @@ class Consecution:
             del rest[outcome.conjunct]
         return None
 
-    def cores_by_action(
-        self, proof: Mapping[Conjunct, str]
-    ) -> Iterator[tuple[tuple[str, str], frozenset[str]]]:
-        """Yield the hypotheses with which each action preserves each conjunct, by the names that `proof` gives them."""
-        names = {
-            self.hypothesis(each): proof[each]
-            for each in sorted(proof, key=_weight)
-            if self.is_predicate(each)
-        }
-        step = self.transitions.step
-        for conjunct, name in proof.items():
-            for action, chosen in step.chosen.items() if self.is_predicate(conjunct) else ():
-                fails = (
-                    self.violation(conjunct)
-                    if isinstance(conjunct, Lemma)
-                    else -step.after(self.hypothesis(name))
-                )
-                if (answer := self._solve([chosen, step.taken, fails, *names])).status == "unsat":
-                    yield (
-                        (name, action),
-                        frozenset([name, *(names[lit] for lit in answer.core if lit in names)]),
-                    )
-
     def disabled_actions(self, proof: Iterable[Conjunct]) -> tuple[str, ...]:
         """Return the actions that no state of an invariant enables."""
         theory = self.theory
         lits = [*theory.path_constraints, *map(self.hypothesis, filter(self.is_predicate, proof))]
         return tuple(
-            each for each in theory.actions if self._solve([theory.step(each).taken, *lits]).status == "unsat"
+            each for each in theory.actions if self._solve(each, [theory.step(each).taken, *lits]).status == "unsat"
         )
 
     def is_predicate(self, conjunct: Conjunct) -> bool:
@@ -130,52 +122,52 @@ class Consecution:
         return sum(holds(values, lit) << at for at, lit in enumerate(lits))
 
     def initial_states(self) -> list[State]:
-        """Return one initial state, if there is any."""
-        start = self.transitions.start
-        answer = self._solve([start.taken])
-        return [self.decode(answer.assignment, start.values)] if answer.status == "sat" else []
+        """Return one state for each initialiser that has any."""
+        answers = [(update, self._solve(INITIAL, [update.taken])) for update in self.transitions.initialisers]
+        return [self.decode(answer.assignment, update.values) for update, answer in answers if answer.status == "sat"]
 
-    def as_failure(self, name: str, assignment: Mapping[int, bool]) -> Failure:
+    def as_failure(self, name: str, counterexample: Counterexample) -> Failure:
         """Convert a counterexample for the report. Its state is fixed, since a smaller one might be excluded."""
-        claim = next(each for each in self._claims(name) if self.decode(assignment, [self._fails(each)]))
+        claim, assignment = self._claim(name, counterexample.action), counterexample.assignment
         state = [each if assignment.get(each) else -each for each in self.transitions.variables]
         return Failure(evolve(claim, context=(*claim.context, *state)), (), assignment)
 
-    def _claims(self, name: str) -> list[Claim]:
-        theory = self.theory
-        return (
-            [theory.no_deadlock()]
-            if name == DEADLOCK
-            else [theory.preserved(name, each) for each in theory.actions]
-        )
+    def _claim(self, name: str, action: str) -> Claim:
+        return self.theory.no_deadlock() if name == DEADLOCK else self.theory.preserved(name, action)
 
-    def _fails(self, claim: Claim) -> Lit:
-        return self.circuit.all((*claim.context, claim.violation))
-
-    def _encode_violation(self, conjunct: Conjunct) -> Lit:
-        """Return the condition that a step violates a conjunct. By symmetry, one instance of each orbit is enough."""
-        c, step = self.circuit, self.transitions.step
+    def _encode_violation(self, conjunct: Conjunct, action: str) -> Lit:
+        """Return the condition that an action violates a conjunct that held before."""
+        c = self.circuit
         if isinstance(conjunct, str):
-            return c.any(map(self._fails, self._claims(conjunct)))
+            claim = self._claim(conjunct, action)
+            return c.all((*claim.context, claim.violation))
+        update = self.transitions.actions[action]
+        return c.both(update.taken, c.any(c.both(-lit, update.after(lit)) for lit in self._orbits(conjunct)))
+
+    def _list_orbits(self, lemma: Lemma) -> list[Lit]:
+        """Return the ways to violate a lemma, up to a permutation of each sort."""
         is_ordered, orbits = self.grounder.translator.is_ordered, dict[object, Lit]()
-        for positions, lit in self.grounder.violations(conjunct):
-            points = [(each.domain, at) for each, at in zip(conjunct.variables, positions, strict=True)]
-            orbits.setdefault(
-                tuple(each if is_ordered(each[0]) else points.index(each) for each in points), lit
-            )
-        return c.both(step.taken, step.after(c.any(orbits.values())))
+        for positions, lit in self.grounder.violations(lemma):
+            points = [(each.domain, at) for each, at in zip(lemma.variables, positions, strict=True)]
+            orbits.setdefault(tuple(each if is_ordered(each[0]) else points.index(each) for each in points), lit)
+        return list(orbits.values())
 
     def _find_initial_violation(self, conjunct: Conjunct) -> Counterexample | None:
-        if not self.is_predicate(conjunct):
-            return None
-        start = self.transitions.start
-        answer = self._solve([start.taken, -start.after(self.hypothesis(conjunct))])
-        return (
-            Counterexample(conjunct, answer.assignment, is_initial=True) if answer.status == "sat" else None
-        )
+        for update in self.transitions.initialisers if self.is_predicate(conjunct) else ():
+            answer = self._solve(INITIAL, [update.taken, -update.after(self.hypothesis(conjunct))])
+            if answer.status == "sat":
+                return Counterexample(conjunct, INITIAL, update, answer.assignment)
+        return None
 
-    def _solve(self, lits: Sequence[Lit]) -> Answer:
-        answer = self.session.run_query(self.solver, lits)
+    def _create_solver(self, action: str) -> Z3Solver:
+        solver = self.enter_context(self.session.solver(self.circuit))
+        solver.require(self.transitions.well_typed)
+        return solver
+
+    def _solve(self, action: str, lits: Sequence[Lit]) -> Answer:
+        if FALSE in lits:
+            return Answer("unsat", 0.0)
+        answer = self.session.run_query(self._solver(action), lits)
         if answer.status == "unknown":
             raise OutOfBudget(self.session.out_of_budget() or answer.reason)
         return answer

@@ -77,7 +77,8 @@ class Instance:
     @cached_property
     def sums(self) -> list[Template]:
         """The templates that depend on the samples."""
-        samples = Samples(self.transitions, self.reachable.states[-MAX_ROWS:], self.random)
+        states = self.reachable.states
+        samples = Samples(self.transitions, self.random.sample(states, min(len(states), MAX_ROWS)), self.random)
         return list(sum_templates(self.vocabulary, samples))
 
     @cached_property
@@ -120,7 +121,7 @@ class Instance:
         """Return the conjuncts that no sample violates. Those about steps are tried with random parameters."""
         consecution = self.consecution
         violations = [
-            -consecution.hypothesis(each) if consecution.is_predicate(each) else consecution.violation(each)
+            -consecution.hypothesis(each) if consecution.is_predicate(each) else self.theory.circuit.any(consecution.violation(each, action) for action in consecution.actions_for(each))
             for each in conjuncts
         ]
         return [

@@ -21,6 +21,7 @@ from checker.proofs.lemmas.separation import Cube, Separator
 from checker.proofs.lemmas.terms import Lemma, Relation, Term, name_variables, negate, substitute
 from checker.proofs.lemmas.truth_table import TruthTable
 from checker.proofs.lemmas.vocabulary import Tier
+from checker.proofs.theory import INITIAL
 from checker.result.proof import WELL_DEFINED
 
 CANDIDATES = 6
@@ -58,10 +59,10 @@ class Learner:
         on_progress: Callable[[Learner, str], None],
     ) -> None:
         self.instance, self.consecution = instance, instance.consecution
-        self._accepts, self._on_progress = cache(accepts), on_progress
+        self._accepts, self._on_progress = accepts, on_progress
         self.proof: list[Conjunct] = []
         """An inductive set: the goals that are proved so far, and what they depend on."""
-        self.unexcluded: dict[str, Mapping[int, bool]] = {}
+        self.unexcluded: dict[str, Counterexample] = {}
         """For a goal, the latest CTI that no lemma excluded."""
         self.hypotheses: dict[Conjunct, None] = {}
         self._tables: dict[Tier, TruthTable] = {}
@@ -107,12 +108,12 @@ class Learner:
         for _ in range(language.counterexamples):
             if self.consecution.is_predicate(goal):
                 self.hypotheses[goal] = None
-            outcome = self.consecution.close([goal], self.hypotheses)
+            outcome = self.consecution.closure([goal], self.hypotheses)
             if not isinstance(outcome, Counterexample):
                 self.proof = list(dict.fromkeys([*self.proof, *outcome]))
                 return
             self._on_progress(self, goal)
-            if not outcome.is_initial and (lemma := self._exclude(outcome, language)) is not None:
+            if outcome.action != INITIAL and (lemma := self._exclude(outcome, language)) is not None:
                 self.hypotheses[lemma] = None
                 continue
             self._retract(outcome, language)
@@ -125,11 +126,11 @@ class Learner:
         instance = self.instance
         self.hypotheses.pop(failure.conjunct, None)
         if isinstance(failure.conjunct, str):
-            if not failure.is_initial:
-                self.unexcluded[failure.conjunct] = failure.assignment
+            if failure.action != INITIAL:
+                self.unexcluded[failure.conjunct] = failure
             return
-        choice = instance.transitions.start if failure.is_initial else instance.transitions.step
-        samples = instance.sampler.walk([self.consecution.decode(failure.assignment, choice.values)], BRIEF)
+        assert failure.update is not None
+        samples = instance.sampler.walk([self.consecution.decode(failure.assignment, failure.update.values)], BRIEF)
         self._table(language.tier).add(samples)
         self.hypotheses = dict.fromkeys(instance.surviving(list(self.hypotheses), samples))
 
@@ -142,7 +143,7 @@ class Learner:
         cubes = separator.lightest(language.heaviest, lambda cube: self._accepts(generalise(cube)))
         if not cubes and language.greedy:
             cubes = list(separator.greedy())
-        cubes.sort(key=lambda cube: (_weigh(separator, cube), -_surprise(separator, cube)))
+        cubes.sort(key=lambda cube: (self._weigh(separator, cube), -_surprise(separator, cube)))
         tried: list[Lemma] = []
         for lemma in islice(filter(self._accepts, map(generalise, cubes)), CANDIDATES):
             if lemma not in tried:
@@ -150,6 +151,12 @@ class Learner:
                     return lemma
                 tried.append(lemma)
         return tried[0] if tried else None
+
+    def _weigh(self, separator: Separator, cube: Cube) -> int:
+        """Rank a cube. Two voters are suspect, because among three they are a majority."""
+        points, sorts = separator.table.points_of(cube), dict(self.instance.quorums)
+        has_two_voters = sum(domain in sorts for domain, _ in points) > 1
+        return sum(2 * separator.weights[atom] + 1 for atom in cube) + len(points) + 3 * has_two_voters
 
     def _generalise(self, separator: Separator, cube: Cube) -> Lemma:
         """Turn the values in a cube into variables, and keep only the relations that the samples demand."""
@@ -177,7 +184,7 @@ class Learner:
             renamed = [table.rename(atom, renaming) for atom in cube]
             if any(block.satisfying(renamed, values) for block in table.blocks):
                 sampled.append(dict(zip(variables, positions, strict=True)))
-        return Lemma(variables, _weaken(relations, sampled), tuple(literals), _weigh(separator, cube))
+        return Lemma(variables, _weaken(relations, sampled), tuple(literals), self._weigh(separator, cube))
 
 
 def _weaken(relations: list[Relation], excluded: Sequence[Mapping[Term, int]]) -> tuple[Relation, ...]:
@@ -189,10 +196,6 @@ def _weaken(relations: list[Relation], excluded: Sequence[Mapping[Term, int]]) -
                 relations = weaker
                 break
     return tuple(relations)
-
-
-def _weigh(separator: Separator, cube: Cube) -> int:
-    return 2 * sum(separator.weights[atom] for atom in cube) + len(separator.table.points_of(cube))
 
 
 def _surprise(separator: Separator, cube: Cube) -> int:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from random import Random
 
 from attrs import frozen
@@ -26,8 +26,11 @@ class Walks:
     work: int
 
 
-THOROUGH = Walks(lanes=1024, sweeps=24, states=24_000, batches=12, work=12_000_000)
-BRIEF = Walks(lanes=128, sweeps=8, states=300, batches=1, work=300_000)
+THOROUGH = Walks(lanes=1024, sweeps=4, states=24_000, batches=40, work=8_000_000)
+BRIEF = Walks(lanes=128, sweeps=3, states=500, batches=3, work=300_000)
+
+MAX_IDLE_BATCHES = 3
+"""The walks end after this many batches in a row without a new state."""
 
 
 class Samples:
@@ -71,44 +74,63 @@ class Sampler:
     def __init__(self, transitions: Transitions, random: Random, poll: Callable[[], None]) -> None:
         self._transitions, self._random, self._poll = transitions, random, poll
         self._width = len(transitions.variables)
-        self._actions = [_Action(transitions, update) for update in transitions.step.updates]
+        self._actions = [_Action(transitions, update) for update in transitions.actions.values()]
 
     def initial_states(self) -> list[State]:
         """Return some initial states. There may be none if few parameters satisfy the initialisers."""
         lanes, states = 4 * THOROUGH.lanes, []
-        for update in self._transitions.start.updates:
+        for update in self._transitions.initialisers:
             columns = [0] * self._width
             taken = _Action(self._transitions, update).attempt(columns, lanes, -1, self._random)
             states += [state for lane, state in enumerate(transpose(columns, lanes)) if taken >> lane & 1]
         return list(dict.fromkeys(states))
 
     def walk(self, roots: Sequence[State], budget: Walks) -> Samples:
-        """Return the roots and states that are reachable from them."""
-        random, lanes, work = self._random, budget.lanes, 0
-        seen = dict.fromkeys(roots)
-        for _ in range(budget.batches if roots else 0):
-            known = list(seen)
-            starts = random.choices(roots, k=lanes // 3) + random.choices(known, k=lanes - lanes // 3)
-            columns = transpose(starts, self._width)
-            # Each walk has its own mix of actions. Otherwise timeouts and crashes would prevent all progress.
-            frequent = [(action, ~self._some_lanes(lanes, 2)) for action in self._actions]
-            for _ in range(budget.sweeps):
-                self._poll()
-                random.shuffle(frequent)
-                for action, often in frequent:
-                    mask = often & self._some_lanes(lanes, 1) | self._some_lanes(lanes, 4)
-                    action.attempt(columns, lanes, mask, random)
-                    work += action.netlist.size
-                seen.update(dict.fromkeys(transpose(columns, lanes)))
-                work += lanes * self._width // 32
-                if work > budget.work:
-                    break
-            if len(seen) == len(known) or work > budget.work or len(seen) > 4 * budget.states:
+        """Return the roots and states that are reachable from them.
+
+        Long walks crowd into the likeliest states. So these are short, and continue from new or unusual states.
+        """
+        random, third = self._random, budget.lanes // 3
+        seen, unusual, starts = dict.fromkeys(roots), dict.fromkeys(roots), list(roots)
+        work = budget.sweeps * (sum(each.netlist.size for each in self._actions) + budget.lanes * self._width // 32)
+        idle = 0
+        for _ in range(max(budget.batches // 4, min(budget.batches, budget.work // (work + 1) + 1)) if roots else 0):
+            count = len(seen)
+            seen.update(dict.fromkeys(self._run_batch(random.choices(starts, k=budget.lanes), budget.sweeps)))
+            if (idle := idle + 1 if len(seen) == count else 0) == MAX_IDLE_BATCHES:
                 break
-        reached = list(seen)[len(roots) :]
-        return Samples(
-            self._transitions, [*roots, *random.sample(reached, min(len(reached), budget.states))], random
-        )
+            known = list(seen)
+            starts = self._pick_unusual([*starts, *known[count:]], third)
+            unusual.update(dict.fromkeys(starts))
+            starts += random.choices(known[count:] or known, k=third) + random.choices(known, k=third)
+        others = [state for state in seen if state not in unusual]
+        room = max(0, min(len(others), budget.states - len(unusual)))
+        return Samples(self._transitions, [*unusual, *random.sample(others, room)], random)
+
+    def _run_batch(self, starts: Sequence[State], sweeps: int) -> Iterator[State]:
+        """Yield the states of one walk from each start."""
+        lanes, columns = len(starts), transpose(starts, self._width)
+        # Each walk has its own mix of actions. Otherwise timeouts and crashes would prevent all progress.
+        mix = [(action, ~self._some_lanes(lanes, 2)) for action in self._actions]
+        for _ in range(sweeps):
+            self._poll()
+            self._random.shuffle(mix)
+            for action, allowed in mix:
+                action.attempt(columns, lanes, allowed & ~self._some_lanes(lanes, 2), self._random)
+            yield from transpose(columns, lanes)
+
+    def _pick_unusual(self, states: Sequence[State], count: int) -> list[State]:
+        """Pick states in which a few random variables have their rarer value."""
+        random, everywhere = self._random, (1 << len(states)) - 1
+        columns = [min(each, each ^ everywhere, key=int.bit_count) for each in transpose(states, self._width)]
+        columns, picked = list(filter(None, columns)) or [everywhere], []
+        for _ in range(count):
+            lanes = everywhere
+            for column in random.choices(columns, k=3):
+                lanes = lanes & column or lanes
+            lanes = lanes & everywhere >> random.randrange(len(states)) or lanes
+            picked.append(states[lanes.bit_length() - 1])
+        return picked
 
     def _some_lanes(self, lanes: int, halvings: int) -> int:
         mask = self._random.getrandbits(lanes)

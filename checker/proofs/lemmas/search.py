@@ -7,6 +7,8 @@ size, each free constant is raised in turn. If the lemmas are not inductive ther
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter
+from functools import cache
 from contextlib import ExitStack, suppress
 
 from attrs import evolve
@@ -37,6 +39,9 @@ from checker.temporal.refinement.program import with_refinements
 MAX_GROWTH = 5
 """Maximum number of times that learning moves to a larger instance."""
 
+MIN_ROUNDS, MAX_SIZE = 3, 5
+"""An ordered domain starts with at least this many values, and a constant grows up to this value."""
+
 LARGER_GATES = 150_000
 """An instance with other constants is skipped if its steps take more gates than this."""
 
@@ -65,8 +70,10 @@ class LemmaFinder(ExitStack):
         self._base = self._build_learner(declaration, program, max_gates)
         self._best = self._base
         """The learner whose proof is the result."""
-        self._witnesses: list[Instance] = []
-        """The instances in whose samples every new lemma must hold."""
+        self._witnesses: dict[tuple[int, ...], Learner | None] = {}
+        """The instances with other constants. Every new lemma must hold in their samples."""
+        self._vetoes = Counter[Learner]()
+        self._accepts = cache(self._holds_elsewhere)
         self._language = 0
         self._counterexamples = 0
 
@@ -102,14 +109,18 @@ class LemmaFinder(ExitStack):
 
     def _build_learner(self, declaration: Declaration, program: Program, max_gates: int | None) -> Learner:
         instance = Instance(declaration, program, self._selected, self._session, max_gates)
-        self.enter_context(instance.consecution.solver)
-        return Learner(instance, self._accepts, self._report_progress)
+        self.enter_context(instance.consecution)
+        return Learner(instance, lambda lemma: self._accepts(lemma), self._report_progress)
 
-    def _accepts(self, lemma: Lemma) -> bool:
-        return anchor(lemma) is not None and all(
-            not instance.can_express(lemma) or instance.surviving([lemma], instance.reachable)
-            for instance in self._witnesses
-        )
+    def _holds_elsewhere(self, lemma: Lemma) -> bool:
+        if anchor(lemma) is None:
+            return False
+        for learner in filter(None, self._witnesses.values()):
+            instance = learner.instance
+            if instance.can_express(lemma) and not instance.surviving([lemma], instance.reachable):
+                self._vetoes[learner] += 1
+                return False
+        return True
 
     def _report_progress(self, learner: Learner, goal: str) -> None:
         self._counterexamples += 1
@@ -130,7 +141,7 @@ class LemmaFinder(ExitStack):
         instance = learner.instance
         surviving = instance.surviving(goals, instance.reachable)
         goals = [goal for goal in goals if goal in surviving and WELL_DEFINED in surviving]
-        guesses = list(filter(instance.can_express, self._best.lemmas))
+        guesses = [each for each in self._best.hypotheses if isinstance(each, Lemma) and instance.can_express(each) and self._holds_elsewhere(each)]
         for index in range(self._language, len(LANGUAGES)):
             before = learner.proved(goals)
             learner.learn(goals, LANGUAGES[index], guesses)
@@ -145,37 +156,52 @@ class LemmaFinder(ExitStack):
     def _generalise(self, free: FreeConstants, goals: Sequence[str]) -> None:
         if self._base.instance.quorums:
             self._language = 1
-        if smallest := self._resize(free, dict.fromkeys(free.sizes, 1)):
-            self._witnesses.append(smallest.instance)
-        self._learn(self._base, goals)
+        own = self._constants(free, self._base)
+        self._witnesses[tuple(own.values())] = self._base
+        self._resize(free, {**own, **dict.fromkeys(free.sizes, 1)})
+        learner: Learner | None = self._resize(free, self._with_enough_rounds(own)) or self._base
         for _ in range(MAX_GROWTH):
-            goals = self._best.proved(goals)
-            if len(goals) < 2:
+            if learner is None:
                 return
-            larger = next(
-                (each for each in self._neighbours(free) if not self._carries_over(each, goals)), None
-            )
-            if larger is None:
-                return
-            self._witnesses.append(self._best.instance)
-            self._learn(larger, goals)
-            self._best = larger
+            neighbours = list(self._neighbours(free, learner))
+            for each in neighbours:
+                surviving = each.instance.surviving(goals, each.instance.reachable)
+                goals = [goal for goal in goals if goal in surviving]
+            self._vetoes.clear()
+            self._learn(learner, goals)
+            self._best = learner
+            if learner.proved(goals) != goals and any(map(self._vetoes.get, neighbours)):
+                # Here a lemma that is false elsewhere may hide the longer one that is true everywhere.
+                learner = max(neighbours, key=self._vetoes.__getitem__)
+            else:
+                goals = learner.proved(goals)
+                learner = next((each for each in neighbours if not self._carries_over(each, goals)), None)
 
-    def _neighbours(self, free: FreeConstants) -> Iterator[Learner]:
+    @staticmethod
+    def _constants(free: FreeConstants, learner: Learner) -> dict[str, int]:
+        return {name: getattr(learner.instance.declaration.model, name) for name in (*free.sizes, *free.upper_bounds)}
+
+    def _with_enough_rounds(self, constants: Mapping[str, int]) -> dict[str, int]:
+        """Raise the bounds of ordered domains. With only two ballots, none lies between two others."""
+        sizes = self._base.instance.grounder.sizes
+        return {name: value + max(0, MIN_ROUNDS - sizes.get(name, MIN_ROUNDS)) for name, value in constants.items()}
+
+    def _neighbours(self, free: FreeConstants, learner: Learner) -> Iterator[Learner]:
         """Yield the instances with one constant raised. Voters grow by two, since 3 and 4 both tolerate one fault."""
-        instance = self._best.instance
-        values = {
-            name: getattr(instance.declaration.model, name) for name in (*free.sizes, *free.upper_bounds)
-        }
+        values = self._constants(free, learner)
         for name in sorted(values, key=values.__getitem__):
-            votes = name in free.sizes and free.sizes[name].__name__ in dict(instance.quorums)
-            if larger := self._resize(
-                free, {**values, name: values[name] + 1 + (votes and values[name] % 2)}
-            ):
+            votes = name in free.sizes and free.sizes[name].__name__ in dict(learner.instance.quorums)
+            value = values[name] + 1 + (votes and values[name] % 2)
+            if value <= max(MAX_SIZE, free.values[name] + 1) and (larger := self._resize(free, {**values, name: value})):
                 yield larger
 
     def _resize(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
         """Return the learner for other constants; None if the model rejects them, or if they are too large."""
+        if (key := tuple(constants.values())) not in self._witnesses:
+            self._witnesses[key] = self._build_resized(free, constants)
+        return self._witnesses[key]
+
+    def _build_resized(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
         with suppress(QuorateError, TooLarge):
             for declaration in _with_each_quorum(self._base.instance.declaration, free, constants):
                 program = compile_model(declaration)
@@ -190,7 +216,7 @@ class LemmaFinder(ExitStack):
         self._session.begin(f"looking for lemmas: testing them{self._describe(learner)}")
         own = [each for each in self._best.proof if each in learner.instance.theory.invariants]
         lemmas = filter(learner.instance.can_express, self._best.lemmas)
-        return not isinstance(learner.consecution.close(goals, [*own, *lemmas]), Counterexample)
+        return not isinstance(learner.consecution.closure(goals, [*own, *lemmas]), Counterexample)
 
     # -- the result --
 
@@ -212,7 +238,12 @@ class LemmaFinder(ExitStack):
         if self._free is not None and goals:
             with suppress(OutOfBudget, TooLarge):
                 conjuncts = {**{each: each for each in self._best.proof if isinstance(each, str)}, **names}
-                cores = dict(instance.consecution.cores_by_action(conjuncts))
+                instance.consecution.closure(conjuncts, list(filter(instance.consecution.is_predicate, conjuncts)))
+                cores = {
+                    (name, action): frozenset(conjuncts[each] for each in (conjunct, *core) if each in conjuncts and instance.consecution.is_predicate(each))
+                    for conjunct, name in conjuncts.items()
+                    for action, core in instance.consecution.cores[conjunct].items()
+                }
                 search = evolve(search, cores=cores, idle=instance.consecution.disabled_actions(conjuncts))
         return search
 

@@ -24,10 +24,10 @@ Cube = tuple[int, ...]
 Difference = tuple[int, bytes]
 """A set of atoms, as a mask for fast intersection and as one byte for each atom for fast membership tests."""
 
-EFFORT, EFFORT_FOR_ALTERNATIVES = 1_000_000, 20_000
+EFFORT, EFFORT_FOR_ALTERNATIVES = 1_000_000, 40_000
 """The work allowed until a cube is found, and after that. A unit takes about a microsecond."""
 
-MAX_CUBES = 24
+MAX_CUBES = 100
 GREEDY_ATTEMPTS = 4
 
 NEAR_ATOMS = 1000

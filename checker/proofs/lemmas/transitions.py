@@ -26,58 +26,31 @@ from checker.proofs.theory import Theory
 Wires = Iterator[tuple[Lit, Lit]]
 
 
-@frozen
-class Update:
-    """One action or initialiser: if `taken` holds, the state variables get these `values`."""
-
-    name: str
-    taken: Lit
-    values: tuple[Lit, ...]
-
-
 class Transitions:
-    """The state variables of a theory, with its initialisers (`start`) and its actions (`step`)."""
+    """The state variables of a theory, with the updates for its initialisers and for its actions, by name."""
 
     def __init__(self, theory: Theory) -> None:
         self.theory = theory
         self.circuit = theory.circuit
         self.well_typed = theory.path.frames[0].reached
         self.variables = _variables_of(self.circuit, [self.well_typed, *lits_of(theory.state)])
-        self.start = self._choice(theory.initial, TRUE, "initialiser")
-        steps = [theory.step(action) for action in theory.actions]
-        self.step = self._choice(steps, theory.model.within_boundary(theory.state), "action")
+        self.initialisers = [self._update(step, TRUE) for step in theory.initial]
+        inside = theory.model.within_boundary(theory.state)
+        self.actions = {action: self._update(theory.step(action), inside) for action in theory.actions}
 
-    def _choice(self, steps: Sequence[Step], context: Lit, name: str) -> UpdateChoice:
-        c, theory, updates = self.circuit, self.theory, []
-        for step in steps:
-            if (taken := c.all((context, step.taken, step.within))) != FALSE:
-                values = dict(_wire(c, theory.program.state, theory.state, step.successor, TRUE))
-                updates.append(
-                    Update(step.name, taken, tuple(values.get(each, FALSE) for each in self.variables))
-                )
-        return UpdateChoice(c, self.variables, updates, name)
+    def _update(self, step: Step, context: Lit) -> Update:
+        c, theory = self.circuit, self.theory
+        wires = dict(_wire(c, theory.program.state, theory.state, step.successor, TRUE))
+        taken = c.all((context, step.taken, step.within))
+        return Update(c, taken, {each: wires.get(each, FALSE) for each in self.variables})
 
 
-class UpdateChoice:
-    """A choice of exactly one of several updates, made by new variables. `values` is the resulting state."""
+class Update:
+    """One action or initialiser: if `taken` holds, the state variables get these `values`."""
 
-    def __init__(self, c: Circuit, variables: Sequence[Lit], updates: Sequence[Update], name: str) -> None:
-        self.circuit, self.updates = c, updates
-        options = {c.variable(f"{name} {index}"): update for index, update in enumerate(updates)}
-        self.chosen = {update.name: chosen for chosen, update in options.items()}
-        enabled = [c.implies(chosen, update.taken) for chosen, update in options.items()]
-        self.taken = c.all((c.exactly_one(options), *enabled))
-        self._image = {TRUE: TRUE}
-        for index, variable in enumerate(variables):
-            sources: dict[Lit, list[Lit]] = defaultdict(list)
-            for chosen, update in options.items():
-                sources[update.values[index]].append(chosen)
-            ranked = sorted(sources.items(), key=lambda source: -len(source[1]))
-            value = ranked[0][0] if ranked else variable
-            for lit, choices in ranked[1:]:
-                value = c.ite(c.any(choices), lit, value)
-            self._image[variable] = value
-        self.values = [self._image[variable] for variable in variables]
+    def __init__(self, circuit: Circuit, taken: Lit, values: dict[Lit, Lit]) -> None:
+        self.circuit, self.taken, self.values = circuit, taken, list(values.values())
+        self._image = {TRUE: TRUE, **values}
 
     def after(self, lit: Lit) -> Lit:
         """Return the condition that a formula over the state variables holds in the resulting state."""
@@ -85,7 +58,9 @@ class UpdateChoice:
         for number in gates_below(c, [lit], image):
             gate = c.gates[number]
             inputs = [image[each] if each > 0 else -image[-each] for each in gate.inputs]
-            if gate.kind == "and":
+            if tuple(inputs) == gate.inputs:
+                image[number] = number
+            elif gate.kind == "and":
                 image[number] = c.all(inputs)
             else:
                 image[number] = c.ite(*inputs) if gate.kind == "if" else c.same(*inputs)
@@ -102,6 +77,9 @@ def _wire(c: Circuit, type_: ty.FiniteType, old: Value, new: Value, used: Lit) -
     Variables that are not `used`, such as those of an empty slot, become false, so equal states look alike.
     """
     if used == FALSE:
+        return
+    if old == new:  # keeps the formulas about this part unchanged, so they need no query
+        yield from ((each, c.both(used, each)) for each in _variables_of(c, lits_of(old)))
         return
     match type_, old, new:
         case _, Truth(lit), Truth(value):
