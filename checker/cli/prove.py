@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 import click
@@ -52,7 +53,13 @@ if TYPE_CHECKING:
 @click.option(
     "--find-lemmas/--no-find-lemmas",
     default=None,
-    help="Search for lemmas if the lemmas of the spec are not sufficient.",
+    help="Search for missing lemmas until --timeout, or not at all. [default: search for a limited time]",
+)
+@click.option(
+    "--save-lemmas",
+    type=click.Path(dir_okay=False),
+    metavar="FILE",
+    help="Write a subclass of the spec with the lemmas that were found. Proving FILE needs no search.",
 )
 @click.option(
     "--emit",
@@ -110,6 +117,7 @@ def run(
     reports: tuple[tuple[str, str], ...],
     trace_file: str | None,
     verbose: bool,
+    save_lemmas: str | None = None,
 ) -> int:
     """Run the proof and return the exit code."""
     from checker.cli.output import Destination, prepare_folder
@@ -123,6 +131,10 @@ def run(
     destination.prepare()
     if emit is not None:
         prepare_folder("--emit", emit)
+    if save_lemmas is not None:
+        from checker.proofs.lemmas.saving import require_savable
+
+        require_savable(type(model), Path(save_lemmas))
 
     from checker.api import prove
 
@@ -144,7 +156,24 @@ def run(
             progress=watch.sink,
             stopped=watch.stopped,
         )
-    return destination.write(result)
+    code = destination.write(result)
+    if save_lemmas is not None:
+        click.echo(_save_lemmas(model, result, Path(save_lemmas)), err=True)
+    return code
+
+
+def _save_lemmas(model: Model[Any], result: Result, target: Path) -> str:
+    """Save the lemmas that were found, and return a message that says so."""
+    from checker.lang.errors import counted
+    from checker.proofs.lemmas.saving import save_lemmas
+
+    found = () if result.proof is None else result.proof.found
+    lemmas = [lemma for lemma in found if lemma.source]
+    if not lemmas:
+        return f"{target} was not written: there are no lemmas to save"
+    save_lemmas(type(model), lemmas, target)
+    rest = f"; a spec cannot write the other {len(found) - len(lemmas)}" if len(lemmas) < len(found) else ""
+    return f"{counted(len(lemmas), 'lemma')} saved in {target}{rest}"
 
 
 def _reject_conflicts(method: str, depth: int | None, *, find_lemmas: bool | None, any_size: bool) -> None:

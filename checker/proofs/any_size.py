@@ -165,6 +165,8 @@ class _AnySize:
     def induction(self) -> InductionResult:
         """The first-order proof. For each obligation it first tries the hypotheses that a fixed size needed."""
         self.session.obligations = []
+        if reason := self.session.out_of_budget():
+            return InductionResult([], undecided={prop.name: reason for prop in self.small.properties})
         everything = [*self.claims.pre_state, *_goals(self.request), WELL_DEFINED]
         names = self._candidates(
             list(dict.fromkeys(everything)) if self.attempt.is_too_large else self.attempt.invariant

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import ExitStack
 from functools import cache
 
 from attrs import evolve, frozen
@@ -14,13 +16,11 @@ from checker.proofs.lemmas.grounding import Grounder
 from checker.proofs.lemmas.sampling import State
 from checker.proofs.lemmas.terms import Lemma
 from checker.proofs.lemmas.transitions import Transitions, Update
-from contextlib import ExitStack
-from collections import defaultdict
-from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.session import Session
 from checker.proofs.solvers.solver import Answer
+from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, Lit, holds
-from checker.proofs.theory import Claim, INITIAL, EVERY_STATE
+from checker.proofs.theory import EVERY_STATE, INITIAL, Claim
 
 Conjunct = Lemma | str
 """An inferred lemma, or the name of a goal, invariant or lemma of the spec."""
@@ -74,7 +74,9 @@ class Consecution(ExitStack):
             lits = lits or {self.hypothesis(each): each for each in sorted(hypotheses, key=_weight)}
             answer = self._solve(action, [self.violation(conjunct, action), *lits])
             if answer.status == "sat":
-                return Counterexample(conjunct, action, self.transitions.actions.get(action), answer.assignment)
+                return Counterexample(
+                    conjunct, action, self.transitions.actions.get(action), answer.assignment
+                )
             cores[action] = [lits[lit] for lit in answer.core if lit in lits]
         return None
 
@@ -109,7 +111,9 @@ class Consecution(ExitStack):
         theory = self.theory
         lits = [*theory.path_constraints, *map(self.hypothesis, filter(self.is_predicate, proof))]
         return tuple(
-            each for each in theory.actions if self._solve(each, [theory.step(each).taken, *lits]).status == "unsat"
+            each
+            for each in theory.actions
+            if self._solve(each, [theory.step(each).taken, *lits]).status == "unsat"
         )
 
     def is_predicate(self, conjunct: Conjunct) -> bool:
@@ -124,7 +128,11 @@ class Consecution(ExitStack):
     def initial_states(self) -> list[State]:
         """Return one state for each initialiser that has any."""
         answers = [(update, self._solve(INITIAL, [update.taken])) for update in self.transitions.initialisers]
-        return [self.decode(answer.assignment, update.values) for update, answer in answers if answer.status == "sat"]
+        return [
+            self.decode(answer.assignment, update.values)
+            for update, answer in answers
+            if answer.status == "sat"
+        ]
 
     def as_failure(self, name: str, counterexample: Counterexample) -> Failure:
         """Convert a counterexample for the report. Its state is fixed, since a smaller one might be excluded."""
@@ -146,11 +154,13 @@ class Consecution(ExitStack):
 
     def _list_orbits(self, lemma: Lemma) -> list[Lit]:
         """Return the ways to violate a lemma, up to a permutation of each sort."""
-        is_ordered, orbits = self.grounder.translator.is_ordered, dict[object, Lit]()
-        for positions, lit in self.grounder.violations(lemma):
+        is_ordered, orbits = self.grounder.translator.is_ordered, dict[object, list[Lit]]()
+        for positions, lits in self.grounder.violations(lemma):
             points = [(each.domain, at) for each, at in zip(lemma.variables, positions, strict=True)]
-            orbits.setdefault(tuple(each if is_ordered(each[0]) else points.index(each) for each in points), lit)
-        return list(orbits.values())
+            orbits.setdefault(
+                tuple(each if is_ordered(each[0]) else points.index(each) for each in points), lits
+            )
+        return list(map(self.circuit.all, orbits.values()))
 
     def _find_initial_violation(self, conjunct: Conjunct) -> Counterexample | None:
         for update in self.transitions.initialisers if self.is_predicate(conjunct) else ():

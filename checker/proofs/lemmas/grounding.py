@@ -55,12 +55,12 @@ class Grounder:
         normal = self._normal_form(formula)
         return tuple(self._encoded(normal, positions) for positions in self.assignments(formula.free))
 
-    def violations(self, lemma: Lemma) -> Iterator[tuple[Positions, Lit]]:
-        """Yield each assignment that satisfies a lemma's relations, with the condition that it violates the lemma."""
+    def violations(self, lemma: Lemma) -> Iterator[tuple[Positions, list[Lit]]]:
+        """Yield each assignment that satisfies a lemma's relations, with the literals that together violate it."""
         for positions in self.assignments(lemma.variables):
             values = dict(zip(lemma.variables, positions, strict=True))
             if all(relation.holds(values) for relation in lemma.relations):
-                yield positions, self.circuit.all(self.ground(literal, values) for literal in lemma.literals)
+                yield positions, [self.ground(literal, values) for literal in lemma.literals]
 
     def evaluate(self, term: Term, positions: Positions, element: Value | None = None) -> tuple[Value, Lit]:
         """Return the symbolic value of a term, and the condition that evaluating it raises."""
@@ -79,8 +79,7 @@ class Grounder:
         )
 
     def _encode_lemma(self, lemma: Lemma) -> Lit:
-        self.translator.translate(lemma.formula)  # raises if the lemma has no meaning here
-        return -self.circuit.any(lit for _, lit in self.violations(lemma))
+        return -self.circuit.any(self.circuit.all(lits) for _, lits in self.violations(lemma))
 
     def _key(self, term: Term, values: Mapping[Term, int]) -> tuple[Term, Positions]:
         return self._normal_form(term), tuple([values[each] for each in term.free])

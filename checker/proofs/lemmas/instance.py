@@ -78,7 +78,9 @@ class Instance:
     def sums(self) -> list[Template]:
         """The templates that depend on the samples."""
         states = self.reachable.states
-        samples = Samples(self.transitions, self.random.sample(states, min(len(states), MAX_ROWS)), self.random)
+        samples = Samples(
+            self.transitions, self.random.sample(states, min(len(states), MAX_ROWS)), self.random
+        )
         return list(sum_templates(self.vocabulary, samples))
 
     @cached_property
@@ -117,11 +119,21 @@ class Instance:
             return False
         return True
 
+    def refutes(self, lemma: Lemma) -> bool:
+        """True if a reachable sample violates a lemma."""
+        return self.can_express(lemma) and self.reachable.satisfy_any(
+            [lits for _, lits in self.grounder.violations(lemma)]
+        )
+
     def surviving(self, conjuncts: Sequence[Conjunct], samples: Samples) -> list[Conjunct]:
         """Return the conjuncts that no sample violates. Those about steps are tried with random parameters."""
         consecution = self.consecution
         violations = [
-            -consecution.hypothesis(each) if consecution.is_predicate(each) else self.theory.circuit.any(consecution.violation(each, action) for action in consecution.actions_for(each))
+            -consecution.hypothesis(each)
+            if consecution.is_predicate(each)
+            else self.theory.circuit.any(
+                consecution.violation(each, action) for action in consecution.actions_for(each)
+            )
             for each in conjuncts
         ]
         return [

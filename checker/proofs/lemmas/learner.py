@@ -39,10 +39,10 @@ class Language:
 
 
 LANGUAGES = (
-    Language(Tier.UNIVERSAL, 6),
-    Language(Tier.EXISTENTIAL, 7),
-    Language(Tier.JOINED, 9),
-    Language(Tier.JOINED, 10, 2000, greedy=True),
+    Language(Tier.UNIVERSAL, 9),
+    Language(Tier.EXISTENTIAL, 10),
+    Language(Tier.JOINED, 13),
+    Language(Tier.JOINED, 15, 2000, greedy=True),
 )
 
 
@@ -130,7 +130,9 @@ class Learner:
                 self.unexcluded[failure.conjunct] = failure
             return
         assert failure.update is not None
-        samples = instance.sampler.walk([self.consecution.decode(failure.assignment, failure.update.values)], BRIEF)
+        samples = instance.sampler.walk(
+            [self.consecution.decode(failure.assignment, failure.update.values)], BRIEF
+        )
         self._table(language.tier).add(samples)
         self.hypotheses = dict.fromkeys(instance.surviving(list(self.hypotheses), samples))
 
@@ -156,7 +158,7 @@ class Learner:
         """Rank a cube. Two voters are suspect, because among three they are a majority."""
         points, sorts = separator.table.points_of(cube), dict(self.instance.quorums)
         has_two_voters = sum(domain in sorts for domain, _ in points) > 1
-        return sum(2 * separator.weights[atom] + 1 for atom in cube) + len(points) + 3 * has_two_voters
+        return sum(2 * separator.weights[atom] for atom in cube) + len(points) + 3 * has_two_voters
 
     def _generalise(self, separator: Separator, cube: Cube) -> Lemma:
         """Turn the values in a cube into variables, and keep only the relations that the samples demand."""

@@ -15,7 +15,7 @@ from checker.proofs.lemmas.translation import NONE_TAG
 MAX_NAME_LENGTH = 60
 
 _COMPARISONS = {"==": ("is_not", "is"), "<=": ("above", "at_most")}
-_DANGLING = re.compile(r"(_(and|or|implies|excludes|is|not|no|at|at_most|above))+$")
+_DANGLING = re.compile(r"(_(and|or|implies|excludes|is|not|no|at|at_most|at_least|above|below))+$")
 
 
 class Namer:
@@ -41,7 +41,7 @@ class Namer:
         if not premises:
             return self._describe(conclusion)
         subject = self._join(premises, "and")
-        if conclusion.operator != "not" or conclusion.parts[0].operator == "<=":
+        if conclusion.operator != "not" or conclusion.parts[0].operator in ("<=", "all", "and"):
             return f"{subject}_implies_{self._describe(conclusion)}"
         other = self._describe(negate(conclusion))
         return f"unique_{subject}" if other == subject else f"{subject}_excludes_{other}"
@@ -69,6 +69,8 @@ class Namer:
                 return prefix + text.rpartition(".")[2]
             case Term("==", (left, Term("variable"))):
                 return prefix + describe(left)
+            case Term("<=", (Term("literal" | "variable") as left, right)):
+                return f"{describe(right)}_{'at_least' if holds else 'below'}_{describe(left)}"
             case Term("==" | "<=" as sign, (left, right)):
                 return f"{describe(left)}_{_COMPARISONS[sign][holds]}_{describe(right)}"
             case Term("in", (item, collection)):
@@ -77,6 +79,8 @@ class Namer:
                 classes = [
                     part.label for part in conjuncts(body) if part.operator == "is" and part.label != NONE_TAG
                 ]
+                values = [part.parts[1].label for part in conjuncts(body) if part.operator == "=="]
+                classes += [value.rpartition(".")[2] for value in values if '"' in value or "." in value]
                 return "no_" * (not holds) + (classes[0] if classes else describe(collection))
             case Term("all", (_, body)):
                 return f"{'all' if holds else 'some'}_{describe(body, holds)}"

@@ -68,6 +68,7 @@ class Netlist:
             elif number in choices:
                 self._add_choice(choices[number], conditions)
         self._outputs = [self._slot(lit) for lit in outputs]
+        self.has_choices = bool(choices)
         self.size = len(outputs) + sum(len(stage.code) + 8 * len(stage.options) for stage in self._stages)
         """A measure of the work of one run."""
 

@@ -32,10 +32,17 @@ def split_implication(conditions: Sequence[Term]) -> tuple[list[Term], Term]:
     movable = [
         each
         for at, each in enumerate(conditions)
-        if each.operator == "not" and not any(_guards(each, later) for later in conditions[at + 1 :])
+        if each.operator == "not"
+        and not _is_order(each.parts[0])
+        and not any(_guards(each, later) for later in conditions[at + 1 :])
     ]
     last = (movable or conditions)[-1]
     return [each for each in conditions if each is not last], negate(last)
+
+
+def _is_order(test: Term) -> bool:
+    """True for a comparison of two ballots or the like, which reads better as a premise."""
+    return test.operator == "<=" and all(part.operator == "variable" for part in test.parts)
 
 
 def _guards(test: Term, later: Term) -> bool:

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from functools import reduce
+from operator import and_
 from random import Random
 
 from attrs import frozen
@@ -26,8 +28,10 @@ class Walks:
     work: int
 
 
-THOROUGH = Walks(lanes=1024, sweeps=4, states=24_000, batches=40, work=8_000_000)
+THOROUGH = Walks(lanes=1024, sweeps=4, states=24_000, batches=40, work=3_000_000)
 BRIEF = Walks(lanes=128, sweeps=3, states=500, batches=3, work=300_000)
+
+MAX_ATTEMPTS = 4
 
 MAX_IDLE_BATCHES = 3
 """The walks end after this many batches in a row without a new state."""
@@ -40,6 +44,14 @@ class Samples:
         self._transitions, self._random = transitions, random
         self.states = states
         self.columns = transpose(states, len(transitions.variables))
+        self._known: dict[Lit, int] = {}
+
+    def satisfy_any(self, cubes: Sequence[Sequence[Lit]]) -> bool:
+        """True if some state satisfies all literals of some cube. Their columns are kept for later calls."""
+        if new := sorted({lit for cube in cubes for lit in cube if lit not in self._known}):
+            self._known.update(zip(new, self.evaluate(new), strict=True))
+        everywhere = (1 << len(self.states)) - 1
+        return any(reduce(and_, map(self._known.__getitem__, cube), everywhere) for cube in cubes)
 
     def run(self, netlist: Netlist) -> list[int]:
         """Return the column of each output of a netlist."""
@@ -55,6 +67,7 @@ class _Action:
 
     def __init__(self, transitions: Transitions, update: Update) -> None:
         variables = transitions.variables
+        self.tried, self.progressed = 0, 0
         self.changed = [at for at, lit in enumerate(update.values) if lit != variables[at]]
         outputs = [update.taken, *(update.values[at] for at in self.changed)]
         self.netlist = Netlist(transitions.circuit, variables, outputs, update.taken)
@@ -62,10 +75,22 @@ class _Action:
     def attempt(self, columns: list[int], lanes: int, mask: int, random: Random) -> int:
         """Try the action in the lanes of `mask`, in place. Return the lanes in which it was taken."""
         taken, *values = self.netlist.run(columns, lanes, random)
+        moved = 0
         if taken := taken & mask:
             for at, value in zip(self.changed, values, strict=True):
-                columns[at] ^= (columns[at] ^ value) & taken
+                flipped = (columns[at] ^ value) & taken
+                columns[at] ^= flipped
+                moved |= flipped
+        self.tried += mask.bit_count()
+        self.progressed += moved.bit_count()
         return taken
+
+    @property
+    def attempts(self) -> int:
+        """How often to try the action in each sweep. Random parameters rarely satisfy a selective guard."""
+        return (
+            min(MAX_ATTEMPTS, 1 + self.tried // (8 * self.progressed + 1)) if self.netlist.has_choices else 1
+        )
 
 
 class Sampler:
@@ -92,9 +117,13 @@ class Sampler:
         """
         random, third = self._random, budget.lanes // 3
         seen, unusual, starts = dict.fromkeys(roots), dict.fromkeys(roots), list(roots)
-        work = budget.sweeps * (sum(each.netlist.size for each in self._actions) + budget.lanes * self._width // 32)
+        work = budget.sweeps * (
+            sum(each.netlist.size for each in self._actions) + budget.lanes * self._width // 32
+        )
         idle = 0
-        for _ in range(max(budget.batches // 4, min(budget.batches, budget.work // (work + 1) + 1)) if roots else 0):
+        for _ in range(
+            max(budget.batches // 4, min(budget.batches, budget.work // (work + 1) + 1)) if roots else 0
+        ):
             count = len(seen)
             seen.update(dict.fromkeys(self._run_batch(random.choices(starts, k=budget.lanes), budget.sweeps)))
             if (idle := idle + 1 if len(seen) == count else 0) == MAX_IDLE_BATCHES:
@@ -112,6 +141,7 @@ class Sampler:
         lanes, columns = len(starts), transpose(starts, self._width)
         # Each walk has its own mix of actions. Otherwise timeouts and crashes would prevent all progress.
         mix = [(action, ~self._some_lanes(lanes, 2)) for action in self._actions]
+        mix = [entry for entry in mix for _ in range(entry[0].attempts)]
         for _ in range(sweeps):
             self._poll()
             self._random.shuffle(mix)

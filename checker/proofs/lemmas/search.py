@@ -6,10 +6,10 @@ size, each free constant is raised in turn. If the lemmas are not inductive ther
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
 from collections import Counter
-from functools import cache
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from functools import cache
 
 from attrs import evolve
 
@@ -115,9 +115,8 @@ class LemmaFinder(ExitStack):
     def _holds_elsewhere(self, lemma: Lemma) -> bool:
         if anchor(lemma) is None:
             return False
-        for learner in filter(None, self._witnesses.values()):
-            instance = learner.instance
-            if instance.can_express(lemma) and not instance.surviving([lemma], instance.reachable):
+        for learner in sorted(filter(None, self._witnesses.values()), key=lambda each: -self._vetoes[each]):
+            if learner.instance.refutes(lemma):
                 self._vetoes[learner] += 1
                 return False
         return True
@@ -141,7 +140,11 @@ class LemmaFinder(ExitStack):
         instance = learner.instance
         surviving = instance.surviving(goals, instance.reachable)
         goals = [goal for goal in goals if goal in surviving and WELL_DEFINED in surviving]
-        guesses = [each for each in self._best.hypotheses if isinstance(each, Lemma) and instance.can_express(each) and self._holds_elsewhere(each)]
+        guesses = [
+            each
+            for each in self._best.hypotheses
+            if isinstance(each, Lemma) and instance.can_express(each) and self._holds_elsewhere(each)
+        ]
         for index in range(self._language, len(LANGUAGES)):
             before = learner.proved(goals)
             learner.learn(goals, LANGUAGES[index], guesses)
@@ -159,7 +162,7 @@ class LemmaFinder(ExitStack):
         own = self._constants(free, self._base)
         self._witnesses[tuple(own.values())] = self._base
         self._resize(free, {**own, **dict.fromkeys(free.sizes, 1)})
-        learner: Learner | None = self._resize(free, self._with_enough_rounds(own)) or self._base
+        learner: Learner | None = self._resize(free, self._with_enough_rounds(free, own)) or self._base
         for _ in range(MAX_GROWTH):
             if learner is None:
                 return
@@ -168,6 +171,7 @@ class LemmaFinder(ExitStack):
                 surviving = each.instance.surviving(goals, each.instance.reachable)
                 goals = [goal for goal in goals if goal in surviving]
             self._vetoes.clear()
+            self._accepts.cache_clear()
             self._learn(learner, goals)
             self._best = learner
             if learner.proved(goals) != goals and any(map(self._vetoes.get, neighbours)):
@@ -179,12 +183,20 @@ class LemmaFinder(ExitStack):
 
     @staticmethod
     def _constants(free: FreeConstants, learner: Learner) -> dict[str, int]:
-        return {name: getattr(learner.instance.declaration.model, name) for name in (*free.sizes, *free.upper_bounds)}
+        return {
+            name: getattr(learner.instance.declaration.model, name)
+            for name in (*free.sizes, *free.upper_bounds)
+        }
 
-    def _with_enough_rounds(self, constants: Mapping[str, int]) -> dict[str, int]:
+    def _with_enough_rounds(self, free: FreeConstants, constants: Mapping[str, int]) -> dict[str, int]:
         """Raise the bounds of ordered domains. With only two ballots, none lies between two others."""
         sizes = self._base.instance.grounder.sizes
-        return {name: value + max(0, MIN_ROUNDS - sizes.get(name, MIN_ROUNDS)) for name, value in constants.items()}
+        if self._base.instance.is_narrowed:
+            sizes = {**{name: constants[name] for name in free.upper_bounds}, **sizes}
+        return {
+            name: value + max(0, MIN_ROUNDS - sizes.get(name, MIN_ROUNDS))
+            for name, value in constants.items()
+        }
 
     def _neighbours(self, free: FreeConstants, learner: Learner) -> Iterator[Learner]:
         """Yield the instances with one constant raised. Voters grow by two, since 3 and 4 both tolerate one fault."""
@@ -192,7 +204,9 @@ class LemmaFinder(ExitStack):
         for name in sorted(values, key=values.__getitem__):
             votes = name in free.sizes and free.sizes[name].__name__ in dict(learner.instance.quorums)
             value = values[name] + 1 + (votes and values[name] % 2)
-            if value <= max(MAX_SIZE, free.values[name] + 1) and (larger := self._resize(free, {**values, name: value})):
+            if value <= max(MAX_SIZE, free.values[name] + 1) and (
+                larger := self._resize(free, {**values, name: value})
+            ):
                 yield larger
 
     def _resize(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
@@ -238,9 +252,15 @@ class LemmaFinder(ExitStack):
         if self._free is not None and goals:
             with suppress(OutOfBudget, TooLarge):
                 conjuncts = {**{each: each for each in self._best.proof if isinstance(each, str)}, **names}
-                instance.consecution.closure(conjuncts, list(filter(instance.consecution.is_predicate, conjuncts)))
+                instance.consecution.closure(
+                    conjuncts, list(filter(instance.consecution.is_predicate, conjuncts))
+                )
                 cores = {
-                    (name, action): frozenset(conjuncts[each] for each in (conjunct, *core) if each in conjuncts and instance.consecution.is_predicate(each))
+                    (name, action): frozenset(
+                        conjuncts[each]
+                        for each in (conjunct, *core)
+                        if each in conjuncts and instance.consecution.is_predicate(each)
+                    )
                     for conjunct, name in conjuncts.items()
                     for action, core in instance.consecution.cores[conjunct].items()
                 }

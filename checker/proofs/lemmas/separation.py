@@ -17,12 +17,15 @@ from random import Random
 from checker.proofs.lemmas.netlist import set_bits
 from checker.proofs.lemmas.sampling import State
 from checker.proofs.lemmas.truth_table import Block, TruthTable
-from checker.proofs.lemmas.vocabulary import LIGHTEST
+from checker.proofs.lemmas.vocabulary import SIMPLEST
 
 Cube = tuple[int, ...]
 
 Difference = tuple[int, bytes]
 """A set of atoms, as a mask for fast intersection and as one byte for each atom for fast membership tests."""
+
+LIGHTEST = SIMPLEST + 1
+"""A literal weighs one more than its template says, so that short cubes come first."""
 
 EFFORT, EFFORT_FOR_ALTERNATIVES = 1_000_000, 40_000
 """The work allowed until a cube is found, and after that. A unit takes about a microsecond."""
@@ -49,7 +52,7 @@ class Separator:
         self.values = table.evaluate(state, random)
         self.weights = bytes(
             [
-                atom.template.if_true if value else atom.template.if_false
+                (weight := atom.template.if_true if value else atom.template.if_false) and weight + 1
                 for atom, value in zip(table.atoms, self.values, strict=True)
             ]
         )
@@ -72,7 +75,7 @@ class Separator:
                     cubes.append(cube)
                     self._work = min(self._work, EFFORT_FOR_ALTERNATIVES)
                 else:
-                    self._work -= EFFORT // 100
+                    self._work -= EFFORT // 500
                 if len(cubes) == MAX_CUBES:
                     return cubes
             if is_last or self._work < 0:

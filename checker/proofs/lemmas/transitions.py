@@ -5,10 +5,7 @@ With them a circuit can be run like a program, and a formula about the next stat
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-
-from attrs import frozen
 
 from checker.compiler.ir.nodes import INT
 from checker.lang import types as ty

@@ -28,7 +28,7 @@ from checker.proofs.lemmas.terms import (
 from checker.proofs.lemmas.translation import INTEGERS, NONE_TAG, bound_of, literal_of, tag_of
 from checker.proofs.symbolic.circuit import FALSE, TRUE
 
-LIGHTEST = 2
+SIMPLEST = 2
 """The weight of the simplest literals."""
 
 MAX_ATOMS = 9000
@@ -408,7 +408,7 @@ class Vocabulary:
         facts = [
             (member, fact.formula)
             for member, fact in self._about_members()
-            if fact.weight == LIGHTEST and not any(part.operator == "not" for part in subterms(fact.formula))
+            if fact.weight == SIMPLEST and not any(part.operator == "not" for part in subterms(fact.formula))
         ]
         for (member, first), (other, second) in combinations(facts, 2):
             if member is other and len(conjoin(first, second).free) <= 4:
