@@ -38,6 +38,7 @@ from checker.proofs.first_order.instances import SmallInstance, small_instances
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
+from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.lemmas.search import LemmaFinder
 from checker.proofs.session import Session
 from checker.proofs.solvers.z3_library import version
@@ -146,7 +147,7 @@ def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
             subject = transition.name
             model.steps(transition, None if transition.state is None else model.state)
     except Unsupported as outside:
-        raise outside.to_spec_error(subject) from outside
+        raise outside.to_spec_error(step_titles(declaration).get(subject, subject)) from outside
     return claims, free
 
 
@@ -303,7 +304,7 @@ class _AnySize:
             return str(self.claims.unsupported[prop.name].to_spec_error(prop.name).problem.what)
         if prop.name in induction.undecided:
             others = [
-                f"{each.conjunct} in {each.action or 'the initial states'}"
+                f"{each.conjunct} in {each.step or 'the initial states'}"
                 for each in induction.obligations
                 if each.outcome == "unknown" and each.conjunct != prop.name and prop.kind != "lemma"
             ]

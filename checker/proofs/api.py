@@ -22,6 +22,7 @@ from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
 from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
+from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
 from checker.proofs.solvers.z3_library import version
@@ -65,6 +66,7 @@ def proof_of(request: ProofRequest, session: Session) -> Result:
 
 def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Attempt]:
     """Run a proof and return its result, together with the prover's intermediate findings."""
+    session.titles = step_titles(request.declaration)
     session.begin("compiling")
     program = program_of(request)
     caveats = check_exactness(request.declaration)

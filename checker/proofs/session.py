@@ -69,6 +69,7 @@ class Session:
     phase: str = ""
     obligations: list[Obligation] = field(factory=list)
     expected: tuple[tuple[str, ...], tuple[str, ...]] = ((), ())
+    titles: dict[str, str] = field(factory=dict)
     _until: tuple[float, str] | None = None
 
     @property
@@ -141,17 +142,21 @@ class Session:
 
     # -- progress --
 
+    def title(self, action: str) -> str:
+        """Return the name of an action in a report."""
+        return self.titles.get(action, action)
+
     def begin(self, phase: str, conjuncts: Sequence[str] = (), actions: Sequence[str] = ()) -> None:
         """Start a proof phase, and register the conjuncts and actions of its expected obligations."""
         self.phase = phase
-        self.expected = (tuple(conjuncts), tuple(actions))
+        self.expected = (tuple(conjuncts), tuple(map(self.title, actions)))
         self.report_progress()
 
     def settle(self, obligation: Obligation) -> None:
         """Record the outcome of an obligation, replacing any earlier outcome."""
         key = (obligation.conjunct, obligation.action)
         self.obligations = [o for o in self.obligations if (o.conjunct, o.action) != key]
-        self.obligations.append(obligation)
+        self.obligations.append(evolve(obligation, title=self.titles.get(obligation.action, "")))
         self.report_progress()
 
     def report_progress(self) -> None:

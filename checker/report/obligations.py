@@ -54,7 +54,7 @@ def cells_of(obligations: Iterable[Obligation]) -> dict[tuple[str, str], Cell]:
     """Merge obligations into one cell for each conjunct and action, with the worst outcome and the total time."""
     cells: dict[tuple[str, str], Cell] = {}
     for each in obligations:
-        key = (each.conjunct, each.action)
+        key = (each.conjunct, each.step)
         cell = cells.get(key, Cell("proved", 0.0))
         worst: Outcome = "proved"
         for outcome in ("unknown", "refuted"):
@@ -128,7 +128,7 @@ class Grid:
 def obligations_table(obligations: Sequence[Obligation], first: str, width: int) -> Table:
     """Return the table of a finished proof. `first` is the title of the base-case column."""
     conjuncts = list(dict.fromkeys(each.conjunct for each in obligations))
-    actions = sorted(dict.fromkeys(each.action for each in obligations), key=bool)
+    actions = sorted(dict.fromkeys(each.step for each in obligations), key=bool)
     return Grid(cells_of(obligations), conjuncts, actions, first).table(width)
 
 
@@ -139,7 +139,7 @@ def progress_view(progress: ProofProgress, seconds: float, *, width: int, height
     """
     finished = progress.obligations
     conjuncts = list(dict.fromkeys([*progress.conjuncts, *(each.conjunct for each in finished)]))
-    actions = sorted(dict.fromkeys([*progress.actions, *(each.action for each in finished)]), key=bool)
+    actions = sorted(dict.fromkeys([*progress.actions, *(each.step for each in finished)]), key=bool)
     grid = Grid(cells_of(finished), conjuncts, actions, "initial", waiting=True)
     rows, hidden = conjuncts, 0
     if len(conjuncts) + 6 > height:

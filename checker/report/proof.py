@@ -103,7 +103,7 @@ def _open(obligations: Iterable[Obligation], width: int) -> list[Line]:
     lines = []
     for each in obligations:
         if each.outcome == "unknown":
-            where = each.action or "the initial states"
+            where = each.step or "the initial states"
             lines += wrapped(f"unknown: {each.conjunct}, {where}: {each.reason}", width, 0, "yellow")
     return [line(), *lines] if lines else []
 

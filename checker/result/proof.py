@@ -41,6 +41,13 @@ class Obligation:
     seconds: float
     solvers: tuple[str, ...] = ()
     reason: str = ""
+    title: str = ""
+    """What reports call the action, if it is a step of a process."""
+
+    @property
+    def step(self) -> str:
+        """The name of the action in a report."""
+        return self.title or self.action
 
 
 @frozen

@@ -254,7 +254,7 @@ class InductionProver:
 
     def _give_up(self, result: InductionResult, name: str, action: str, reason: str, seconds: float) -> None:
         result.invariant.remove(name)
-        result.undecided[name] = f"{action or 'the initial states'}: {reason}"
+        result.undecided[name] = f"{self.session.title(action) or 'the initial states'}: {reason}"
         self.session.settle(Obligation(name, action, "unknown", seconds, (), reason))
 
     def _encode_claims(self, name: str, action: str) -> tuple[list[Claim], str]:
@@ -327,7 +327,7 @@ class InductionProver:
             for action in self.claims.actions:
                 for name, claim in self.claims.stays_in_bounds(action):
                     bound = "the boundary" if name is None else f"the bounds of `{name}`"
-                    text = f"`{action}` may leave {bound}"
+                    text = f"`{self.session.title(action)}` may leave {bound}"
                     if text not in exceeded:
                         pending.append(text)
                         yield self._conditions(result, claim, guess=())

@@ -19,7 +19,7 @@ from checker.proofs.lemmas.transitions import Transitions, Update
 from checker.proofs.session import Session
 from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
-from checker.proofs.symbolic.circuit import FALSE, Lit, holds
+from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, holds
 from checker.proofs.theory import EVERY_STATE, INITIAL, Claim
 
 Conjunct = Lemma | str
@@ -146,11 +146,15 @@ class Consecution(ExitStack):
     def _encode_violation(self, conjunct: Conjunct, action: str) -> Lit:
         """Return the condition that an action violates a conjunct that held before."""
         c = self.circuit
-        if isinstance(conjunct, str):
+        if isinstance(conjunct, Lemma):
+            violations = self._orbits(conjunct)
+        elif self.is_predicate(conjunct) and self.theory.step(action).within == TRUE:
+            violations = [-self.hypothesis(conjunct)]  # substituting is much faster than encoding it again
+        else:
             claim = self._claim(conjunct, action)
             return c.all((*claim.context, claim.violation))
         update = self.transitions.actions[action]
-        return c.both(update.taken, c.any(c.both(-lit, update.after(lit)) for lit in self._orbits(conjunct)))
+        return c.both(update.taken, c.any(c.both(-lit, update.after(lit)) for lit in violations))
 
     def _list_orbits(self, lemma: Lemma) -> list[Lit]:
         """Return the ways to violate a lemma, up to a permutation of each sort."""

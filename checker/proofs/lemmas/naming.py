@@ -19,7 +19,7 @@ _DANGLING = re.compile(r"(_(and|or|implies|excludes|is|not|no|at|at_most|at_leas
 
 
 class Namer:
-    """Names lemmas. `titles` replaces the generated names of the frames of processes."""
+    """Names lemmas. `titles` replaces the generated names of the frames and locals of processes."""
 
     def __init__(self, titles: Mapping[str, str]) -> None:
         self._titles = titles

@@ -45,8 +45,11 @@ def narrow(program: Program, sizes: Sequence[str]) -> Program:
         isinstance(each, ty.IntType) and is_guessed(each) for each in all_parts(*members)
     ):
         return program
-    values = [each.value for each in expressions_of(program) if isinstance(each, ir.Literal)]
-    values += [value for name, _, value in program.constants if name not in sizes]
+    expressions = expressions_of(program)
+    read = {each.name for each in expressions if isinstance(each, ir.Constant)}.difference(sizes)
+    parts += all_parts(*(choice.type for action in program.actions for choice in action.choices))
+    values = [each.value for each in expressions if isinstance(each, ir.Literal)]
+    values += [value for name, _, value in program.constants if name in read]
     values += [
         each.high for each in parts if isinstance(each, ty.IntType) and (each.high or 0) <= MOST_HIGHEST
     ]

@@ -237,7 +237,8 @@ class LemmaFinder(ExitStack):
     def _name_lemmas(self, goals: Sequence[str]) -> LemmaSearch:
         instance, scope = self._best.instance, self._base.instance.scope
         positions = scope.lowering.positions if scope.lowering else {}
-        namer = Namer({frame.__name__: position.name for frame, position in positions.items()})
+        titles = {field: name for position in positions.values() for field, name in position.locals.items()}
+        namer = Namer(titles | {frame.__name__: position.name for frame, position in positions.items()})
         translator, taken = Translator(self._program), {*dir(instance.declaration.model), *goals}
         found, names = [], {}
         for lemma in merge(self._best.lemmas) + instance.implicit_lemmas() if goals else ():

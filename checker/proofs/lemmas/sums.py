@@ -13,12 +13,13 @@ from math import gcd
 from checker.lang import types as ty
 from checker.proofs.lemmas.sampling import Samples
 from checker.proofs.lemmas.terms import Term, apply, number, substitute, variable
-from checker.proofs.lemmas.vocabulary import Template, Vocabulary
+from checker.proofs.lemmas.vocabulary import SIMPLEST, Template, Vocabulary
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.lifting import lits_of
 from checker.proofs.symbolic.values import Bits, Cases
 
 MAX_ROWS, MAX_QUANTITIES, MAX_ADDENDS = 300, 40, 7
+COUNT_WEIGHT = 9
 
 
 def sum_templates(vocabulary: Vocabulary, samples: Samples) -> Iterator[Template]:
@@ -39,7 +40,9 @@ def sum_templates(vocabulary: Vocabulary, samples: Samples) -> Iterator[Template
     for factors in linear_dependencies([_measure(vocabulary, samples, each) for each in quantities]):
         addends = [(factor, each) for factor, each in zip(factors[1:], quantities[1:], strict=True) if factor]
         if addends[-1][1] in amounts and len(addends) <= MAX_ADDENDS:
-            for weight, offset in _spellings(abs(factors[0]), constants):
+            # The first-order prover has more trouble with counts than with any other atom.
+            weight = COUNT_WEIGHT if any(each.operator == "count" for _, each in addends) else SIMPLEST
+            for offset in _spellings(abs(factors[0]), constants):
                 equation = [*addends, (1 if factors[0] > 0 else -1, offset)] if factors[0] else addends
                 yield Template(apply("==", _side(equation, 1), _side(equation, -1)), 0, weight)
 
@@ -105,15 +108,15 @@ def _measure(vocabulary: Vocabulary, samples: Samples, quantity: Term) -> list[i
     ]
 
 
-def _spellings(value: int, constants: Mapping[str, int]) -> Iterator[tuple[int, Term]]:
-    """Yield ways to write a number, with their weights. Only other instances can show which one is right."""
+def _spellings(value: int, constants: Mapping[str, int]) -> Iterator[Term]:
+    """Yield ways to write a number. Only other instances can show which one is right."""
     named = {Term("constant", (), name): factor for name, factor in constants.items() if factor > 0 and value}
-    yield from ((2, term) for term, factor in named.items() if factor == value)
-    yield from ((2, apply("*", a, b)) for a, b in combinations(named, 2) if named[a] * named[b] == value)
-    yield 2, number(value)
+    yield from (term for term, factor in named.items() if factor == value)
+    yield from (apply("*", a, b) for a, b in combinations(named, 2) if named[a] * named[b] == value)
+    yield number(value)
     for term, factor in named.items():
         if value % factor == 0 and 1 < factor < value:
-            yield 2, apply("*", number(value // factor), term)
+            yield apply("*", number(value // factor), term)
 
 
 def _side(equation: Sequence[tuple[int, Term]], sign: int) -> Term:

@@ -104,6 +104,7 @@ class Vocabulary:
         def priority(template: Template) -> int:
             return min(filter(None, (template.if_true, template.if_false))) + size(template.formula) // 100
 
+        exempt = {template.formula for template in extra}
         selected, seen, room = [], set(), MAX_ATOMS
         for template in sorted([*self._templates(tier), *extra], key=priority):
             if size(template.formula) > room:
@@ -112,6 +113,11 @@ class Vocabulary:
             domains = tuple(each.domain for each in template.formula.free)
             true, false = (domains, lits), (domains, tuple(-lit for lit in lits))
             if_true, if_false = template.if_true * (true not in seen), template.if_false * (false not in seen)
+            if template.formula in exempt:
+                if_true, if_false = (
+                    template.if_true,
+                    template.if_false,
+                )  # its meaning may differ at other sizes
             if (if_true or if_false) and set(lits) not in ({TRUE}, {FALSE}):
                 seen.update([true] * bool(if_true) + [false] * bool(if_false))
                 selected.append(evolve(template, if_true=if_true, if_false=if_false))
