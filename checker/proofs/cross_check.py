@@ -18,6 +18,8 @@ from checker.explore.options import CheckOptions, Order
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError, SpecError, counted
+from checker.lang.plain import is_guessed
+from checker.lang.types import IntType
 from checker.proofs.clusters.abstraction import real_cluster
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import larger_instances
@@ -59,6 +61,9 @@ def cross_check(
     instances = islice(
         takewhile(_is_searchable, larger_instances(declaration, free, refined=refined)), len(ORDERS)
     )
+    if any(isinstance(type_, IntType) and not is_guessed(type_) for _, type_ in declaration.state.fields):
+        # A search would check a lemma even after a counter has overflowed, where the proof does not claim it.
+        proved = [name for name in proved if all(name != lemma.name for lemma in declaration.lemmas)]
     checks = []
     for instance, order in zip(instances, ORDERS, strict=False):
         constants = " ".join(f"{name}={getattr(instance.model, name)}" for name in free.names)
