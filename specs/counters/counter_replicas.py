@@ -14,7 +14,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Send, World, always, evolve, frozen, sometimes, tolerates
+from checker.lang import Send, World, always, evolve, frozen, lemma, sometimes, tolerates
 from specs.consistency.clients import Calls, Clients
 from specs.counters import pictures
 from specs.counters.counter_replica import Add, Answer, Command, CounterReplica, Local, Next, Timer
@@ -67,6 +67,21 @@ class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Com
             for answer in w.replies
             for call in w.history.calls
             if w.nodes[call.node].counts.downs[call.node] == 0
+        )
+
+    @lemma
+    def own_entries_are_highest(self, w: State) -> bool:
+        """No replica and no message is ahead of the owner of an entry, so a merge leaves own entries alone."""
+        return (
+            all(self.is_behind_owners(w, local.counts) for local in w.nodes.values())
+            and all(self.is_behind_owners(w, packet.message) for packet in w.in_flight)
+            and all(self.is_behind_owners(w, message) for link in w.links.values() for message in link)
+        )
+
+    def is_behind_owners(self, w: State, counts: Counts) -> bool:
+        return all(
+            counts.ups[n] <= w.nodes[n].counts.ups[n] and counts.downs[n] <= w.nodes[n].counts.downs[n]
+            for n in w.nodes
         )
 
     picture = pictures.draw_counter_replicas

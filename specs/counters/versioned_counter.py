@@ -30,7 +30,7 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Capacity, Map, action, always, frozen, refines, sometimes
+from checker.lang import Between, Capacity, Map, action, always, frozen, lemma, refines, sometimes
 from specs.counters.grow_only_counter import Entries, GrowOnlyCounter, Increment
 from specs.counters.grow_only_counter import State as GrowOnlyState
 from specs.counters.state_based import Copy, Replica, Replicas, StateBased
@@ -118,6 +118,35 @@ class VersionedCounter(StateBased[Values, Increment]):
 
     def version_of(self, copy: Copy[Values, Increment]) -> Copy[Entries, Increment]:
         return Copy(self.version(copy.payload), copy.heard)
+
+    # -- lemmas --
+
+    @lemma
+    def versions_count_without_gaps(self, s: State) -> bool:
+        """A copy has seen exactly the increments that one of its versions counts."""
+        return all(
+            (increment in copy.heard)
+            == any(increment.number <= a.version[increment.by] for a in copy.payload)
+            for r in s.sent
+            for copy in s.sent[r]
+            for increment in self.every(Increment)
+        )
+
+    @lemma
+    def own_entries_are_highest(self, s: State) -> bool:
+        """A replica's current copy is among those it has sent, and has all of its own increments."""
+        # So its next increment gets a new version. This depends on the replica's disk.
+        return all(s.copies[r] in s.sent[r] and self.made_by(s, r) <= s.copies[r].heard for r in s.copies)
+
+    @lemma
+    def versions_have_a_last_increment(self, s: State) -> bool:
+        """Each version has an entry, that of the increment which made it, that only newer versions reach."""
+        # So the increments that a copy has seen determine which values it has dropped.
+        versions = frozenset(a.version for r in s.sent for copy in s.sent[r] for a in copy.payload)
+        return all(
+            any(all(a[q] <= b[q] for b in versions if a[r] <= b[r] for q in s.sent) for r in s.sent)
+            for a in versions
+        )
 
     # -- reachability --
 
