@@ -15,6 +15,11 @@ PYTHON_ONLY = {
 }
 """Specs outside the compiled subset, which tests of the compiler, the native engine and the prover cannot use."""
 
+REFINING = {
+    entry["subclass"] for entry in tomllib.loads(MANIFEST.read_text())["refinement"] if "subclass" in entry
+}
+"""Specs that only add a refinement mapping to another one."""
+
 CI_SPECS = {
     "consensus",
     "voting",

@@ -423,3 +423,35 @@ def describe_paxos_node_step(model: Any, step: TraceStep) -> str | None:
         case "Promise" | "Accepted" as name:
             return f"{me} gets {peer}'s {'promise for' if name == 'Promise' else 'vote in'} ballot {m.bal}"
     return None
+
+
+def draw_abstract_zab(model: Any, s: Any) -> Picture:
+    """The zxids that each server has stored in each epoch, with a tick on those that it has delivered."""
+
+    def draw_history(n: Any, e: int) -> Cell | None:
+        if (n, e) not in s.joined:
+            return Cell("promised", tone="muted") if s.accepted_epoch[n] == e else None
+        zxids = sorted(f"{x.epoch}.{x.counter}{'✓' * (x in s.delivered[n, e])}" for x in s.history[n, e])
+        return Cell(" ".join(zxids) or "empty", "leader" if (n, e) in s.leaders else "follower")
+
+    epochs = range(1, model.max_epoch + 1)
+    return [
+        Grid(
+            {n: [draw_history(n, e) for e in epochs] for n in s.accepted_epoch},
+            [f"epoch {e}" for e in epochs],
+        )
+    ]
+
+
+def draw_abstract_raft(model: Any, s: Any) -> Picture:
+    """The log of each server, with the term and the voters of each entry."""
+    rows = {
+        f"{n} in term {term}": [
+            Cell(
+                f"t{entry.term}{'✓' * (index < s.commit_index[n])}", " ".join(sorted(map(str, entry.voters)))
+            )
+            for index, entry in enumerate(s.logs[n][term])
+        ]
+        for n, term in s.current_term.items()
+    }
+    return [Grid(rows)]

@@ -226,7 +226,11 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         nodes = w.nodes.map(lambda n: evolve(n, commit_index=1))
         match = Map.fill(self.every(Node), 1).set(leader, 0)  # a leader does not track itself
         leads = evolve(nodes[leader], match_index=match)
-        history = Changes(frozenset({Election(1, leader)}), frozenset({Committed(1, first, 1)}))
+        history = evolve(
+            w.history,
+            elections=frozenset({Election(1, leader)}),
+            committed=frozenset({Committed(1, first, 1)}),
+        )
         return evolve(w, nodes=nodes.set(leader, leads), history=history)
 
     def offers(self, w: State, node: Node) -> frozenset[Change]:

@@ -71,7 +71,7 @@ class Clients(RecordingCluster[N, S, M, T, C, R, Calls[N, C, R]], Generic[N, S, 
         self, w: World[N, S, M, T, R, Calls[N, C, R]], node: N, command: C
     ) -> World[N, S, M, T, R, Calls[N, C, R]]:
         """Add a request to the history."""
-        return evolve(w, history=Calls(w.history.calls | {Call(node, command, w.replies)}))
+        return evolve(w, history=evolve(w.history, calls=w.history.calls | {Call(node, command, w.replies)}))
 
     def with_message(
         self, w: World[N, S, M, T, R, Calls[N, C, R]], packet: Packet[N, M]

@@ -217,3 +217,16 @@ def describe_store_step(model: Any, step: TraceStep) -> str | None:
         case "network_cuts":
             return f"{r} is cut off from the others"
     return None
+
+
+def draw_abstract_causal_store(model: Any, s: Any) -> Picture:
+    """The writes that each replica has applied, by timestamp; those that reads return are highlighted."""
+    rows = {
+        r: [
+            Cell(w.key, f"{w.by} at {w.timestamp}", "active" if w in s.visible[r] else "muted")
+            for w in sorted(s.written, key=lambda w: w.timestamp)
+            if w.number <= vector[w.by]
+        ]
+        for r, vector in s.vectors.items()
+    }
+    return [Grid(rows)]

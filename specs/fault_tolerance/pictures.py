@@ -263,3 +263,30 @@ def describe_step(model: Any, step: TraceStep) -> str:
     return CAPTIONS.get(step.action, "").format(
         **{name: format_value(v) for name, v in step.arguments.items()}
     )
+
+
+def draw_abstract_register(model: Any, s: Any) -> Picture:
+    """The timestamp of each replica, and of each request that has chosen one."""
+    choices = {
+        f"request {c.id}": Cell(
+            c.value or "no value", f"timestamp {c.timestamp}", "good" if c in s.returned else "active"
+        )
+        for c in sorted(s.choices, key=lambda c: c.id)
+    }
+    return [
+        Grid(dict(s.held.items()), title="Timestamps"),
+        Grid(choices, title="Requests") if choices else None,
+    ]
+
+
+def draw_abstract_log(model: Any, s: Any) -> Picture:
+    """The commands in memory and in each version of the files."""
+    fields = ("memory", "acknowledged", "log", "durable_log", "checkpoint", "durable_checkpoint")
+    rows = {
+        name.replace("_", " "): [
+            Cell(entry.command, f"number {entry.number}")
+            for entry in sorted(getattr(s, name), key=lambda entry: (entry.number, entry.command))
+        ]
+        for name in fields
+    }
+    return [Grid(rows)]

@@ -281,3 +281,16 @@ def describe_step(model: Any, step: TraceStep) -> str:
     if step.action.startswith("scheduler_") and "t" in values:
         values["request"] = step.before.local[values["t"]].request
     return CAPTIONS.get(step.action, "").format(**{name: format_value(v) for name, v in values.items()})
+
+
+def draw_abstract_lease(model: Any, s: Any) -> Picture:
+    """The lease that the lock has recorded, and those that clients hold."""
+
+    def draw(lease: Any) -> Cell:
+        return Cell(lease.owner, f"token {lease.token} until {lease.until}", color=lease.owner)
+
+    rows = {
+        "recorded": [draw(s.record)] if s.record else [],
+        "held": [draw(lease) for lease in sorted(s.held, key=str)],
+    }
+    return [Grid(rows, title=f"Time {s.now}")]

@@ -27,6 +27,7 @@ from checker.traces.recorded import parse, read_trace
 from specs.transactions.two_phase_commit import State as CommitState
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.browser.walks import explorer_of
+from tests.tiers import REFINING
 
 RUNS = sorted(file.name.removesuffix(".run.json") for file in (SPECS / "runs").glob("*.run.json"))
 
@@ -96,7 +97,10 @@ def check_trace(simulator, states):
 def library_cases():
     """Every correct protocol is in the slow tier, and every variant in the full one."""
     marks = {False: [pytest.mark.slow], True: [pytest.mark.slow, pytest.mark.full]}
-    return [pytest.param(entry, id=entry.id, marks=marks[entry.broken]) for entry in library()[0]]
+    return [
+        pytest.param(entry, id=entry.id, marks=marks[entry.broken or entry.id in REFINING])
+        for entry in library()[0]
+    ]
 
 
 @pytest.mark.parametrize("entry", library_cases())

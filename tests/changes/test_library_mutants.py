@@ -12,6 +12,7 @@ from checker.changes.vacuity import check_vacuity
 from checker.library.constants import instantiate
 from checker.library.discovery import find, library
 from checker.result.mutation import Mutation
+from tests.tiers import REFINING
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
@@ -41,6 +42,7 @@ PENDING = [
     "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
     "store-leases", "store-locks", "store-sessions", "store-transactions",
     "cas-client", "lease-client", "optimistic-client", "retry-client", "vector-client", "vote-client", "write-ahead-log",
+    "abstract-causal-store", "abstract-lease", "abstract-log", "abstract-raft", "abstract-register", "abstract-zab",
 ]  # fmt: skip
 """The specs whose survivors are not yet explained: each mutant takes from seconds to a minute."""
 
@@ -67,7 +69,7 @@ def test_every_correct_spec_is_looked_at() -> None:
     """A new protocol begins with survivors that are explained."""
     entries, broken = library()
     assert broken == []
-    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *PENDING}
+    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *PENDING, *REFINING}
 
 
 def test_reasons_are_for_specs_that_are_done() -> None:

@@ -21,7 +21,8 @@ from checker.frontend.declarations import declare
 from checker.library.discovery import find, library
 from checker.report.text import join_names
 from checker.result.proof import WELL_DEFINED
-from tests.tiers import PYTHON_ONLY
+from tests.specs.evidence import REFINEMENTS, find_abstract
+from tests.tiers import PYTHON_ONLY, REFINING
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted((ROOT / "docs" / "protocols").glob("*.md"))
@@ -29,7 +30,7 @@ MANIFEST = tomllib.loads((ROOT / "specs" / "models.toml").read_text())
 PROOFS: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["any_size"]}
 OF_ONE_SIZE: list[dict[str, Any]] = [one for one in MANIFEST["proof"] if one["spec"] not in PROOFS]
 OBSTACLES: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["no_proof"]}
-UNCOMPILED = {spec.id for spec in library()[0] if spec.id in PYTHON_ONLY and not spec.broken}
+UNCOMPILED = {spec.id for spec in library()[0] if spec.id in PYTHON_ONLY - REFINING and not spec.broken}
 PARAGRAPH = re.compile(
     r"^(<!-- (proved for any size|proved|not proved): ([\w-]+) -->\n\n)(.*?\n)(?=\n)",
     re.MULTILINE | re.DOTALL,
@@ -74,6 +75,8 @@ def for_any_size(spec: str) -> str:
         " and", ", as long as", 1
     )
     text = f"`quorate prove {spec} --any-size` proves the safety properties of `{spec}` for all values of {join_names(quoted)}{conditions}."
+    if entry.get("bounds_left"):
+        text += " The proof covers the states within the bounds that the report lists."
     for name, reason in entry.get("not_proved", {}).items():
         text += f" It does not prove `{name}`: {reason}."
     return text
@@ -136,7 +139,10 @@ WORDS = {"proved for any size": for_any_size, "proved": for_one_size, "not prove
 
 def paragraph(kind: str, spec: str) -> str:
     """Generate the paragraph that follows a marker comment."""
-    return textwrap.fill(WORDS[kind](spec), 120, break_long_words=False, break_on_hyphens=False) + "\n"
+    text = WORDS[kind](spec).strip()
+    if spec in REFINEMENTS:
+        text += f" It has a [checked refinement](evidence.md#refinements) to `{find_abstract(spec)}`, which is proved."
+    return textwrap.fill(text, 120, break_long_words=False, break_on_hyphens=False) + "\n"
 
 
 def shown(kind: str) -> set[str]:
@@ -166,7 +172,7 @@ def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
     """Never both.  A new spec fails here until the manifest says which."""
     proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE}
     assert not proved & OBSTACLES.keys()
-    assert proved | OBSTACLES.keys() | UNCOMPILED == {
+    assert proved | OBSTACLES.keys() | UNCOMPILED | REFINING == {
         spec.id for spec in library()[0] if not spec.broken and promises(spec.id)
     }
 

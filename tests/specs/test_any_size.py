@@ -53,6 +53,7 @@ def test_a_proof_for_any_size_gives_what_the_manifest_says(entry: dict[str, Any]
     assert set(entry.get("not_proved", {})) <= set(judged)
     assert [*result.proof.any_size, *result.proof.any_bound] == entry["any"]
     assert list(result.proof.provided) == entry.get("provided", [])
+    assert bool(result.proof.bounds) == entry.get("bounds_left", False)
 
 
 # -- chance -----------------------------------------------------------------------------------------
@@ -96,14 +97,16 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
 IMPLIED = {"optimistic-lock": {"who_installs_is_up_to_date"}}
 """Lemmas that the proof can do without.  They stay because subclasses of the released spec may use them."""
 
+MINUTES = {"paxos-commit", "abstract-zab"}
+"""Left out: the solver needs minutes to give up on the weakened invariants."""
+
 RESTATED = {"voting": {"no_quorum_chooses_another"}}
 """Lemmas that restate another one for the solver.  Without them, the proof succeeds only with some seeds."""
 
 
 @pytest.mark.full
-@pytest.mark.parametrize("entry", [one for one in specs(quick=False) if one.id != "paxos-commit"])
+@pytest.mark.parametrize("entry", [one for one in specs(quick=False) if one.id not in MINUTES])
 def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) -> None:
-    """Paxos Commit is left out: the solver needs minutes to refute each weakened invariant."""
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)
     found = InductionProver(claims, Session(), guesses=guesses).find_inductive_subset(names, goals)
@@ -131,6 +134,11 @@ CONSTANTS = {
     "mutex": 3,
     "optimistic-lock": 5,  # who reads what, and two that come before each other because of an item
     "pessimistic-lock": 3,
+    "abstract-zab": 13,
+    "abstract-register": 11,
+    "abstract-causal-store": 11,
+    "abstract-lease": 10,
+    "abstract-log": 6,
 }
 """How many things a question names at most: the choices of a step, and what a counterexample consists of.
 

@@ -13,7 +13,7 @@ from checker.frontend.declarations import declare
 from checker.library.discovery import Entry, library
 from checker.result.result import Result
 from checker.result.trace import Trace
-from tests.tiers import tier_of
+from tests.tiers import REFINING, tier_of
 
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
@@ -31,7 +31,7 @@ something is asked of every single member of their only sort that has more than 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"retry", "outbox", "saga"}
 # no sort at all, whatever the constants
-WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log"}
+WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log"}
 
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 """Specs whose counterexample takes long to find without it."""
@@ -58,7 +58,8 @@ def cases() -> Iterator[Any]:
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
-            marks = [pytest.mark.full] if entry["spec"].startswith(("raft-", "zab")) else []
+            expensive = entry["spec"].startswith(("raft-", "zab")) or entry["spec"] in REFINING
+            marks = [pytest.mark.full] if expensive else []
             yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
         if large or (entry["verdict"] != "violated" and entry.get("engine") != "python"):
             marks = [pytest.mark.full] if large else tier_of(entry["spec"])
@@ -105,7 +106,11 @@ def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, A
 @pytest.mark.full
 @pytest.mark.parametrize(
     "entry",
-    [entry for entry in MODELS if not entry.get("symmetry") and entry.get("engine") != "python"][::8],
+    [
+        entry
+        for entry in MODELS
+        if not entry.get("symmetry") and entry.get("engine") != "python" and entry["spec"] not in REFINING
+    ][::8],
     ids=name_of,
 )
 def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:

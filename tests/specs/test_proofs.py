@@ -39,7 +39,9 @@ PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
 SOLVED_TOO = {"raft-elections"}
 """Originals without a proof whose formulas are small all the same."""
 NOT_UNROLLED = {
+    "abstract-raft",
     "causal-store",
+    "counter-replicas",
     "failover",
     "failover-servers",
     "failure-detector",
@@ -54,6 +56,7 @@ NOT_UNROLLED = {
     "timestamp-store",
     "two-phase-commit-sites",
     "two-phase-locking",
+    "versioned-counter",
 }
 """Originals with a proof whose broken variants are put to induction alone: the others test bounded checking."""
 SEEDS = (0, 20_261)
@@ -147,7 +150,7 @@ def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) 
 def test_whatever_has_lemmas_is_proved() -> None:
     """An original that has some, or a variant that has some of its own, is in the manifest with a proof."""
     lemmas = {spec.id: {one.function for one in declare(spec.cls()).lemmas} for spec in LIBRARY}
-    proved = {entry["spec"] for entry in PROOFS}
+    proved = {entry["spec"] for entry in (*PROOFS, *MANIFEST["any_size"])}
     for spec in LIBRARY:
         inherits = spec.variant_of is not None and any(lemmas[spec.id] <= lemmas[other] for other in proved)
         assert not lemmas[spec.id] or inherits or spec.id in proved, spec.id

@@ -1,0 +1,192 @@
+"""Builds the tables of `docs/protocols/evidence.md` from `specs/models.toml` and the specs' declarations."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Iterable
+from functools import cache
+from typing import Any
+
+from checker.frontend.declarations import Declaration, declare
+from checker.lang import Cluster
+from checker.lang.hints import sort_sizes
+from checker.lang.model import constants_of
+from checker.library.discovery import library
+from tests.tiers import MANIFEST, REFINING
+
+Entry = dict[str, Any]
+TABLES: dict[str, list[Entry]] = tomllib.loads(MANIFEST.read_text())
+RUNS = {entry["spec"]: entry for entry in TABLES["runs"]}
+REFINEMENTS = {entry["spec"]: entry for entry in TABLES["refinement"]}
+SPECS = {entry.id: entry.cls for entry in library()[0] if not entry.broken}
+
+NODES = {"acceptors", "nodes", "processes", "replicas", "sites"}
+THRESHOLDS = {"batch", "batch_entries", "grows_after", "max_message_size", "probe_lag"}
+"""Constants that tune a protocol, and say nothing about the size of an instance."""
+
+
+def select(table: str, spec: str) -> list[Entry]:
+    return [entry for entry in TABLES[table] if entry["spec"] == spec]
+
+
+@cache
+def declare_default(spec: str) -> Declaration:
+    return declare(SPECS[spec]())
+
+
+def find_mapped(spec: str) -> str:
+    """Return the spec that has the refinement mappings of this one."""
+    return REFINEMENTS.get(spec, {}).get("subclass", spec)
+
+
+def list_mappings(spec: str) -> dict[str, str]:
+    """Return the abstract spec of each refinement mapping, by the mapping's name."""
+    ids = {cls: name for name, cls in SPECS.items()}
+    return {mapping.name: ids[mapping.abstract] for mapping in declare_default(find_mapped(spec)).refinements}
+
+
+def find_abstract(spec: str) -> str:
+    (abstract,) = list_mappings(spec).values()
+    return abstract
+
+
+def list_checks(spec: str, prop: str | None = None) -> list[Entry]:
+    """Return the exhaustive checks that cover a property, or all properties."""
+    return [
+        entry
+        for entry in select("model", spec)
+        if entry["verdict"].startswith("exhaustive") and prop in entry.get("properties", [prop])
+    ]
+
+
+def list_unproved(proof: Entry) -> list[str]:
+    """Return the safety properties and refinements that a proof leaves out."""
+    declaration = declare_default(proof["spec"])
+    safety = [prop.name for prop in declaration.properties if prop.kind != "sometimes"]
+    names = [*safety, *(mapping.name for mapping in declaration.refinements)]
+    selected = {name.removesuffix(".steps") for name in proof.get("properties", names)}
+    missing = {name.removesuffix(".steps") for name in proof.get("not_proved", ())}
+    return [name for name in names if name not in selected - missing]
+
+
+def list_proofs(spec: str) -> list[Entry]:
+    return [*select("any_size", spec), *select("proof", spec)]
+
+
+def reaches_proof(spec: str) -> bool:
+    """True if all safety properties are proved, or a chain of checked refinements leads to such a spec."""
+    return any(not list_unproved(proof) for proof in list_proofs(spec)) or any(
+        spec in REFINEMENTS and list_checks(find_mapped(spec), name) and reaches_proof(abstract)
+        for name, abstract in list_mappings(spec).items()
+    )
+
+
+def measure(entry: Entry) -> dict[str, int]:
+    """Return the sizes and bounds of an instance, with its nodes first and a cluster's environment last."""
+    constants = constants_of(SPECS[entry["spec"]](**entry.get("constants", {})))
+    names = sorted(constants, key=lambda name: (name not in NODES, name in Cluster.__annotations__))
+    return {
+        name: constants[name] for name in names if type(constants[name]) is int and name not in THRESHOLDS
+    }
+
+
+def find_largest(entries: list[Entry]) -> Entry:
+    """Return the instance with the largest sort, and then with the most states or the highest bounds."""
+
+    def rank(entry: Entry) -> tuple[int, ...]:
+        cls = SPECS[entry["spec"]]
+        sizes = sort_sizes(cls, constants_of(cls(**entry["constants"]))).values()
+        return (
+            max(sizes, default=0),
+            entry.get("represented", entry.get("distinct", 0)),
+            sum(measure(entry).values()),
+        )
+
+    return max(entries, key=rank)
+
+
+def format_constants(constants: dict[str, int]) -> str:
+    return " ".join(f"{name}={value}" for name, value in constants.items()) or "its only size"
+
+
+def format_names(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
+
+
+def format_check(spec: str) -> str:
+    entry = find_largest(list_checks(spec) or select("model", spec))
+    bounds = ", within bounds" if entry["verdict"] == "exhaustive within bounds" else ""
+    only = f"; only {format_names(entry['properties'])}" if "properties" in entry else ""
+    text = format_constants(measure(entry)) + bounds + only
+    for cluster in select("cluster", spec)[:1]:
+        if cluster.get("unbounded_network", True):
+            unbounded = {"max_in_flight", *["crashes"] * cluster.get("any_crashes", True)}
+            fixed = {name: value for name, value in measure(cluster).items() if name not in unbounded}
+            scope = "most safety properties" if "bounded" in cluster else "safety"
+            text += f"<br>{scope} on an unbounded network: {format_constants(fixed)}"
+    return text
+
+
+def format_proof(proof: Entry) -> str:
+    bounds = ", within bounds" if proof.get("bounds_left") else ""
+    fixed = {name: value for name, value in measure(proof).items() if name not in proof.get("any", ())}
+    if "any" in proof:
+        text = f"**any size{bounds}**: any {', '.join(proof['any'])}"
+        text += f", if {format_names(proof['provided'])}" if "provided" in proof else ""
+        text += f"; {format_constants(fixed)}" if fixed else ""
+    else:
+        text = f"**this size{bounds}**: {format_constants(fixed)}"
+    return text + (f"; except {format_names(list_unproved(proof))}" if list_unproved(proof) else "")
+
+
+def format_proofs(spec: str) -> str:
+    """Show the proof for any size, and the largest one for a fixed size unless that adds nothing."""
+    proofs, fixed = select("any_size", spec), select("proof", spec)
+    if fixed and all(list_unproved(proof) for proof in proofs):
+        proofs.append(find_largest(fixed))
+    return "<br>".join(map(format_proof, proofs)) or "no"
+
+
+def format_mappings(spec: str) -> str:
+    cells = []
+    for name, abstract in list_mappings(spec).items():
+        if any(name not in list_unproved(proof) for proof in list_proofs(find_mapped(spec))):
+            cells.append(f"`{abstract}` (proved)")
+        elif list_checks(find_mapped(spec), name):
+            cells.append(f"`{abstract}` (checked)")
+    return ", ".join(dict.fromkeys(cells))
+
+
+def format_use(spec: str) -> str:
+    entry = RUNS.get(spec, {})
+    if "service" in entry:
+        return f"`--service {entry['service']}`"
+    return entry.get("part") or format_names(entry.get("code", ()))
+
+
+def format_table(header: list[str], rows: Iterable[list[str]]) -> str:
+    return "".join(f"| {' | '.join(row)} |\n" for row in (header, ["---"] * len(header), *rows))
+
+
+def format_protocols() -> str:
+    """One row for each correct spec, those that run first."""
+    others = sorted(SPECS.keys() - REFINING - RUNS.keys())
+    return format_table(
+        ["spec", "runs", "checked", "proved", "refines"],
+        (
+            [f"`{spec}`", format_use(spec), format_check(spec), format_proofs(spec), format_mappings(spec)]
+            for spec in (*RUNS, *others)
+        ),
+    )
+
+
+def format_refinements() -> str:
+    """One row for each refinement that stands in for a proof, with all instances that check it."""
+    rows = []
+    for spec, entry in REFINEMENTS.items():
+        ((name, abstract),) = list_mappings(spec).items()
+        sizes = "<br>".join(
+            format_constants(measure(check)) for check in list_checks(find_mapped(spec), name)
+        )
+        rows.append([f"`{find_mapped(spec)}`", f"`{abstract}`", sizes, f"`{entry['broken']}`"])
+    return format_table(["spec", "refines", "checked", "violated by the mistake of"], rows)

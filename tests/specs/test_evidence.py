@@ -1,0 +1,93 @@
+"""Everything that runs has a proof or a checked refinement to one, and `docs/protocols/evidence.md` says which."""
+
+import inspect
+import re
+
+import pytest
+
+from checker import check
+from checker.lang import frozen
+from checker.library.discovery import find
+from impl.services.registry import SERVICES
+from specs.client import lease_lock, updates, vote
+from tests.impl.test_representation import protocol_of
+from tests.specs import evidence
+from tests.specs.evidence import REFINEMENTS, RUNS
+from tests.tiers import MANIFEST, REFINING
+
+pytestmark = pytest.mark.slow
+
+PAGE = MANIFEST.parents[1] / "docs" / "protocols" / "evidence.md"
+TABLES = {"protocols": evidence.format_protocols, "refinements": evidence.format_refinements}
+
+
+@pytest.mark.parametrize("service", SERVICES)
+def test_service_is_listed_with_a_model_of_its_code(service):
+    (spec,) = [spec for spec, entry in RUNS.items() if entry.get("service") == service]
+    rules = [cls for cls in type(protocol_of(service)).__mro__ if cls.__module__.startswith("quorate.specs.")]
+    assert rules
+    assert all(issubclass(find(spec), cls) for cls in rules)
+
+
+def test_client_coroutines_are_listed():
+    coroutines = {
+        name
+        for module in (lease_lock, updates, vote)
+        for name, _ in inspect.getmembers(module, inspect.iscoroutinefunction)
+    }
+    listed = {name for entry in RUNS.values() for name in entry.get("code", ())}
+    assert listed == coroutines | {"LeaseLock", "WriteAheadLog"}
+
+
+@pytest.mark.parametrize("spec", RUNS | REFINEMENTS)
+def test_running_spec_reaches_a_proof(spec):
+    entry = RUNS.get(spec, {})
+    assert evidence.reaches_proof(spec) != entry.get("unproved", False)
+
+
+@pytest.mark.parametrize("table", ["model", "any_size"])
+def test_chain_needs_both_the_check_and_the_proof(table, monkeypatch):
+    monkeypatch.setitem(evidence.TABLES, table, [])
+    assert not evidence.reaches_proof("zab-store")
+
+
+@pytest.mark.parametrize("spec", [spec for spec in REFINEMENTS if evidence.find_mapped(spec) in REFINING])
+def test_mapping_subclass_overrides_no_rule(spec):
+    """Otherwise it would refine the abstract spec with other code than runs."""
+    base, subclass = find(spec), find(evidence.find_mapped(spec))
+    assert issubclass(subclass, base)
+    overridden = {
+        name
+        for name, method in inspect.getmembers(base, inspect.isfunction)
+        if not name.startswith("__") and getattr(subclass, name) is not method
+    }
+    assert overridden <= {"begin_history", "remember", "record"}
+
+
+IN_CI = {"paxos-register", "store-locks", "three-phase-commit-sites"}
+
+
+@pytest.mark.parametrize(
+    "spec", [pytest.param(spec, marks=[] if spec in IN_CI else [pytest.mark.full]) for spec in REFINEMENTS]
+)
+def test_broken_variant_violates_the_refinement(spec):
+    entry = REFINEMENTS[spec]
+    cls = find(entry["broken"])
+    if "subclass" in entry:
+        mapped = find(entry["subclass"])
+        cls = frozen(type("Broken", (mapped, cls), {"__module__": mapped.__module__}))
+    (name,) = evidence.list_mappings(spec)
+    (violated,) = check(cls(**entry["constants"]), properties=[name]).violated
+    assert (violated.kind, len(violated.trace.steps) - 1) == ("refinement", entry["steps"])
+
+
+def test_tables_are_current(request):
+    text = PAGE.read_text(encoding="utf-8")
+    expected, count = re.subn(
+        r"(<!-- evidence: (\w+) -->\n\n)(\|.*\n)+", lambda match: match[1] + TABLES[match[2]](), text
+    )
+    assert count == len(TABLES)
+    if request.config.getoption("--rewrite"):
+        PAGE.write_text(expected, encoding="utf-8")
+    else:
+        assert text == expected
