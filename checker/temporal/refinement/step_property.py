@@ -16,6 +16,7 @@ from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.exploration import Move, Violation
 from checker.explore.system import OutOfBudget, State
 from checker.frontend.declarations import FAIRNESS, Declaration, Property, Refinement
+from checker.lang.errors import SpecError
 from checker.lang.model import Model
 from checker.result.proof import InductionFailure
 from checker.result.result import Evidence, PropertyResult, Verdict
@@ -89,7 +90,14 @@ class RefinementProof:
     def add_abstract_trace(self, failure: InductionFailure) -> InductionFailure:
         """Add the abstract trace to a counterexample to induction."""
         mapping = self.mappings.get(failure.conjunct)
-        return failure if mapping is None else evolve(failure, trace=self._beside(failure.trace, mapping))
+        if mapping is None:
+            return failure
+        try:
+            return evolve(failure, trace=self._beside(failure.trace, mapping))
+        except SpecError:
+            if failure.reachable:
+                raise
+            return failure  # a mapping has to be defined only for reachable states
 
     @staticmethod
     def _beside(trace: Trace | None, mapping: Mapping) -> Trace:
