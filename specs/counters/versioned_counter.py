@@ -122,6 +122,18 @@ class VersionedCounter(StateBased[Values, Increment]):
     # -- lemmas --
 
     @lemma
+    def payloads_are_conflicts(self, s: State) -> bool:
+        """A payload has at least one value, none newer than another, and each is the sum of its version."""
+        # The refinement mapping is undefined for an empty payload.
+        return all(
+            len(copy.payload) > 0
+            and all(a.value == sum(a.version.values()) for a in copy.payload)
+            and not any(self.is_newer(a, b) for a in copy.payload for b in copy.payload)
+            for r in s.sent
+            for copy in s.sent[r]
+        )
+
+    @lemma
     def versions_count_without_gaps(self, s: State) -> bool:
         """A copy has seen exactly the increments that one of its versions counts."""
         return all(

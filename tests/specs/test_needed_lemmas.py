@@ -29,6 +29,8 @@ FIRST = {
     one["spec"]: one for one in reversed(MANIFEST["proof"]) if one["lemmas"] and one["spec"] not in ELSEWHERE
 }
 """The first instance of each spec."""
+FOR_REFINEMENTS = {"versioned-counter": ["payloads_are_conflicts"]}
+"""Lemmas that only the proof of a refinement needs."""
 MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
 """Left out: the solver needs minutes to find their counterexamples."""
 
@@ -72,4 +74,4 @@ def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
             if lemma in premises and name != lemma
         )
     ]
-    assert superfluous == []
+    assert superfluous == FOR_REFINEMENTS.get(entry["spec"], [])
