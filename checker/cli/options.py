@@ -40,7 +40,7 @@ POSITIVE_REAL = Finite(min=0, min_open=True)
 HEADINGS = {
     "What to check": "--constant --property --lemmas --without --deadlock --temporal --larger-bounds "
     "--unbounded-network --any-crashes --all --watch",
-    "Search": "--behaviours --method --depth --any-size --find-lemmas --search --seed --keep-going --no-symmetry "
+    "Search": "--behaviours --method --depth --any-size --find-lemmas --save-lemmas --search --seed --keep-going --no-symmetry "
     "--no-cache",
     "Limits": "--timeout --query-timeout --memory --max-states --max-depth",
     "Engine": "--engine --workers --jobs",

@@ -192,12 +192,14 @@ class _AnySize:
             return self.small
         induction, undecided = self.induction, self.undecided
         tried: list[tuple[int, Result | None]] = []
-        for instance in self._instances() if undecided else ():
+        for instance in self._instances() if undecided and not self.session.out_of_budget() else ():
             other = self._prove_instance(instance.declaration, undecided)
             if other is not None and _has_violation(other):
                 return other
             if instance.size is not None:
                 tried.append((instance.size, other))
+            if self.session.out_of_budget():
+                break
         held = {name: self._holds_for(name, tried) for name in undecided}
         reported = [prop for prop in self.small.properties if prop.name not in induction.unneeded]
         results = tuple(self._decide(prop, induction, held) for prop in reported)

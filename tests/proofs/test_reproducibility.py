@@ -11,9 +11,12 @@ import pytest
 
 
 @pytest.mark.slow
-def test_queries_do_not_depend_on_the_hash_seed(tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    "spec", ["two-phase-commit", f"{Path(__file__).parent}/locks.py:FencedLease"], ids=["own", "found"]
+)
+def test_queries_do_not_depend_on_the_hash_seed(tmp_path: Path, spec: str) -> None:
     """Two-phase commit has set constants, and unsat cores with several hypotheses. Both are frozensets."""
-    command = [sys.executable, "-m", "checker", "prove", "two-phase-commit", "--any-size", "--emit"]
+    command = [sys.executable, "-m", "checker", "prove", spec, "--any-size", "--emit"]
     queries = []
     for seed in ("0", "1"):
         folder = tmp_path / seed

@@ -15,7 +15,8 @@ from checker.compiler.ir import nodes as ir
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.lang import types as ty
-from checker.lang.plain import Absent, all_parts, is_guessed
+from checker.lang.plain import Absent, is_guessed
+from checker.lang.type_parts import all_parts
 from checker.lang.types import Guess
 from checker.proofs.lemmas.terms import Lemma, Term, apply, conjoin, conjuncts, negate, number, replace
 from checker.proofs.lemmas.translation import INTEGERS

@@ -13,7 +13,8 @@ from checker.lang.errors import QuorateError
 from checker.lang.hints import Place, evaluate_hint, is_alias
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import Universe, resolver
-from checker.lang.plain import all_parts, python_class
+from checker.lang.plain import python_class
+from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, IntType, RecordType
 from checker.lang.wrappers import as_written
 

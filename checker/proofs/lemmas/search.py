@@ -18,6 +18,11 @@ from checker.compiler.ir.program import Program
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import QuorateError
+from checker.lang.guesses import guesses_for
+from checker.lang.model import constants_of
+from checker.lang.plain import is_guessed
+from checker.lang.type_parts import all_parts
+from checker.lang.types import MapType
 from checker.proofs.attempt import LemmaSearch, stop_reason_for
 from checker.proofs.counterexamples import CounterexampleBuilder
 from checker.proofs.first_order.free_constants import FreeConstants
@@ -47,6 +52,16 @@ LARGER_GATES = 150_000
 
 TIME_SHARE = 0.75
 """The part of the remaining time that the search may use. The rest is for checking its lemmas."""
+
+
+def _inherit_guesses(declaration: Declaration, constants: Mapping[str, int]) -> None:
+    """Spare another instance the probe that guesses its types, which takes longer than sampling it."""
+    keys = [each.key for each in all_parts(declaration.state) if isinstance(each, MapType)]
+    if declaration.adapter is not None and declaration.adapter.guesses and not is_guessed(*keys):
+        table = guesses_for(type(declaration.model), {**constants_of(declaration.model), **constants})
+        table.absorb(declaration.adapter.table)
+        table.saturate()
+        table.needs_probe = False
 
 
 class LemmaFinder(ExitStack):
@@ -216,6 +231,7 @@ class LemmaFinder(ExitStack):
         return self._witnesses[key]
 
     def _build_resized(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
+        _inherit_guesses(self._base.instance.declaration, constants)
         with suppress(QuorateError, TooLarge):
             for declaration in _with_each_quorum(self._base.instance.declaration, free, constants):
                 program = compile_model(declaration)
