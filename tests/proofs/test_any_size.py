@@ -50,7 +50,7 @@ def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
 @pytest.mark.slow
 def test_lemmas_are_found_at_one_size_and_proved_for_any() -> None:
     """Without them nothing is proved; a lemma that is found is one of a proof for any size, or is left out."""
-    assert prove(TestAndSet(), any_size=True, deadlock=False).exit_code == 3
+    assert prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=False).exit_code == 3
     found = prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=True)
     assert str(found["mutual_exclusion"].verdict) == "proved for any size"
     assert found.proof is not None

@@ -11,7 +11,7 @@ from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import out_of_time
 from checker.explore.reference.where_interrupted import unfinished
 from checker.explore.system import OutOfBudget
-from checker.proofs import prover
+from checker.proofs.lemmas.learner import Learner
 from checker.report.limits import options_for
 from checker.report.text import render
 from checker.result.result import Result
@@ -36,17 +36,17 @@ def flat(result: Result) -> str:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("late", ["small_instance", "useful_lemmas"])
+@pytest.mark.parametrize("late", ["__init__", "learn"])
 def test_time_that_ends_the_search_for_lemmas_loses_nothing(
     late: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """What induction and the search of states had shown is reported; and the candidates are not blamed."""
-    monkeypatch.setattr(prover, late, spent)
+    monkeypatch.setattr(Learner, late, spent)
     found = proved(method="induction", find_lemmas=True)
-    assert found.stopped == SPENT
     assert found.proof is not None
     assert [one.conjunct for one in found.proof.failures] == ["mutual_exclusion"]
     assert (found.proof.candidates, found.proof.cut) == (0, SPENT)
+    assert f"the lemma search did not finish: {SPENT}." in found.notes
     text = flat(found)
     assert f"The search for lemmas did not finish ({SPENT}): allow more `--timeout`." in text
     assert "are not enough" not in text
@@ -54,7 +54,7 @@ def test_time_that_ends_the_search_for_lemmas_loses_nothing(
 
 def test_candidates_that_were_all_tried_are_not_enough(monkeypatch: pytest.MonkeyPatch) -> None:
     """The other case, which is said only then."""
-    monkeypatch.setattr(prover, "useful_lemmas", lambda *_: ([], ""))
+    monkeypatch.setattr(Learner, "_exclude", lambda *_: None)
     found = proved(method="induction", find_lemmas=True)
     assert found.proof is not None
     assert not found.proof.cut
@@ -79,6 +79,7 @@ def test_what_has_to_be_reached_says_that_time_ran_out() -> None:
     reached = [prop for prop in found.properties if prop.kind == "sometimes"]
     assert reached
     assert all("the time budget of 1e-09 s ran out" in prop.evidence for prop in reached)
+    assert f"the lemma search did not finish: {SPENT}." in found.notes
     text = flat(found)
     assert "allow more `--timeout`; or try smaller constants." in text
     assert "search deeper" not in text

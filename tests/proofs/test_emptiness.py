@@ -20,10 +20,8 @@ from checker.lang import (
     refines,
     sometimes,
 )
-from checker.proofs import prover
 from checker.proofs.attempt import Method
 from checker.result.result import Evidence
-from tests.proofs.locks import Peterson
 
 
 @frozen
@@ -167,18 +165,3 @@ def test_an_action_that_the_invariant_rules_out_is_named() -> None:
     (warning,) = result.warnings
     assert warning.startswith("never taken: `boils`.")
     assert prove(NeverCools(power=10), properties=["even"]).warnings == ()
-
-
-@pytest.mark.slow
-def test_lemmas_that_time_ran_out_for_are_not_called_too_few(monkeypatch: pytest.MonkeyPatch) -> None:
-    """What was not tried to its end is not counted as tried, and the reason is given."""
-    ran_out = "the time budget of 5 s ran out"
-    monkeypatch.setattr(prover, "useful_lemmas", lambda *_: ([], ran_out))
-    result = prove(Peterson(), method="induction", find_lemmas=True)
-    assert result.proof is not None
-    assert result.proof.candidates == 0
-    assert f"not all candidates for lemmas were tried: {ran_out}." in result.notes
-    monkeypatch.setattr(prover, "useful_lemmas", lambda *_: ([], ""))
-    result = prove(Peterson(), method="induction", find_lemmas=True)
-    assert result.proof is not None
-    assert result.proof.candidates > 0

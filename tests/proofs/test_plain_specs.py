@@ -233,7 +233,7 @@ def test_lemmas_are_written_with_strings_and_dicts() -> None:
     assert evidence(result, "consistent") is Evidence.PROVED
     text = "\n".join(lemma.source for lemma in result.proof.found)
     assert '"committed"' in text
-    assert "s.votes.get(a)" in text
+    assert "s.votes[n1]" in text
     assert "s: Transaction" in text
     assert not any(word in text for word in ("Text", "Absent", "#"))
 
@@ -245,7 +245,9 @@ def test_lemmas_about_labelled_awaits_can_be_pasted() -> None:
     result = prove(Peterson(), deadlock=False)
     assert evidence(result, "mutual_exclusion") is Evidence.PROVED
     assert result.proof.found
-    assert all(lemma.source.startswith("@lemma") and "s.at(" in lemma.source for lemma in result.proof.found)
+    assert all(
+        lemma.source.startswith("@lemma") and "s.waits_at(" in lemma.source for lemma in result.proof.found
+    )
 
 
 def test_a_counterexample_to_induction_says_where_each_process_waits() -> None:

@@ -91,7 +91,13 @@ class Instance:
             free = free_constants(self.declaration)
             families += [(free.sizes[family.members].__name__, name) for name, family in free.quorums.items()]
         parts = expressions_of(program)
-        halving = [part for part in parts if isinstance(part, ir.Arithmetic) and part.operator in ("*", "//")]
+        halving = [
+            part
+            for part in parts
+            if isinstance(part, ir.Arithmetic)
+            and part.operator in ("*", "//")
+            and any(isinstance(each, ir.Literal) and each.value == 2 for each in (part.left, part.right))
+        ]
         if halving:
             sorts = _sorts_in(
                 [inner for part in halving for inner in iter_subexpressions(part)]

@@ -10,7 +10,7 @@ from itertools import count
 from checker.lang.plain import Absent
 from checker.proofs.lemmas.printing import split_implication
 from checker.proofs.lemmas.terms import Lemma, Term, conjuncts, negate, subterms
-from checker.proofs.lemmas.translation import NONE_TAG
+from checker.proofs.lemmas.translation import INTEGERS, NONE_TAG
 
 MAX_NAME_LENGTH = 60
 
@@ -87,7 +87,7 @@ class Namer:
             case Term("quorum" | "sum" | "total" | "count" | "len" as operator, parts):
                 return f"{'no_' * (not holds)}{operator}_{describe(parts[-1])}"
             case Term("variable"):
-                return term.domain.removeprefix("max_").partition(" ")[0]
+                return "it" if term.domain == INTEGERS else term.domain.removeprefix("max_").partition(" ")[0]
             case Term("+", parts):
                 return self._join(parts, "plus")
             case Term("is" | "field" | "call" | "constant" | "literal", _, label):

@@ -18,7 +18,17 @@ from checker.lang import types as ty
 from checker.lang.plain import Absent, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import Guess
-from checker.proofs.lemmas.terms import Lemma, Term, apply, conjoin, conjuncts, negate, number, replace
+from checker.proofs.lemmas.terms import (
+    Lemma,
+    Term,
+    apply,
+    conjoin,
+    conjuncts,
+    negate,
+    number,
+    replace,
+    variable,
+)
 from checker.proofs.lemmas.translation import INTEGERS
 from checker.proofs.symbolic.fresh import MAX_UNIVERSE
 from checker.proofs.symbolic.lifting import cardinality
@@ -89,8 +99,8 @@ def _narrow_type(type_: ty.FiniteType, integers: ty.IntType) -> ty.FiniteType:
 
 def anchor(lemma: Lemma) -> Term | None:
     """Return a lemma as a closed formula without variables over `INTEGERS`; None if it has no such form."""
-    conditions = _anchor([conjuncts(each) for each in lemma.conditions], (), 1)
-    if conditions is None:
+    groups = [conjuncts(each) for each in map(_anchor_round, lemma.conditions) if each]
+    if len(groups) < len(lemma.conditions) or (conditions := _anchor(groups, (), 1)) is None:
         return None
     formula = negate(conditions)
     for each in reversed(lemma.variables):
@@ -100,6 +110,20 @@ def anchor(lemma: Lemma) -> Term | None:
 
 Conditions = Sequence[tuple[Term, ...]]
 """A conjunction, in groups. In each group, the earlier formulas guard the later ones."""
+
+
+def _anchor_round(literal: Term) -> Term | None:
+    """Anchor "in no round has a quorum voted". Only the rounds in which some member has voted matter."""
+    match literal:
+        case Term("all", (bound, Term("not", (Term("quorum", (member, vote)) as quorum,)))) if _is_loose(
+            bound
+        ):
+            voter = variable("z", member.domain)
+            exists = _anchor([(replace(vote, member, voter),), (quorum,)], (literal,), 0)
+            return exists and (
+                apply("all", voter, negate(exists)) if voter in exists.free else negate(exists)
+            )
+    return literal
 
 
 def _is_loose(*terms: Term) -> bool:
@@ -115,7 +139,7 @@ def _anchor(groups: Conditions, outer: tuple[Term, ...], depth: int) -> Term | N
             and (each := test.parts[1]).operator == "variable"
             and not _is_loose(test.parts[0])
         ):
-            is_field = depth > 1 and each not in conjoin(*outer, *guards, test.parts[0]).free
+            is_field = bool(outer) and each not in conjoin(*outer, *guards, test.parts[0]).free
             if _is_loose(each) or is_field:
                 body = _anchor(_replace(rest, each, test.parts[0]), (*outer, *guards), depth)
                 return body and conjoin(*guards, body)

@@ -96,7 +96,7 @@ class Printer:
             case Term("some", (collection, body)):
                 if item := self._whole(apply("element", collection), list(conjuncts(body))):
                     return f"{item} {prefix}in {write(collection)}"
-                return f"{prefix}any({write(body)} for {ELEMENT_NAME} in {write(collection)})"
+                return f"{prefix}any({write(body)} for {term.label or ELEMENT_NAME} in {write(collection)})"
             case Term("all", (bound, body)):
                 return f"{'all' if holds else 'any'}({write(body, holds)} {self._loop(bound)})"
             case Term("quorum", (bound, body), size):

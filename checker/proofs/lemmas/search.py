@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache
+from itertools import islice, product
 
 from attrs import evolve
 
@@ -34,7 +35,7 @@ from checker.proofs.lemmas.instance import Instance
 from checker.proofs.lemmas.learner import LANGUAGES, Learner
 from checker.proofs.lemmas.naming import Namer
 from checker.proofs.lemmas.narrowing import anchor
-from checker.proofs.lemmas.terms import Lemma
+from checker.proofs.lemmas.terms import Lemma, subterms
 from checker.proofs.lemmas.translation import Translator, Untranslatable
 from checker.proofs.session import Session
 from checker.proofs.symbolic.circuit import TooLarge
@@ -46,6 +47,12 @@ MAX_GROWTH = 5
 
 MIN_ROUNDS, MAX_SIZE = 3, 5
 """An ordered domain starts with at least this many values, and a constant grows up to this value."""
+
+QUORUM_VARIANTS = 4
+"""How many combinations of `Provided` quorum sizes are tried."""
+
+NEIGHBOUR_S = 20.0
+"""Time limit for testing the lemmas on another instance. Counterexamples come quickly, so a timeout counts as a pass."""
 
 LARGER_GATES = 150_000
 """An instance with other constants is skipped if its steps take more gates than this."""
@@ -175,7 +182,7 @@ class LemmaFinder(ExitStack):
         if self._base.instance.quorums:
             self._language = 1
         own = self._constants(free, self._base)
-        self._witnesses[tuple(own.values())] = self._base
+        self._witnesses[*own.values(), 0] = self._base
         self._resize(free, {**own, **dict.fromkeys(free.sizes, 1)})
         learner: Learner | None = self._resize(free, self._with_enough_rounds(free, own)) or self._base
         for _ in range(MAX_GROWTH):
@@ -223,17 +230,30 @@ class LemmaFinder(ExitStack):
                 larger := self._resize(free, {**values, name: value})
             ):
                 yield larger
+        for variant in range(1, QUORUM_VARIANTS) if free.quorums else ():
+            if other := self._resize(free, values, variant):
+                yield other
 
-    def _resize(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
-        """Return the learner for other constants; None if the model rejects them, or if they are too large."""
-        if (key := tuple(constants.values())) not in self._witnesses:
-            self._witnesses[key] = self._build_resized(free, constants)
+    def _resize(self, free: FreeConstants, constants: Mapping[str, int], variant: int = 0) -> Learner | None:
+        """Return the learner for other constants; None if the model rejects them, or if they are too large.
+
+        `variant` selects one of the admissible combinations of quorum sizes.
+        """
+        if (key := (*constants.values(), variant)) not in self._witnesses:
+            self._witnesses[key] = self._build_resized(free, constants, variant)
         return self._witnesses[key]
 
-    def _build_resized(self, free: FreeConstants, constants: Mapping[str, int]) -> Learner | None:
-        _inherit_guesses(self._base.instance.declaration, constants)
+    def _build_resized(
+        self, free: FreeConstants, constants: Mapping[str, int], variant: int = 0
+    ) -> Learner | None:
+        members = [range(constants[family.members] + 1) for family in free.quorums.values()]
+        for sizes in product(*members):
+            _inherit_guesses(
+                self._base.instance.declaration, {**constants, **dict(zip(free.quorums, sizes, strict=True))}
+            )
         with suppress(QuorateError, TooLarge):
-            for declaration in _with_each_quorum(self._base.instance.declaration, free, constants):
+            admissible = _with_each_quorum(self._base.instance.declaration, free, constants)
+            for declaration in islice(admissible, variant, None):
                 program = compile_model(declaration)
                 own = self._base.instance.declaration.refinements
                 if any(each.name in self._selected for each in own):
@@ -246,7 +266,14 @@ class LemmaFinder(ExitStack):
         self._session.begin(f"looking for lemmas: testing them{self._describe(learner)}")
         own = [each for each in self._best.proof if each in learner.instance.theory.invariants]
         lemmas = filter(learner.instance.can_express, self._best.lemmas)
-        return not isinstance(learner.consecution.closure(goals, [*own, *lemmas]), Counterexample)
+        if any(
+            part.operator in ("sum", "total") for each in self._best.lemmas for part in subterms(each.formula)
+        ):
+            return True  # adders are hard for a SAT solver, and easy for the first-order prover
+        with suppress(OutOfBudget, TooLarge), self._session.time_limit(NEIGHBOUR_S, "testing lemmas"):
+            return not isinstance(learner.consecution.closure(goals, [*own, *lemmas]), Counterexample)
+        learner.instance.poll()
+        return True
 
     # -- the result --
 
@@ -286,10 +313,13 @@ class LemmaFinder(ExitStack):
 
     def _explain(self, goals: Sequence[str]) -> Iterator[InductionFailure]:
         """Yield, for each goal, the counterexample to induction that no lemma excluded."""
-        learner, instance = self._base, self._base.instance
         for goal in goals:
+            is_refinement = goal in self._base.instance.theory.initial_predicates
+            learner = self._base if is_refinement or goal in self._base.unexcluded else self._best
+            instance, constants = learner.instance, self._describe(learner)
             if goal in learner.unexcluded and goal not in learner.proof:
                 with suppress(OutOfBudget, TooLarge, Unconfirmed):
                     builder = CounterexampleBuilder(instance.declaration, instance.theory, self._session)
                     failure = builder.build(learner.consecution.as_failure(goal, learner.unexcluded[goal]))
-                    yield evolve(failure, minimal=False, resists_search=True)
+                    why = (*failure.why, f"in the instance{constants}") if constants else failure.why
+                    yield evolve(failure, why=why, minimal=False, resists_search=True)

@@ -27,7 +27,7 @@ Difference = tuple[int, bytes]
 LIGHTEST = SIMPLEST + 1
 """A literal weighs one more than its template says, so that short cubes come first."""
 
-EFFORT, EFFORT_FOR_ALTERNATIVES = 1_000_000, 40_000
+EFFORT, EFFORT_FOR_ALTERNATIVES = 600_000, 40_000
 """The work allowed until a cube is found, and after that. A unit takes about a microsecond."""
 
 MAX_CUBES = 100

@@ -111,6 +111,9 @@ class Vocabulary:
                 continue
             lits = self.grounder.ground_all(template.formula)
             domains = tuple(each.domain for each in template.formula.free)
+            domains += (template.formula.label,) * (
+                template.formula.operator == "quorum"
+            )  # sizes may differ elsewhere
             true, false = (domains, lits), (domains, tuple(-lit for lit in lits))
             if_true, if_false = template.if_true * (true not in seen), template.if_false * (false not in seen)
             if template.formula in exempt:
@@ -390,6 +393,11 @@ class Vocabulary:
             formula, weight = fact.formula, fact.weight
             yield from self._quorum_atoms(member, formula, weight + 2, weight + 1)
             yield from self._quorum_atoms(member, negate(formula), weight + 3, weight + 2)
+            rounds = [each for each in formula.free if each.domain in self._ordered]
+            if len(rounds) == 1 and formula.operator in ("some", "in"):
+                bound = variable("y", rounds[0].domain)  # "in no round has a quorum voted for this value"
+                for atom in self._quorum_atoms(member, substitute(formula, {rounds[0]: bound}), 0, 0):
+                    yield Template(apply("all", bound, negate(atom.formula)), weight + fact.is_existential, 0)
             for body in formula, negate(formula):
                 yield Template(apply("all", member, body), weight + 2, 0)
 

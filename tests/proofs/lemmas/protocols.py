@@ -99,12 +99,12 @@ class TokenWithLemma(Token):
         return len(s.holds) <= 1
 
 
-Amount = Annotated[int, Between(0, 12)]
+Amount = Annotated[int, Between(0, 6)]
 
 
 class BankState(Shared):
-    balance: dict[Node, Amount] = each(3)
-    in_transit: Amount = 0
+    balance: dict[Node, Amount] = each(0)
+    in_transit: Amount = 6
 
 
 @frozen
@@ -119,12 +119,13 @@ class Bank(Model[BankState]):
 
     @action
     def deposit(self, s: BankState, n: Node) -> None:
-        s.balance[n] += s.in_transit
-        s.in_transit = 0
+        if s.in_transit > 0:
+            s.balance[n] += 1
+            s.in_transit -= 1
 
     @always
     def no_money_is_created(self, s: BankState) -> bool:
-        return s.in_transit > 0 or sum(s.balance[n] for n in s.balance) == 3 * self.nodes
+        return s.in_transit > 0 or sum(s.balance[n] for n in s.balance) == 6
 
 
 class LogState(Shared):
