@@ -74,7 +74,11 @@ def for_any_size(spec: str) -> str:
     conditions = "".join(f" and `{one}`" for one in entry.get("provided", ())).replace(
         " and", ", as long as", 1
     )
-    text = f"`quorate prove {spec} --any-size` proves the safety properties of `{spec}` for all values of {join_names(quoted)}{conditions}."
+    flags = "" if entry.get("deadlock", True) else " --no-deadlock"
+    what = "the safety properties"
+    if "properties" in entry:
+        flags, what = " --property NAME", in_code(entry["properties"])
+    text = f"`quorate prove {spec} --any-size{flags}` proves {what} of `{spec}` for all values of {join_names(quoted)}{conditions}."
     if entry.get("bounds_left"):
         text += " The proof covers the states within the bounds that the report lists."
     for name, reason in entry.get("not_proved", {}).items():
@@ -117,7 +121,7 @@ def not_proved(spec: str) -> str:
         return f"`{spec}` has no proof: the prover needs compiled code, and the spec is outside the compiled subset."
     entry = OBSTACLES[spec]
     if "like" in entry:
-        return f"`{spec}` has no proof: it extends `{entry['like']}` and adds no lemmas."
+        return f"`{spec}` has no proof of its own: it extends `{entry['like']}` and adds no lemmas."
     lemmas = len(declare(find(spec)()).lemmas)
     inherited = promises("raft") if lemmas and issubclass(find(spec), find("raft")) else []
     names = in_code([name for name in promises(spec) if name not in inherited])

@@ -32,18 +32,27 @@ PROOFS: list[dict[str, Any]] = MANIFEST["any_size"]
 SEEDS = (1, 2)
 
 
-def specs(*, quick: bool = True) -> list[Any]:
-    """Entries as parameters; the expensive ones, or all, are in the full tier."""
+def specs(*, quick: bool = True, derived: bool = False) -> list[Any]:
+    """Entries as parameters; the expensive ones, or all, are in the full tier.
+
+    The prover works on a model that it derives from a cluster or from processes. Those are included only with `derived`.
+    """
     return [
         pytest.param(one, id=one["spec"], marks=[] if quick and not one.get("slow") else [pytest.mark.full])
         for one in PROOFS
+        if derived or not one.get("derived")
     ]
 
 
-@pytest.mark.parametrize("entry", specs())
+@pytest.mark.parametrize("entry", specs(derived=True))
 def test_a_proof_for_any_size_gives_what_the_manifest_says(entry: dict[str, Any]) -> None:
     """Every verdict, the constants that have any value, and what they satisfy."""
-    result = prove(find(entry["spec"])(), any_size=True)
+    result = prove(
+        find(entry["spec"])(),
+        any_size=True,
+        properties=entry.get("properties"),
+        deadlock=entry.get("deadlock", True),
+    )
     assert result.proof is not None
     judged = {one.name: str(one.verdict) for one in result.properties if one.kind != "sometimes"}
     expected = {

@@ -40,8 +40,10 @@ def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any
 @pytest.mark.slow
 @pytest.mark.parametrize("entry", [one for one in OBSTACLES if "like" in one], ids=lambda one: one["spec"])
 def test_a_spec_inherits_its_obstacle(entry: dict[str, Any]) -> None:
-    """It derives from a spec that has one, and adds no lemma."""
+    """It derives from a spec that has an entry of its own, and adds no lemma."""
     spec, other = find(entry["spec"]), find(entry["like"])
     assert issubclass(spec, other)
-    assert any(one["spec"] == entry["like"] and "conjuncts" in one for one in OBSTACLES)
+    assert any(
+        one["spec"] == entry["like"] and "like" not in one for one in (*OBSTACLES, *MANIFEST["any_size"])
+    )
     assert [one.name for one in declare(spec()).lemmas] == [one.name for one in declare(other()).lemmas]

@@ -38,10 +38,10 @@ MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "model
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
 SOLVED_TOO = {"raft-elections"}
 """Originals without a proof whose formulas are small all the same."""
-NOT_UNROLLED = {
-    "abstract-raft",
+NOT_SOLVED = {"abstract-raft", "counter-replicas", "versioned-counter"}
+"""Originals with a proof whose broken variants are only searched, because their formulas are large."""
+NOT_UNROLLED = NOT_SOLVED | {
     "causal-store",
-    "counter-replicas",
     "failover",
     "failover-servers",
     "failure-detector",
@@ -56,7 +56,6 @@ NOT_UNROLLED = {
     "timestamp-store",
     "two-phase-commit-sites",
     "two-phase-locking",
-    "versioned-counter",
 }
 """Originals with a proof whose broken variants are put to induction alone: the others test bounded checking."""
 SEEDS = (0, 20_261)
@@ -208,7 +207,7 @@ BEYOND = [one for one in BROKEN if one["steps"] > (10 if one.get("engine") == "n
 """Longer than bounded checking gets in minutes on any machine: every depth before has to be shown to be free of violations."""
 WITHIN = [one for one in BROKEN if one not in BEYOND]
 """The variants of one protocol make nearly the same formulas, so each test below takes a fixed sample."""
-BY_INDUCTION = [one for one in UNSAFE if original_of(one) in NOT_UNROLLED][::3]
+BY_INDUCTION = [one for one in UNSAFE if original_of(one) in NOT_UNROLLED - NOT_SOLVED][::3]
 MINUTES = {"two-phase-commit-sites-lose-patience", "causal-store-against-all"}
 """Left out: the solver needs minutes to find their counterexamples."""
 
