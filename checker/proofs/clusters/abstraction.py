@@ -15,8 +15,9 @@ from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.ir.program import Predicate, Program
 from checker.frontend.declarations import STEPS, Action, Declaration, declare
 from checker.frontend.marks import UNMARKED, marked_methods, owner_of
+from checker.frontend.relaxed import marks_of_constants
 from checker.lang import records
-from checker.lang.bounds import Between
+from checker.lang.bounds import Between, Provided
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.errors import CallError, SpecError
 from checker.lang.extensions import REPLACED
@@ -205,6 +206,8 @@ def _require_conditions(declaration: Declaration) -> None:
     for name, (_, role) in marked_methods(Cluster).items():
         if name in marked and marked[name][1].when != role.when:
             raise Unsupported(f"`{name}` has its own condition")
+    if _with_constants(cast(Any, cls), declaration.model) != declaration.model:
+        raise Unsupported("its constructor changes the constants that it is given")
     if _is_overridden(cls, "first_sends"):
         raise Unsupported("`first_sends` is overridden")
     own = {*dir(PendingNetwork), *(f"_counts_{name}" for name in COUNTERS)} - set(dir(Cluster))
@@ -347,12 +350,13 @@ def _describe(use: str) -> str:
 
 
 def _constants_in_types(derived: Declaration, removed: Set[str]) -> set[str]:
-    """Return the constants that the spec's own bounds mention, or that it gives to an abstract model."""
+    """Return the constants that the spec's own bounds and conditions mention, or that it gives to an abstract model."""
     roots = [type_ for name, type_ in derived.state.fields if name not in COUNTERS]
     roots += [
         parameter.type for step in (*derived.initial, *derived.actions) for parameter in step.parameters
     ]
     texts = [getattr(part, "text", "") for part in all_parts(*roots)]
+    texts += [mark.condition for *_, mark in marks_of_constants(type(derived.model), Provided)]
     for refinement in derived.refinements:
         if refinement.name not in removed:
             texts += [*attrs.fields_dict(cast(Any, refinement.abstract)), *dict(refinement.given).values()]

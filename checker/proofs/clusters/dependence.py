@@ -18,6 +18,7 @@ from checker.lang.errors import Location
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SeqType, SetType
 from checker.proofs.clusters import environment, worlds
+from checker.proofs.first_order.free_constants import identifiers_in
 
 OPAQUE = "the environment"
 """Stands among the fields for a use of a whole state, or of a method that the abstraction redefines."""
@@ -118,7 +119,9 @@ class Uses:
         is_opaque = not isinstance(node, _PASSES_STATE) and any(
             map(self._is_state, all_parts(*(operand.type for operand in operands(node))))
         )
-        return [OPAQUE] * is_opaque
+        enumerates = isinstance(node, nodes.Every | nodes.Fill | nodes.MapComprehension)
+        bounds = [getattr(part, "text", "") for part in all_parts(node.type)] if enumerates else []
+        return [OPAQUE] * is_opaque + [f"self.{name}" for text in bounds for name in identifiers_in(text)]
 
     def _is_state(self, type_: object) -> bool:
         return isinstance(type_, RecordType) and type_.cls is self._program.state.cls

@@ -20,6 +20,7 @@ class Node(Sort, label="n"): pass
 class Timer(Enum):
     A = "a"
 
+Asked = Annotated[int, Between(0, "requests")]
 Small = Annotated[int, Between(0, 2)]
 
 @frozen
@@ -124,13 +125,16 @@ TRUE = {
     "cancel after set": (NO_COUNT, "def effects(self, me): return (SetTimer(Timer.A), CancelTimer(Timer.A))", {}, "requests"),
     "may_fire": (NO_COUNT, "def effects(self, me): return (SetTimer(Timer.A),)\ndef may_fire(self, w, n, t): return bool(w.down)", {}, "requests"),
     "override": (NOT_ASKED, REFUSES, {}, "requests"),
+    "type reads requests": ("3 not in self.every(Asked)", "", {}, ""),
     "one request": ("all(len(w.nodes[n].heard) <= 1 for n in w.nodes)", "", {}, ""),
     "one crash": ("all(w.nodes[n].count < 2 or n in w.down for n in w.nodes)", f"{REPLIES}\n{COUNTS_CRASHES}", {"crashes": 1}, "requests"),
     "first start": ("w.history == self.every(Node)", "def remember(self, h, me, before, after): return h | {me}", {}, "requests"),
 }  # fmt: skip
 
 
-@pytest.mark.parametrize("name", TRUE)
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=[pytest.mark.full] * (index > 2)) for index, name in enumerate(TRUE)]
+)
 def test_true_property_is_proved_for_what_it_tolerates(tmp_path, name):
     safe, body, constants, free = TRUE[name]
     result = prove_any(build(tmp_path, safe, body, **constants))
