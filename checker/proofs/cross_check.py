@@ -16,7 +16,7 @@ from attrs import frozen
 from checker.explore.budget import Budget
 from checker.explore.options import CheckOptions, Order
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import Declaration
+from checker.frontend.declarations import Action, Declaration
 from checker.lang.errors import InternalError, SpecError, counted
 from checker.lang.plain import is_guessed
 from checker.lang.types import IntType
@@ -31,6 +31,9 @@ MAX_STATES = 300
 
 MAX_CLUSTER_STATES = 100
 """The same for a cluster, whose states have many successors."""
+
+MAX_CALLS, MIN_STATES = 20_000, 20
+"""Where actions have many argument tuples, a search gets fewer states, so that it makes about this many calls."""
 
 MAX_CHOICES = 10_000
 """Maximum number of argument tuples for one action. The search tries all of them in every state."""
@@ -69,9 +72,12 @@ def cross_check(
         constants = " ".join(f"{name}={getattr(instance.model, name)}" for name in free.names)
         session.begin(f"cross-checking with {constants}")
         model, names = real_cluster(instance.model, proved) or (instance.model, proved)
+        affordable = max(MIN_STATES, MAX_CALLS // max(1, sum(map(_count_choices, instance.actions))))
         options = CheckOptions(
             search=order,
-            budget=Budget(max_states=MAX_STATES if model is instance.model else MAX_CLUSTER_STATES),
+            budget=Budget(
+                max_states=min(affordable, MAX_STATES if model is instance.model else MAX_CLUSTER_STATES)
+            ),
             engine="python",
             symmetry=False,
             deadlock=DEADLOCK in proved,
@@ -103,7 +109,8 @@ def cross_check(
 
 def _is_searchable(instance: Declaration) -> bool:
     """True if every action has few enough argument tuples. The state limit does not bound the work per state."""
-    return all(
-        prod(parameter.type.count() for parameter in action.parameters if parameter.over_type) <= MAX_CHOICES
-        for action in (*instance.initial, *instance.actions)
-    )
+    return all(_count_choices(action) <= MAX_CHOICES for action in (*instance.initial, *instance.actions))
+
+
+def _count_choices(action: Action) -> int:
+    return prod(parameter.type.count() for parameter in action.parameters if parameter.over_type)
