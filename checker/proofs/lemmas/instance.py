@@ -5,18 +5,22 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cached_property
+from itertools import islice
 from random import Random
 
 from checker.compiler.ir import nodes as ir
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.traversal import iter_subexpressions
+from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import SpecError
 from checker.lang.hints import field_hints
+from checker.lang.plain import is_guessed
 from checker.lang.types import MapType, SetType, SortType
 from checker.proofs.first_order.free_constants import free_constants
+from checker.proofs.guessed_types import without_widening
 from checker.proofs.lemmas.consecution import Conjunct, Consecution
 from checker.proofs.lemmas.grounding import Grounder
 from checker.proofs.lemmas.narrowing import expressions_of, narrow
@@ -42,11 +46,15 @@ class Instance:
         session: Session,
         max_gates: int | None,
     ) -> None:
-        narrowed = narrow(program, _size_constants(declaration))
+        self.declaration, self.session, narrowed = declaration, session, program
+        if is_guessed(program.state):
+            with suppress(SpecError), without_widening(declaration):
+                initial = list(islice(ReferenceSystem(declaration, poll=self.poll).initial(), 1))
+                narrowed = narrow(program, _size_constants(declaration), initial)
         begins = initial_conditions(declaration, program)
         theory = Theory(narrowed, begins=begins, goals=goals, poll=session.out_of_budget, max_gates=max_gates)
         theory.circuit.limit = MAX_GATES
-        self.declaration, self.theory, self.session = declaration, theory, session
+        self.theory = theory
         self.is_narrowed = narrowed is not program
         self.scope = Scope(declaration)
         self.random = Random(session.seed)

@@ -27,6 +27,9 @@ from checker.result.proof import WELL_DEFINED
 CANDIDATES = 6
 """Maximum number of lemmas for one CTI that are tested for being inductive already."""
 
+MINIMISING_WORK = 15_000_000
+"""The budget for minimising a proof, in queries times gates."""
+
 
 @frozen
 class Language:
@@ -92,8 +95,10 @@ class Learner:
 
     def minimise(self, goals: Sequence[str]) -> None:
         """Drop the lemmas that the proof of these goals can do without, heaviest first."""
+        session = self.instance.session
+        last_query = session.queries + MINIMISING_WORK // self.instance.theory.circuit.size
         for lemma in sorted(self.lemmas, key=lambda each: -each.weight):
-            if lemma in self.proof:
+            if lemma in self.proof and session.queries < last_query:
                 self.proof = self.consecution.without(lemma, goals, self.proof) or self.proof
 
     def _table(self, tier: Tier) -> TruthTable:

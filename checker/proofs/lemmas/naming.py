@@ -75,6 +75,8 @@ class Namer:
                 return f"{describe(left)}_{_COMPARISONS[sign][holds]}_{describe(right)}"
             case Term("in", (item, collection)):
                 return prefix + describe(item if item.operator == "literal" else collection)
+            case Term("some", (collection, Term("not", (Term("<="),)) as body)):
+                return f"{describe(collection)}_{describe(body, holds)}"
             case Term("some", (collection, body)):
                 classes = [
                     part.label for part in conjuncts(body) if part.operator == "is" and part.label != NONE_TAG

@@ -46,8 +46,11 @@ def expressions_of(program: Program) -> list[ir.Expr]:
     return [part for root in roots for part in iter_subexpressions(root)]
 
 
-def narrow(program: Program, sizes: Sequence[str]) -> Program:
-    """Narrow the guessed types of the state, if that helps. `sizes` names the constants that are sizes of sorts."""
+def narrow(program: Program, sizes: Sequence[str], initial: Sequence[object]) -> Program:
+    """Narrow the guessed types of the state, if that helps and the `initial` states still fit.
+
+    `sizes` names the constants that are sizes of sorts.
+    """
     parts = list(all_parts(program.state))
     members = [each.item for each in parts if isinstance(each, ty.SetType | ty.BagType | ty.SeqType)]
     members += [each.key for each in parts if isinstance(each, ty.MapType)]
@@ -67,9 +70,13 @@ def narrow(program: Program, sizes: Sequence[str]) -> Program:
     highest = max([LEAST_HIGHEST, *(value for value in values if type(value) is int)])
     if highest > MOST_HIGHEST:
         return program
-    state = _narrow_type(program.state, ty.IntType(-(-1 in values), highest, f"0 .. {INTEGERS}"))
-    assert isinstance(state, ty.RecordType)
-    return evolve(program, state=state)
+    defaults = [each.default for each in expressions if isinstance(each, ir.Aggregate)]
+    has_sentinel = any(isinstance(each, ir.Literal) and each.value == -1 for each in defaults)
+    for lowest in (-1,) if has_sentinel else (0, -1):
+        state = _narrow_type(program.state, ty.IntType(lowest, highest, f"0 .. {INTEGERS}"))
+        if isinstance(state, ty.RecordType) and not any(map(state.fault, initial)):
+            return evolve(program, state=state)
+    return program
 
 
 def _narrow_type(type_: ty.FiniteType, integers: ty.IntType) -> ty.FiniteType:

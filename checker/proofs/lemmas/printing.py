@@ -99,10 +99,12 @@ class Printer:
                 return f"{prefix}any({write(body)} for {term.label or ELEMENT_NAME} in {write(collection)})"
             case Term("all", (bound, body)):
                 return f"{'all' if holds else 'any'}({write(body, holds)} {self._loop(bound)})"
-            case Term("quorum", (bound, body), size):
-                self.imports.add(("quorate", "subsets" if size else "majorities"))
-                everyone = self._domain(bound)
-                quorums = f"subsets({everyone}, self.{size})" if size else f"majorities({everyone})"
+            case Term("quorum", (bound, body), size) if size:
+                voters = f"{{{bound.name} {self._loop(bound)} if {write(body)}}}"
+                return f"len({voters}) {'>=' if holds else '<'} self.{size}"
+            case Term("quorum", (bound, body)):
+                self.imports.add(("quorate", "majorities"))
+                quorums = f"majorities({self._domain(bound)})"
                 members = f"all({write(body)} for {bound.name} in {QUORUM_NAME})"
                 return f"{prefix}any({members} for {QUORUM_NAME} in {quorums})"
         return prefix + self._value(term)

@@ -167,12 +167,15 @@ class LemmaFinder(ExitStack):
             for each in self._best.hypotheses
             if isinstance(each, Lemma) and instance.can_express(each) and self._holds_elsewhere(each)
         ]
+        if len(self._best.proved(goals)) < 2:  # otherwise its lemmas are the better result if time runs out
+            self._best = learner
         for index in range(self._language, len(LANGUAGES)):
             before = learner.proved(goals)
             learner.learn(goals, LANGUAGES[index], guesses)
             self._language = self._language if learner.proved(goals) == before else index
             if learner.proved(goals) == goals:
                 break
+        self._best = learner
         self._session.begin("looking for lemmas: dropping redundant ones")
         learner.minimise(learner.proved(goals))
 
@@ -195,7 +198,6 @@ class LemmaFinder(ExitStack):
             self._vetoes.clear()
             self._accepts.cache_clear()
             self._learn(learner, goals)
-            self._best = learner
             if learner.proved(goals) != goals and any(map(self._vetoes.get, neighbours)):
                 # Here a lemma that is false elsewhere may hide the longer one that is true everywhere.
                 learner = max(neighbours, key=self._vetoes.__getitem__)

@@ -216,10 +216,13 @@ class Translator:
             case "count":
                 return ir.Aggregate("count", (loop, ir.Where(body)), None, type=INT)
         everyone = loop.domain
+        if term.label:
+            voters = ir.Comprehension((loop, ir.Where(body)), self.translate(subject), type=everyone.type)
+            size = self.translate(Term("constant", (), term.label))
+            return ir.Less(size, ir.Length(voters, type=INT), False, type=BOOL)
         half = ir.Arithmetic("//", ir.Length(everyone, type=INT), ir.Literal(2, type=INT), type=INT)
         majority = ir.Arithmetic("+", half, ir.Literal(1, type=INT), type=INT)
-        size = self.translate(Term("constant", (), term.label)) if term.label else majority
-        quorums = ir.For(QUORUM_NAME, ir.Subsets(everyone, size, type=ty.SetType(everyone.type)))
+        quorums = ir.For(QUORUM_NAME, ir.Subsets(everyone, majority, type=ty.SetType(everyone.type)))
         members = ir.For(subject.name, ir.Local(QUORUM_NAME, type=everyone.type))
         return ir.Quantifier("any", (quorums,), ir.Quantifier("all", (members,), body, type=BOOL), type=BOOL)
 

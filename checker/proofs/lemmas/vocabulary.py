@@ -427,6 +427,9 @@ class Vocabulary:
         for (member, first), (other, second) in combinations(facts, 2):
             if member is other and len(conjoin(first, second).free) <= 4:
                 yield Template(apply("all", member, negate(conjoin(first, second))), 5, 0)
+                if len(conjoin(first, second).free) <= 2:
+                    yield Template(apply("all", member, disjoin(negate(first), second)), 5, 0)
+                    yield Template(apply("all", member, disjoin(first, negate(second))), 5, 0)
 
 
 def _lowest(type_: ty.IntType) -> int:

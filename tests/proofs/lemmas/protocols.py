@@ -16,7 +16,6 @@ from quorate import (
     frozen,
     lemma,
     one_of,
-    refines,
 )
 
 
@@ -59,24 +58,6 @@ class Token(Model[TokenState]):
         return len(s.inside) <= 1
 
 
-class RoomState(Shared):
-    inside: set[Node] = set()
-
-
-@frozen
-class Room(Model[RoomState]):
-    nodes: Size[Node] = 2
-
-    @action
-    def enter(self, s: RoomState, n: Node) -> None:
-        if not s.inside:
-            s.inside.add(n)
-
-    @action
-    def leave(self, s: RoomState, n: Node) -> None:
-        s.inside.discard(n)
-
-
 @frozen
 class TokenWithGoals(Token):
     @always
@@ -86,10 +67,6 @@ class TokenWithGoals(Token):
     @always
     def entry_needs_the_token(self, s: TokenState, t: TokenState) -> bool:
         return t.inside <= s.inside or not s.free
-
-    @refines(Room)
-    def as_room(self, s: TokenState) -> RoomState:
-        return RoomState(inside=s.inside)
 
 
 @frozen

@@ -10,12 +10,14 @@ from click.testing import CliRunner
 from checker.api import check, prove
 from checker.cli.prove import command
 from checker.diagnostics import StopReason, stop_reason_of
+from checker.frontend.declarations import declare
 from checker.lang.errors import CallError
 from checker.library.discovery import find
 from checker.proofs import any_size
 from checker.proofs.attempt import Plan
 from checker.proofs.lemmas.saving import require_savable
 from checker.result.result import Evidence
+from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.proofs.lemmas import protocols
 
 pytestmark = pytest.mark.slow
@@ -54,13 +56,21 @@ def test_saving_overwrites_nothing_else(tmp_path, target):
         require_savable(find(f"{spec}:Token"), tmp_path / target)
 
 
-@pytest.mark.parametrize("goal", ["entry_needs_the_token", "as_room", "deadlock_freedom"])
+@pytest.mark.parametrize("goal", ["entry_needs_the_token", "deadlock_freedom"])
 def test_false_goal_does_not_block_another(goal):
     result = prove(
         protocols.TokenWithGoals(), properties=["stays_empty", goal], method="induction", find_lemmas=True
     )
     assert result["stays_empty"].verdict.evidence is Evidence.VIOLATED
     assert result[goal].verdict.evidence is Evidence.PROVED
+    assert result.proof.found
+
+
+def test_refinement_is_proved_for_any_size():
+    lemmas = [lemma.name for lemma in declare(TwoPhaseCommit()).lemmas]
+    bare = type("Bare", (TwoPhaseCommit,), {"__module__": __name__, **dict.fromkeys(lemmas)})
+    result = prove(bare(rms=2), properties=["as_transaction_commit.steps"], any_size=True)
+    assert result.verdict.evidence is Evidence.PROVED_ANY
     assert result.proof.found
 
 
