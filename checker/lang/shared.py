@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import dataclasses
 from collections.abc import Iterator
-from typing import Any, ClassVar, NoReturn, TypeVar, dataclass_transform, get_origin
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar, dataclass_transform, get_origin
 
 import attrs
 
@@ -114,6 +114,16 @@ class Shared:
         For a process without an identity, pass only the label.
         """
         raise TypeError("at(...) works only on the whole state of a model that has processes")
+
+    if TYPE_CHECKING:  # lemmas may read these fields, which a model with such faults adds to its state
+
+        @property
+        def timeouts_so_far(self) -> int:
+            """The number of timeouts in the behaviour so far."""
+
+        @property
+        def crashes_so_far(self) -> int:
+            """The number of crashes in the behaviour so far."""
 
     def waits_at(self, who: object, where: str | None = None) -> bool:
         """In a lemma: True if the process `who` waits at an await, such as "client.read", or is at "client.done".

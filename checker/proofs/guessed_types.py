@@ -14,8 +14,11 @@ from typing import Any
 from checker.frontend.declarations import Declaration, declare
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import SpecError
-from checker.lang.guesses import Guesses, Observed, Outgrown, restart_if_outgrown
-from checker.lang.model import Model
+from checker.lang.guesses import Guesses, Observed, Outgrown, guesses_for, restart_if_outgrown
+from checker.lang.model import Model, constants_of
+from checker.lang.plain import is_guessed
+from checker.lang.type_parts import all_parts
+from checker.lang.types import IntType, MapType
 
 MISFITS = ("state/wrong-type", "action/outside-parameter")
 """Codes of the errors that a guess can cause while it is not allowed to widen."""
@@ -67,12 +70,27 @@ def _guess_unseen_locals(declaration: Declaration, table: Guesses) -> None:
             unseen.absorb(seen[0])
 
 
+def declare_like(model: Model[Any], like: Declaration) -> Declaration:
+    """Like `declare_with_caps`, but run the model only if the keys of a dict may need more room than in `like`."""
+    keys = (part.key for part in all_parts(like.state) if isinstance(part, MapType))
+    if like.adapter is not None and not any(
+        isinstance(key, IntType) and is_guessed(key) for key in all_parts(*keys)
+    ):
+        table = guesses_for(type(model), constants_of(model))
+        table.absorb(like.adapter.table)
+        table.saturate()
+        table.needs_probe = False
+    return declare_with_caps(model, like)
+
+
 @restart_if_outgrown
 def declare_with_caps(model: Model[Any], like: Declaration | None = None) -> Declaration:
     """Declare a model with its guessed integers and sizes at their caps, as a proof for any size has them.
 
     Its types also have room for the values of the instance `like`.
     """
+    if like is not None and has_guesses(like):  # saves the second probe that saturating would cause
+        guesses_for(type(model), constants_of(model)).saturate()
     declaration = declare(model)
     if declaration.adapter is not None and declaration.adapter.guesses:
         declaration.adapter.saturate()

@@ -123,7 +123,7 @@ class Table(Service):
 
     async def tx_begin(self) -> int:
         """Take a snapshot, and return the id of the new session."""
-        tx = len([n for n in self.open_sessions if all(lower in self.open_sessions for lower in range(n))])
+        tx = _lowest_free(set(self.open_sessions))
         self.open_sessions = _after_begin(dict(self.open_sessions), tx)
         self.open_sessions[tx] = Session()
         self.session_rows[tx] = snapshot(self.rows)
@@ -175,6 +175,13 @@ class Table(Service):
 
 
 # These functions get copies. One that gets a part of the state is inlined at every call, which slows compilation.
+
+
+def _lowest_free(ids: set[int]) -> int:
+    if 0 not in ids:
+        return 0
+    # The default is never needed, but with it a proof for any size does not have to count the ids.
+    return min((n + 1 for n in ids if n >= 0 and n + 1 not in ids), default=max(ids) + 1)
 
 
 def _list_verdicts(

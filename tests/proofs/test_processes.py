@@ -185,6 +185,10 @@ def test_a_length_that_does_not_grow_with_its_constant_keeps_it_fixed(bound: str
     assert "limit" not in constants_of(tmp_path, LOG.replace('"limit")', bound))
 
 
+def test_a_free_maximum_length_is_not_negative(tmp_path: Path) -> None:
+    assert is_inductive(spec(tmp_path, LOG, "s.log.append(me)", more="limit: int = 2"))
+
+
 def test_a_violation_beyond_the_maximum_length_prevents_a_proof(tmp_path: Path) -> None:
     assert not is_inductive(spec(tmp_path, LOG, LARGE["list"][1], more="limit: int = 2"))
 

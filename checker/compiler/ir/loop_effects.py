@@ -16,7 +16,7 @@ from checker.compiler.ir.nodes import Expr, Fold, Local
 from checker.compiler.ir.program import Function
 from checker.compiler.ir.scopes import free_variables, scoped_operands
 from checker.compiler.ir.traversal import map_operands
-from checker.lang.types import FiniteType, IntType, MapType, SeqType, SetType, UnionType
+from checker.lang.types import FiniteType, IntType, MapType, RecordType, SeqType, SetType, UnionType
 
 
 @frozen
@@ -107,6 +107,9 @@ class Effects:
         self.reads: list[Path] = []
         self.short_circuits: list[Write] = []  # these parts decide whether an operand is evaluated
         self._functions = functions
+        self._types: dict[object, FiniteType] = {
+            name: value.type for name, value in zip(fold.accumulators, fold.initial, strict=True)
+        }
         self.results = self._visit(
             fold.body, {name: _Variable((Part((name,)),)) for name in fold.accumulators}
         )
@@ -147,6 +150,11 @@ class Effects:
                 return self._visit(function.body, {p.name: self._bind(value, scope) for p, value in pairs})
             case nodes.MakeTuple(items):
                 return (Items(tuple(self._visit(item, scope) for item in items)),)
+            case nodes.MakeRecord(values, type=RecordType(fields=fields)):
+                parts = {
+                    name: self._visit(value, scope) for name, value in zip(dict(fields), values, strict=True)
+                }
+                return (self._rebuild(node, parts),)
             case nodes.Item(whole, position):
                 cases = self._visit(whole, scope)
                 self._read(tuple(case for case in cases if isinstance(case, Part)))
@@ -163,6 +171,21 @@ class Effects:
             inner = {name: _Variable((Other(Local(name, type=type_)),)) for name, type_ in bound}
             self._read(self._visit(operand, {**scope, **inner}))
         return (Other(node),)
+
+    def _rebuild(self, node: Expr, fields: Mapping[str, Cases]) -> Part | Other:
+        """Treat a new record as an update of the one from which it takes a field of the same name."""
+        for name, cases in fields.items():
+            for case in cases:
+                if (
+                    isinstance(case, Part)
+                    and len(case.path) == 2
+                    and case.path[1] == name
+                    and self._types[case.path[0]] == node.type
+                ):
+                    stores = (self.store((case.path[0], field), new) for field, new in fields.items())
+                    return _after(Part(case.path[:1]), (write for writes in stores for write in writes))
+        self._read(_merge(case for cases in fields.values() for case in cases))
+        return Other(node)
 
     def _bind(self, value: Expr, scope: _Scope) -> _Variable:
         return _Variable(self._visit(value, scope), _define(value, scope))

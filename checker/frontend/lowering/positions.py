@@ -145,6 +145,7 @@ def require_unused(methods: frozenset[str], functions: Iterable[FunctionType]) -
                     "process/label",
                     f"only a lemma can use `{name}`",
                     why="The checker merges steps and drops locals that no property can observe.",
-                    instead='Label the await and test s.at(me, "label"), or keep the value in a field of the state.',
+                    instead='Label the await and test s.at(me, "label"), or keep the value in a field of the state. '
+                    f"If only lemmas call `{function.__name__}`, rename it: other code reads an attribute of that name.",
                     at=Location(function.__code__.co_filename, line),
                 )

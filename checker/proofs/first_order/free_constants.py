@@ -129,7 +129,11 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     highest: dict[str, int | None] = {}
     for name, type_ in types.items():
         if name not in excluded and isinstance(type_, IntType) and _is_only_upper_bound(name, used):
-            highest[name] = _minimum(type_, types)
+            limits = [
+                _minimum(type_, types),
+                *(_least_valid(each) for each in used if _upper_bound(each) == name),
+            ]
+            highest[name] = max((limit for limit in limits if limit is not None), default=None)
     texts = tuple(dict.fromkeys(conditions.values()))
     free = (*sizes, *quorums, *highest)
     lowest = {
@@ -246,6 +250,12 @@ def _upper_bound(type_: FiniteType) -> str | None:
         return parsed[1][0] if parsed is not None and parsed[0][0] == "" else None
     bound = _parse_bound(type_.text) if isinstance(type_, SeqType | SetType) else None
     return None if bound is None else bound[0]
+
+
+def _least_valid(type_: IntType | SeqType | SetType) -> int | None:
+    """Return the smallest value of the constant in its upper bound for which a type exists."""
+    parsed = _parse_range(type_.text if isinstance(type_, IntType) else f"0 .. {type_.text}")
+    return None if parsed is None else parsed[0][1] - parsed[1][1]
 
 
 def _limit_of(type_: SeqType | SetType) -> int | None:

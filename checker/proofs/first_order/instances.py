@@ -18,7 +18,7 @@ from checker.lang.arithmetic import evaluate_condition
 from checker.lang.errors import QuorateError
 from checker.lang.hints import Place
 from checker.proofs.first_order.free_constants import FreeConstants
-from checker.proofs.guessed_types import declare_with_caps
+from checker.proofs.guessed_types import declare_like
 from checker.temporal.refinement.abstract import abstracts_of
 
 SIZES = (1, 2, 3, 4)
@@ -49,7 +49,7 @@ def small_instances(declaration: Declaration, free: FreeConstants) -> Iterator[S
     equal = [(size,) * len(free.sizes) for size in SIZES]
     mixed = product((1, 2), repeat=len(free.sizes)) if len(free.sizes) <= MAX_MIXED_SORTS else ()
     for sizes in sorted({*equal, *mixed}, key=lambda candidate: (max(candidate, default=0), candidate)):
-        for instance in _with_each_quorum(declaration, free, dict(zip(free.sizes, sizes, strict=True))):
+        for instance in with_each_quorum(declaration, free, dict(zip(free.sizes, sizes, strict=True))):
             yield SmallInstance(sizes[0] if len(set(sizes)) == 1 else None, instance)
 
 
@@ -67,7 +67,7 @@ def larger_instances(
         instances = (
             instance
             for growth in islice(growths, MAX_TRIES)
-            for instance in _with_each_quorum(
+            for instance in with_each_quorum(
                 declaration,
                 free,
                 {name: free.values[name] + increment for name, increment in zip(names, growth, strict=True)},
@@ -77,7 +77,7 @@ def larger_instances(
         yield from islice(instances, 1)
 
 
-def _with_each_quorum(
+def with_each_quorum(
     declaration: Declaration, free: FreeConstants, changes: Mapping[str, int]
 ) -> Iterator[Declaration]:
     """Yield the model with the changed constants, once for each admissible combination of quorum sizes."""
@@ -89,9 +89,7 @@ def _with_each_quorum(
                 evaluate_condition(condition, {**values, **quorums}, _PLACE) for condition in free.conditions
             ):
                 continue
-            instance = declare_with_caps(
-                evolve(cast(Any, declaration.model), **changes, **quorums), declaration
-            )
+            instance = declare_like(evolve(cast(Any, declaration.model), **changes, **quorums), declaration)
         except (QuorateError, ValueError):  # outside the type of a constant, or refused by a validator
             continue
         yield instance

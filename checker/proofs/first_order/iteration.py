@@ -34,6 +34,7 @@ from checker.proofs.first_order.logic import (
     neg,
     substitute,
 )
+from checker.proofs.first_order.renaming import renew
 from checker.proofs.first_order.scalars import less_equal
 from checker.proofs.first_order.shapes import as_number, every, generators_of, parameterise, sum_over, within
 from checker.proofs.first_order.values import (
@@ -122,6 +123,8 @@ def _extend_identity(
     # Two generators of an outer set may describe the same member, and label its unordered items differently.
     if item.index is None or (before and isinstance(domain, CollectionValue)):
         return None
+    if isinstance(domain, Indexed) and not before:
+        return (numbers.plus(expect(Number, item.index), domain.dropped),)
     return (*before, item.index)
 
 
@@ -142,6 +145,10 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
     elements = _elements(m, node, env)  # evaluated now to record stuck conditions, and again on each use
 
     def generators() -> list[MemberGenerator]:
+        if isinstance(
+            node.element.type, TupleType
+        ):  # operations on dicts nest, so reevaluating is exponential
+            return [renew(MemberGenerator(x.variables, x.condition, item, x.label)) for x, item in elements]
         with m.reevaluating():
             return [
                 MemberGenerator(binding.variables, binding.condition, element, binding.label)

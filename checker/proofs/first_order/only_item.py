@@ -5,10 +5,9 @@ If the order is unknown, the result is defined only if all items are equal.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from enum import Enum
+from collections.abc import Iterator
 from itertools import combinations
-from typing import Any, cast
+from typing import cast
 
 import attrs
 
@@ -31,8 +30,8 @@ from checker.proofs.first_order.logic import (
     implies,
     neg,
     substitute,
-    substitute_term,
 )
+from checker.proofs.first_order.renaming import assign
 from checker.proofs.first_order.scalars import less_equal
 from checker.proofs.first_order.shapes import parameterise
 from checker.proofs.first_order.values import CollectionValue, MemberGenerator, Value
@@ -73,12 +72,12 @@ def _instances(m: Evaluator, item: MemberGenerator) -> Iterator[Choice]:
     for variable in item.variables:
         if (terms := _solutions(item.condition, variable)) is not None:
             for term in terms:
-                yield from _instances(m, _assign(item, variable, term))
+                yield from _instances(m, assign(item, variable, term))
             return
     witness = item
     for variable in item.variables:
         condition = exists(witness.variables[1:], witness.condition)
-        witness = _assign(witness, variable, _choose(m, variable, condition))
+        witness = assign(witness, variable, _choose(m, variable, condition))
     if witness.value != item.value:
         m.fail(exists(item.variables, conj((item.condition, neg(equal(m, item.value, witness.value))))))
     yield exists(item.variables, item.condition), witness.value
@@ -112,23 +111,3 @@ def _choose(m: Evaluator, variable: Variable, condition: Formula) -> Term:
         is_witness = substitute(definition, {own: Apply(symbol, parameters)})
         m.signature.define(symbol, parameters, implies(exists([own], definition), is_witness))
     return Apply(symbol, arguments)
-
-
-def _assign(item: MemberGenerator, variable: Variable, term: Term) -> MemberGenerator:
-    others = tuple(other for other in item.variables if other != variable)
-    return MemberGenerator(others, *_substitute((item.condition, item.value), {variable: term}))
-
-
-def _substitute(part: Any, terms: Mapping[Variable, Term]) -> Any:
-    """Replace variables throughout a value. They are fresh, so no later argument of a set or map contains them."""
-    if isinstance(part, Formula):
-        return substitute(part, terms)
-    if isinstance(part, Term):
-        return substitute_term(part, terms)
-    if isinstance(part, Value | MemberGenerator):
-        return type(part)(*_substitute(attrs.astuple(part, recurse=False), terms))
-    if isinstance(part, type | Enum):
-        return part
-    if isinstance(part, tuple | list):
-        return tuple(_substitute(item, terms) for item in part)
-    return (lambda *arguments: _substitute(part(*arguments), terms)) if callable(part) else part

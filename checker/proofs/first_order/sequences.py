@@ -75,7 +75,7 @@ def _join(m: Evaluator, left: Value, right: Value) -> Value:
         late = second.at(numbers.total(index, first.length, -1))
         return select(m, [(neg(is_late), first.at(index)), (is_late, late)])
 
-    return Indexed(numbers.total(first.length, second.length), at)
+    return Indexed(numbers.total(first.length, second.length), at, first.dropped)
 
 
 def _join_unordered(m: Evaluator, segments: tuple[Value, ...]) -> CollectionValue:
@@ -116,8 +116,8 @@ def _slice(m: Evaluator, node: nodes.Slice, env: Environment) -> Value:
     low, high = (None if end is None else as_number(m, m.value(end, env)) for end in (node.low, node.high))
 
     def slice_of(value: Value) -> Value:
-        if value == EMPTY:
-            return value
+        if value == EMPTY or high == ZERO:
+            return EMPTY
         if isinstance(value, Items) and all(x is None or constant_value(x) is not None for x in (low, high)):
             return Items(value.items[slice(*(x and constant_value(x) for x in (low, high)))])
         sequence = _indexed(m, value)
@@ -131,6 +131,7 @@ def _slice(m: Evaluator, node: nodes.Slice, env: Environment) -> Value:
         return Indexed(
             numbers.positive_part(m.signature, numbers.total(stop, start, -1)),
             lambda index: sequence.at(numbers.total(start, index)),
+            constant_value(start) or 0,
         )
 
     return by_cases(m, slice_of, whole)

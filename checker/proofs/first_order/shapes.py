@@ -14,10 +14,13 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
+    BagType,
     BoolType,
     EnumType,
     FiniteType,
+    Guess,
     IntType,
     MapType,
     NoneType,
@@ -141,9 +144,10 @@ def generators_of(m: Evaluator, collection: Value) -> Sequence[MemberGenerator]:
     match collection:
         case Items(items=items):
             return [MemberGenerator((), TRUE, item, number(None, index)) for index, item in enumerate(items)]
-        case Indexed(length, at):
-            index = numbers.between(m.signature, number(None), length)
-            return [evolve(index, value=at(expect(Number, index.value)))]
+        case Indexed(length, at, dropped):
+            point = numbers.between(m.signature, number(None, dropped), numbers.plus(length, dropped))
+            index = numbers.plus(expect(Number, point.value), -dropped)
+            return [evolve(point, value=at(index), index=index)]
         case CollectionValue():
             return collection.generators()
         case Table(key=key):
@@ -259,6 +263,9 @@ def may_exceed(m: Evaluator, type_: FiniteType, value: Value, ignored: Container
 
     This is an over-approximation. It may be refuted, but never negated or assumed.
     """
+    bounded = (part for part in all_parts(type_) if isinstance(part, IntType | SeqType | SetType))
+    if all(part.guess is not Guess.NONE for part in bounded) and not contains(type_, BagType):
+        return FALSE
     try:
         return neg(within(m, type_, value, ignored))
     except Unsupported:

@@ -82,6 +82,8 @@ class Indexed:
 
     length: Number
     at: Callable[[Number], Value]
+    dropped: int = 0
+    """The number of items that were sliced off the front. Sums number the items as before, and so stay comparable."""
 
 
 @frozen

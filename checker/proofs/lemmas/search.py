@@ -27,7 +27,7 @@ from checker.lang.types import MapType
 from checker.proofs.attempt import LemmaSearch, stop_reason_for
 from checker.proofs.counterexamples import CounterexampleBuilder
 from checker.proofs.first_order.free_constants import FreeConstants
-from checker.proofs.first_order.instances import _with_each_quorum
+from checker.proofs.first_order.instances import with_each_quorum
 from checker.proofs.guessed_types import Unconfirmed
 from checker.proofs.lemmas.consecution import Counterexample
 from checker.proofs.lemmas.formatting import candidate_of, merge
@@ -254,7 +254,7 @@ class LemmaFinder(ExitStack):
                 self._base.instance.declaration, {**constants, **dict(zip(free.quorums, sizes, strict=True))}
             )
         with suppress(QuorateError, TooLarge):
-            admissible = _with_each_quorum(self._base.instance.declaration, free, constants)
+            admissible = with_each_quorum(self._base.instance.declaration, free, constants)
             for declaration in islice(admissible, variant, None):
                 program = compile_model(declaration)
                 own = self._base.instance.declaration.refinements
