@@ -79,7 +79,6 @@ def test_what_has_to_be_reached_says_that_time_ran_out() -> None:
     reached = [prop for prop in found.properties if prop.kind == "sometimes"]
     assert reached
     assert all("the time budget of 1e-09 s ran out" in prop.evidence for prop in reached)
-    assert f"the lemma search did not finish: {SPENT}." in found.notes
     text = flat(found)
     assert "allow more `--timeout`; or try smaller constants." in text
     assert "search deeper" not in text

@@ -88,7 +88,8 @@ def candidate_of(name: str, formula: Term, scope: Scope, translator: Translator)
         for module, each in imports
         if scope.origin_of(each) not in scope.modules[:1]
     ]
-    lines += ["@lemma", f"def {name}(self, {STATE_NAME}: {annotation}) -> bool:", *format_return(text)]
+    parameter = f"{STATE_NAME}: {annotation}" if annotation else STATE_NAME
+    lines += ["@lemma", f"def {name}(self, {parameter}) -> bool:", *format_return(text)]
     return Candidate(predicate, FoundLemma(name, "\n".join(lines), text, tuple(imports)))
 
 

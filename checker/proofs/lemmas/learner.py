@@ -27,8 +27,8 @@ from checker.result.proof import WELL_DEFINED
 CANDIDATES = 6
 """Maximum number of lemmas for one CTI that are tested for being inductive already."""
 
-MINIMISING_WORK = 15_000_000
-"""The budget for minimising a proof, in queries times gates."""
+MINIMISING_WORK = 10**11
+"""The budget for minimising a proof, in queries times the square of the number of gates."""
 
 
 @frozen
@@ -96,7 +96,7 @@ class Learner:
     def minimise(self, goals: Sequence[str]) -> None:
         """Drop the lemmas that the proof of these goals can do without, heaviest first."""
         session = self.instance.session
-        last_query = session.queries + MINIMISING_WORK // self.instance.theory.circuit.size
+        last_query = session.queries + MINIMISING_WORK // self.instance.theory.circuit.size**2
         for lemma in sorted(self.lemmas, key=lambda each: -each.weight):
             if lemma in self.proof and session.queries < last_query:
                 self.proof = self.consecution.without(lemma, goals, self.proof) or self.proof

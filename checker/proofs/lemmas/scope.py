@@ -9,6 +9,7 @@ from typing import Annotated, Any, get_origin
 
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.cluster import Cluster
 from checker.lang.errors import QuorateError
 from checker.lang.hints import Place, evaluate_hint, is_alias
 from checker.lang.introspection import own_annotations, signature
@@ -102,7 +103,8 @@ class Scope:
                     names := [name for name, (_, value) in self._globals.items() if value is hint]
                 ):
                     return names[0]
-        return declaration.state.cls.__name__
+        # The proof of a cluster has a state class of its own, which the spec cannot name.
+        return "" if isinstance(declaration.model, Cluster) else declaration.state.cls.__name__
 
 
 def _names_in(module: str) -> dict[str, Any]:

@@ -163,9 +163,7 @@ class LemmaFinder(ExitStack):
         surviving = instance.surviving(goals, instance.reachable)
         goals = [goal for goal in goals if goal in surviving and WELL_DEFINED in surviving]
         guesses = [
-            each
-            for each in self._best.hypotheses
-            if isinstance(each, Lemma) and instance.can_express(each) and self._holds_elsewhere(each)
+            each for each in self._best.lemmas if instance.can_express(each) and self._holds_elsewhere(each)
         ]
         if len(self._best.proved(goals)) < 2:  # otherwise its lemmas are the better result if time runs out
             self._best = learner

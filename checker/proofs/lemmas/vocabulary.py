@@ -397,7 +397,9 @@ class Vocabulary:
             if len(rounds) == 1 and formula.operator in ("some", "in"):
                 bound = variable("y", rounds[0].domain)  # "in no round has a quorum voted for this value"
                 for atom in self._quorum_atoms(member, substitute(formula, {rounds[0]: bound}), 0, 0):
-                    yield Template(apply("all", bound, negate(atom.formula)), weight + fact.is_existential, 0)
+                    yield Template(
+                        apply("all", bound, negate(atom.formula)), weight + 1 + fact.is_existential, 0
+                    )
             for body in formula, negate(formula):
                 yield Template(apply("all", member, body), weight + 2, 0)
 
