@@ -82,7 +82,13 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         search = _search_lemmas(request, session, free)
         if first is not None and not search.found and not search.failures:
             return first.result()
-        return _prove_with(search, request, session, claims, free).result()
+        second = _prove_with(search, request, session, claims, free)
+        is_worse = (
+            first is not None
+            and not _has_violation(second.small)
+            and len(second.undecided) > len(first.undecided)
+        )
+        return (first if first and is_worse else second).result()  # it is worse if time ran out
     finally:
         sys.setrecursionlimit(limit)
 
@@ -392,7 +398,7 @@ class _AnySize:
             provided=self.free.conditions,
         )
         seconds, verdict = self.session.seconds, overall(results)
-        stopped = self.small.stopped
+        stopped: str | None = self.small.stopped
         if self.attempt.is_too_large:
             stopped = (self.session.out_of_budget() or None) if self.undecided else None
         return evolve(

@@ -1,7 +1,8 @@
 """The entry point of the lemma search.
 
 Lemmas from one instance overfit: with three nodes, "two nodes" is as good as "a majority". So for a proof for any
-size, each free constant is raised in turn. If the lemmas are not inductive there, learning continues on that instance.
+size, each free constant is raised in turn. A lemma must hold in samples of all those instances. If the lemmas are
+not inductive in one of them, learning continues there.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ from checker.proofs.counterexamples import CounterexampleBuilder
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import with_each_quorum
 from checker.proofs.guessed_types import Unconfirmed
-from checker.proofs.lemmas.consecution import Counterexample
+from checker.proofs.lemmas.consecution import Conjunct, Counterexample
 from checker.proofs.lemmas.formatting import candidate_of, merge
 from checker.proofs.lemmas.instance import Instance
 from checker.proofs.lemmas.learner import LANGUAGES, Learner
@@ -295,21 +296,22 @@ class LemmaFinder(ExitStack):
         search = LemmaSearch(tuple(found), is_narrowed=instance.is_narrowed)
         if self._free is not None and goals:
             with suppress(OutOfBudget, TooLarge):
-                conjuncts = {**{each: each for each in self._best.proof if isinstance(each, str)}, **names}
-                instance.consecution.closure(
-                    conjuncts, list(filter(instance.consecution.is_predicate, conjuncts))
-                )
-                cores = {
-                    (name, action): frozenset(
-                        conjuncts[each]
-                        for each in (conjunct, *core)
-                        if each in conjuncts and instance.consecution.is_predicate(each)
-                    )
-                    for conjunct, name in conjuncts.items()
-                    for action, core in instance.consecution.cores[conjunct].items()
-                }
-                search = evolve(search, cores=cores, idle=instance.consecution.disabled_actions(conjuncts))
+                return self._add_advice(search, names)
         return search
+
+    def _add_advice(self, search: LemmaSearch, lemmas: Mapping[Lemma, str]) -> LemmaSearch:
+        """Add the unsat cores and the disabled actions of the instance on which the lemmas were learnt."""
+        consecution = self._best.consecution
+        names: dict[Conjunct, str] = {each: each for each in self._best.proof if isinstance(each, str)}
+        names.update(lemmas.items())
+        hypotheses = list(filter(consecution.is_predicate, names))
+        consecution.closure(names, hypotheses)  # merging has made new lemmas
+        cores = {
+            (name, action): frozenset(names[each] for each in (conjunct, *core) if each in hypotheses)
+            for conjunct, name in names.items()
+            for action, core in consecution.cores[conjunct].items()
+        }
+        return evolve(search, cores=cores, idle=consecution.disabled_actions(hypotheses))
 
     def _explain(self, goals: Sequence[str]) -> Iterator[InductionFailure]:
         """Yield, for each goal, the counterexample to induction that no lemma excluded."""
