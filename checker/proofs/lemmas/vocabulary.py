@@ -111,9 +111,8 @@ class Vocabulary:
                 continue
             lits = self.grounder.ground_all(template.formula)
             domains = tuple(each.domain for each in template.formula.free)
-            domains += (template.formula.label,) * (
-                template.formula.operator == "quorum"
-            )  # sizes may differ elsewhere
+            # Two quorum sizes that are equal here may differ in other instances.
+            domains += tuple(each.label for each in subterms(template.formula) if each.operator == "quorum")
             true, false = (domains, lits), (domains, tuple(-lit for lit in lits))
             if_true, if_false = template.if_true * (true not in seen), template.if_false * (false not in seen)
             if template.formula in exempt:
