@@ -10,15 +10,14 @@ from typing import Any
 import pytest
 
 MANIFEST = Path(__file__).resolve().parents[1] / "specs" / "models.toml"
-PYTHON_ONLY = {
-    entry["spec"] for entry in tomllib.loads(MANIFEST.read_text())["model"] if entry.get("engine") == "python"
-}
+TABLES: dict[str, list[dict[str, Any]]] = tomllib.loads(MANIFEST.read_text())
+PYTHON_ONLY = {entry["spec"] for entry in TABLES["model"] if entry.get("engine") == "python"}
 """Specs outside the compiled subset, which tests of the compiler, the native engine and the prover cannot use."""
 
-REFINING = {
-    entry["subclass"] for entry in tomllib.loads(MANIFEST.read_text())["refinement"] if "subclass" in entry
-}
-"""Specs that only add a refinement mapping to another one."""
+PROVES = {entry["spec"]: entry["of"] for entry in (*TABLES["proof"], *TABLES["any_size"]) if "of" in entry}
+"""Specs that only add lemmas, each with the spec that they prove."""
+AUXILIARY = {*PROVES, *(entry["subclass"] for entry in TABLES["refinement"] if "subclass" in entry)}
+"""Specs that only add lemmas or a refinement mapping to another one."""
 
 CI_SPECS = {
     "consensus",

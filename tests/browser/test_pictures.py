@@ -27,7 +27,7 @@ from checker.traces.recorded import parse, read_trace
 from specs.transactions.two_phase_commit import State as CommitState
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.browser.walks import explorer_of
-from tests.tiers import REFINING
+from tests.tiers import AUXILIARY
 
 RUNS = sorted(file.name.removesuffix(".run.json") for file in (SPECS / "runs").glob("*.run.json"))
 
@@ -98,7 +98,7 @@ def library_cases():
     """Every correct protocol is in the slow tier, and every variant in the full one."""
     marks = {False: [pytest.mark.slow], True: [pytest.mark.slow, pytest.mark.full]}
     return [
-        pytest.param(entry, id=entry.id, marks=marks[entry.broken or entry.id in REFINING])
+        pytest.param(entry, id=entry.id, marks=marks[entry.broken or entry.id in AUXILIARY])
         for entry in library()[0]
     ]
 

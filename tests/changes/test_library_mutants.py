@@ -12,7 +12,7 @@ from checker.changes.vacuity import check_vacuity
 from checker.library.constants import instantiate
 from checker.library.discovery import find, library
 from checker.result.mutation import Mutation
-from tests.tiers import REFINING
+from tests.tiers import AUXILIARY
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
@@ -69,7 +69,7 @@ def test_every_correct_spec_is_looked_at() -> None:
     """A new protocol begins with survivors that are explained."""
     entries, broken = library()
     assert broken == []
-    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *PENDING, *REFINING}
+    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *PENDING, *AUXILIARY}
 
 
 def test_reasons_are_for_specs_that_are_done() -> None:

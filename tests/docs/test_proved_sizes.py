@@ -22,7 +22,7 @@ from checker.library.discovery import find, library
 from checker.report.text import join_names
 from checker.result.proof import WELL_DEFINED
 from tests.specs.evidence import REFINEMENTS, find_abstract
-from tests.tiers import PYTHON_ONLY, REFINING
+from tests.tiers import AUXILIARY, PROVES, PYTHON_ONLY
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted((ROOT / "docs" / "protocols").glob("*.md"))
@@ -30,7 +30,7 @@ MANIFEST = tomllib.loads((ROOT / "specs" / "models.toml").read_text())
 PROOFS: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["any_size"]}
 OF_ONE_SIZE: list[dict[str, Any]] = [one for one in MANIFEST["proof"] if one["spec"] not in PROOFS]
 OBSTACLES: dict[str, dict[str, Any]] = {one["spec"]: one for one in MANIFEST["no_proof"]}
-UNCOMPILED = {spec.id for spec in library()[0] if spec.id in PYTHON_ONLY - REFINING and not spec.broken}
+UNCOMPILED = {spec.id for spec in library()[0] if spec.id in PYTHON_ONLY - AUXILIARY and not spec.broken}
 PARAGRAPH = re.compile(
     r"^(<!-- (proved for any size|proved|not proved): ([\w-]+) -->\n\n)(.*?\n)(?=\n)",
     re.MULTILINE | re.DOTALL,
@@ -174,9 +174,9 @@ def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
 @pytest.mark.slow
 def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
     """Never both.  A new spec fails here until the manifest says which."""
-    proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE}
+    proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE} | set(PROVES.values())
     assert not proved & OBSTACLES.keys()
-    assert proved | OBSTACLES.keys() | UNCOMPILED | REFINING == {
+    assert proved | OBSTACLES.keys() | UNCOMPILED | AUXILIARY == {
         spec.id for spec in library()[0] if not spec.broken and promises(spec.id)
     }
 

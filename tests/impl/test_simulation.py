@@ -29,7 +29,7 @@ from specs.consensus.raft_membership import Configuration, RaftLearnerRefusesVot
 from specs.consensus.raft_reads import RaftReadsLed
 from specs.consensus.raft_snapshots import SnapshotServer
 from specs.store import operations as op
-from tests.tiers import REFINING
+from tests.tiers import AUXILIARY
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
 
@@ -61,7 +61,7 @@ def nodes(*, broken: bool) -> list[Any]:
         for entry in library()[0]
         if issubclass(entry.cls, Cluster)
         and entry.broken == broken
-        and entry.id not in {*IN_THE_WORLD, *REFINING}
+        and entry.id not in {*IN_THE_WORLD, *AUXILIARY}
     ]
 
 

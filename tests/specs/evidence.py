@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import tomllib
 from collections.abc import Iterable
 from functools import cache
 from typing import Any
@@ -12,10 +11,9 @@ from checker.lang import Cluster
 from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
 from checker.library.discovery import library
-from tests.tiers import MANIFEST, REFINING
+from tests.tiers import AUXILIARY, TABLES
 
 Entry = dict[str, Any]
-TABLES: dict[str, list[Entry]] = tomllib.loads(MANIFEST.read_text())
 RUNS = {entry["spec"]: entry for entry in TABLES["runs"]}
 REFINEMENTS = {entry["spec"]: entry for entry in TABLES["refinement"]}
 SPECS = {entry.id: entry.cls for entry in library()[0] if not entry.broken}
@@ -26,7 +24,7 @@ THRESHOLDS = {"batch", "batch_entries", "grows_after", "max_message_size", "prob
 
 
 def select(table: str, spec: str) -> list[Entry]:
-    return [entry for entry in TABLES[table] if entry["spec"] == spec]
+    return [entry for entry in TABLES[table] if entry.get("of", entry["spec"]) == spec]
 
 
 @cache
@@ -84,9 +82,12 @@ def reaches_proof(spec: str) -> bool:
 def measure(entry: Entry) -> dict[str, int]:
     """Return the sizes and bounds of an instance, with its nodes first and a cluster's environment last."""
     constants = constants_of(SPECS[entry["spec"]](**entry.get("constants", {})))
+    flags = {"late", *entry.get("constants", ())}
     names = sorted(constants, key=lambda name: (name not in NODES, name in Cluster.__annotations__))
     return {
-        name: constants[name] for name in names if type(constants[name]) is int and name not in THRESHOLDS
+        name: constants[name]
+        for name in names
+        if name in flags or (type(constants[name]) is int and name not in THRESHOLDS)
     }
 
 
@@ -136,6 +137,7 @@ def format_proof(proof: Entry) -> str:
         text += f"; {format_constants(fixed)}" if fixed else ""
     else:
         text = f"**this size{bounds}**: {format_constants(fixed)}"
+    text += f"; in `{proof['spec']}`" if "of" in proof else ""
     return text + (f"; except {format_names(list_unproved(proof))}" if list_unproved(proof) else "")
 
 
@@ -170,7 +172,7 @@ def format_table(header: list[str], rows: Iterable[list[str]]) -> str:
 
 def format_protocols() -> str:
     """One row for each correct spec, those that run first."""
-    others = sorted(SPECS.keys() - REFINING - RUNS.keys())
+    others = sorted(SPECS.keys() - AUXILIARY - RUNS.keys())
     return format_table(
         ["spec", "runs", "checked", "proved", "refines"],
         (

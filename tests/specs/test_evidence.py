@@ -13,7 +13,7 @@ from specs.client import lease_lock, updates, vote
 from tests.impl.test_representation import protocol_of
 from tests.specs import evidence
 from tests.specs.evidence import REFINEMENTS, RUNS
-from tests.tiers import MANIFEST, REFINING
+from tests.tiers import MANIFEST, PROVES
 
 pytestmark = pytest.mark.slow
 
@@ -43,6 +43,7 @@ def test_client_coroutines_are_listed():
 def test_running_spec_reaches_a_proof(spec):
     entry = RUNS.get(spec, {})
     assert evidence.reaches_proof(spec) != entry.get("unproved", False)
+    assert "unproved" not in entry or "part" in entry
 
 
 @pytest.mark.parametrize("table", ["model", "any_size"])
@@ -51,10 +52,13 @@ def test_chain_needs_both_the_check_and_the_proof(table, monkeypatch):
     assert not evidence.reaches_proof("zab-store")
 
 
-@pytest.mark.parametrize("spec", [spec for spec in REFINEMENTS if evidence.find_mapped(spec) in REFINING])
-def test_mapping_subclass_overrides_no_rule(spec):
-    """Otherwise it would refine the abstract spec with other code than runs."""
-    base, subclass = find(spec), find(evidence.find_mapped(spec))
+BASES = PROVES | {entry["subclass"]: spec for spec, entry in REFINEMENTS.items() if "subclass" in entry}
+
+
+@pytest.mark.parametrize("spec", BASES)
+def test_auxiliary_subclass_overrides_no_rule(spec):
+    """Otherwise its proof or refinement would be about other code than runs."""
+    base, subclass = find(BASES[spec]), find(spec)
     assert issubclass(subclass, base)
     overridden = {
         name

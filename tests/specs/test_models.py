@@ -13,7 +13,7 @@ from checker.frontend.declarations import declare
 from checker.library.discovery import Entry, library
 from checker.result.result import Result
 from checker.result.trace import Trace
-from tests.tiers import REFINING, tier_of
+from tests.tiers import AUXILIARY, tier_of
 
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
@@ -58,7 +58,7 @@ def cases() -> Iterator[Any]:
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
-            expensive = entry["spec"].startswith(("raft-", "zab")) or entry["spec"] in REFINING
+            expensive = entry["spec"].startswith(("raft-", "zab")) or entry["spec"] in AUXILIARY
             marks = [pytest.mark.full] if expensive else []
             yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
         if large or (entry["verdict"] != "violated" and entry.get("engine") != "python"):
@@ -109,7 +109,7 @@ def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, A
     [
         entry
         for entry in MODELS
-        if not entry.get("symmetry") and entry.get("engine") != "python" and entry["spec"] not in REFINING
+        if not entry.get("symmetry") and entry.get("engine") != "python" and entry["spec"] not in AUXILIARY
     ][::8],
     ids=name_of,
 )

@@ -49,7 +49,7 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
     [
         pytest.param(one, id=spec, marks=[pytest.mark.full] * ("slow" in one))
         for spec, one in FIRST.items()
-        if spec not in MINUTES
+        if spec not in MINUTES and "of" not in one  # the types of processes are not known without a search
     ],
 )
 def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:

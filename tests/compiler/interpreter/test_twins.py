@@ -64,7 +64,7 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     return pytest.param(instance, id=name, marks=tier_of(spec))
 
 
-RARE_AWAITS = {"lease-client"}
+RARE_AWAITS = {"lease-client", "lease-client-proof"}
 """Specs with awaits that only a full search reaches. Until then, the types of their locals are unknown."""
 
 
