@@ -235,8 +235,8 @@ class Effects:
                 return Other(node)
             case nodes.SetOperation(operator, _, others):
                 items = others.items if isinstance(others, nodes.MakeSet) else ()
-                key = Key(_define(items[0], scope) if len(items) == 1 else None)
-                return _after(part, [((*path, key), Change.INSERT if operator == "|" else Change.REMOVE)])
+                member = Key(_define(items[0], scope) if len(items) == 1 else None)
+                return _after(part, [((*path, member), Change.INSERT if operator == "|" else Change.REMOVE)])
             case nodes.Extreme(which):
                 return _after(part, [(path, Change.MIN if which == "min" else Change.MAX)])
             case _ if type(node) in _CHANGES:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import Enum
-from typing import Any
+from typing import Any, cast
 
 import attrs
 
@@ -31,7 +31,7 @@ def _substitute(part: Any, terms: Mapping[Variable, Term]) -> Any:
     if isinstance(part, Term):
         return substitute_term(part, terms)
     if isinstance(part, Value | MemberGenerator):
-        return type(part)(*_substitute(attrs.astuple(part, recurse=False), terms))
+        return type(part)(*_substitute(attrs.astuple(cast(Any, part), recurse=False), terms))
     if isinstance(part, type | Enum):
         return part
     if isinstance(part, tuple | list):

@@ -119,7 +119,8 @@ def _slice(m: Evaluator, node: nodes.Slice, env: Environment) -> Value:
         if value == EMPTY or high == ZERO:
             return EMPTY
         if isinstance(value, Items) and all(x is None or constant_value(x) is not None for x in (low, high)):
-            return Items(value.items[slice(*(x and constant_value(x) for x in (low, high)))])
+            begin, end = (None if x is None else constant_value(x) for x in (low, high))
+            return Items(value.items[begin:end])
         sequence = _indexed(m, value)
         length = sequence.length
 
