@@ -26,6 +26,9 @@ from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import FAIRNESS, Declaration
 from checker.lang.errors import InternalError
+from checker.lang.plain import is_guessed
+from checker.lang.type_parts import all_parts
+from checker.lang.types import IntType, SetType
 from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, program_of, proof_of
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.cross_check import cross_check
@@ -116,12 +119,20 @@ def _prove_with(
 ) -> _AnySize:
     """Run the finite-instance prover with the inferred lemmas, and prepare the proof for any size."""
     plan = evolve(ONE_SIZE, inferred=search, is_advisory=not search.is_refuted)
-    if search.is_narrowed and set(_goals(request)) <= set(search.proved):
-        plan = evolve(plan, max_gates=0)  # sets of wide integers are slow, and the search has already advised
+    has_advised = search.is_narrowed and set(_goals(request)) <= set(search.proved)
+    if has_advised or (request.declaration.lemmas and _has_wide_sets(request.declaration)):
+        plan = evolve(plan, max_gates=0)
     small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
     for lemma in search.found:
         claims.add(lemma.predicate)
     return _AnySize(request, session, claims, free, small, attempt)
+
+
+def _has_wide_sets(declaration: Declaration) -> bool:
+    """True if the state has a set of records with a plain `int`. Its circuit may be small, but Z3 takes minutes."""
+    sets = [each for each in all_parts(declaration.state) if isinstance(each, SetType)]
+    records = [each.item for each in sets if not isinstance(each.item, IntType)]
+    return any(isinstance(each, IntType) and is_guessed(each) for each in all_parts(*records))
 
 
 def _has_violation(result: Result) -> bool:
@@ -218,7 +229,7 @@ class _AnySize:
         """Yield the instances to try for a violation. If the model's own is too large for Z3, so are larger ones."""
         declaration = self.request.declaration
         for instance in small_instances(declaration, self.free):
-            if not self.attempt.is_too_large or instance.size in (1, 2):
+            if not self.attempt.is_too_large or _has_wide_sets(declaration) or instance.size in (1, 2):
                 yield instance
         if self.attempt.is_too_large:
             own = declaration.properties if self.request.refined is None else self.request.refined.own
@@ -333,7 +344,7 @@ class _AnySize:
             declaration=declaration,
             selected=selected,
             deadlock=DEADLOCK in names,
-            plan=ONE_SIZE,
+            plan=evolve(ONE_SIZE, max_gates=0) if _has_wide_sets(declaration) else ONE_SIZE,
             refined=None,
             emit=None,
             recheck=False,
