@@ -26,7 +26,7 @@ from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import FAIRNESS, Declaration
 from checker.lang.errors import InternalError
-from checker.lang.plain import is_guessed
+from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
 from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, program_of, proof_of
@@ -75,6 +75,13 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     try:
         session.begin("formulas for any size")
         claims, free = claims_of(request)
+        if request.declaration.lemmas and is_capped(request.declaration.state):
+            # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
+            plan = evolve(ONE_SIZE, inferred=LemmaSearch(), is_advisory=True, max_gates=0)
+            small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
+            direct = _AnySize(request, session, claims, free, small, attempt)
+            if _has_violation(small) or not direct.undecided or session.out_of_budget():
+                return direct.result()
         if not request.plan.infers_lemmas:
             return _prove_with(LemmaSearch(), request, session, claims, free).result()
         first = None

@@ -240,6 +240,9 @@ def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environm
 def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
     if node.which in ("min", "max"):
         return _min_or_max(m, node, env)
+    match node.body:
+        case nodes.If(test, nodes.Literal(1), nodes.Literal(0)):  # a sum of Booleans is a count
+            node = evolve(node, which="count", qualifiers=(*node.qualifiers, Where(test)), body=None)
     if (
         node.body is not None
         and constant_value(m.value(node.body, env) if isinstance(node.body, nodes.Literal) else FALSE) != 1

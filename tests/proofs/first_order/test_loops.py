@@ -26,6 +26,7 @@ from tests.proofs.first_order.test_expressions import pinned
 pytestmark = pytest.mark.slow
 
 LOOKUPS = [
+    "s.flag = sum(x in s.b for x in s.a) <= 1",
     "s.n = (s.log[1:] + [1]).count(1) + sum(s.log[2:])",
     "s.flag = len(set(s.d.values())) == len(s.d)",
     "s.flag = len(s.queue) == len(set(s.queue))",
