@@ -15,9 +15,11 @@ from attrs import frozen
 
 from checker.compiler.ir.program import Predicate, Transition
 from checker.explore.search import DEADLOCK
+from checker.lang.types import IntType
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, neg, parts
 from checker.proofs.first_order.refinements import RefinementFormulas
+from checker.proofs.first_order.shapes import within
 from checker.proofs.first_order.simplification import split_disjunctions, split_on_equalities
 from checker.proofs.first_order.transition_formulas import EncodedPredicate, FormulaModel, Step, Steps
 from checker.proofs.first_order.values import Record
@@ -98,8 +100,18 @@ class Claims:
         if name not in cache:
             cache[name] = before
             with suppress(Unsupported):  # a weaker hypothesis is sound
-                cache[name] = conj((before, self.model.encode(self.predicates[name], after).holds))
+                holds = self.model.encode(self.predicates[name], after).holds
+                cache[name] = conj((before, disj((neg(self._applies(name, after)), holds))))
         return cache[name]
+
+    def _applies(self, name: str, successor: Record) -> Formula:
+        """Return the condition under which a conjunct is claimed. A lemma may fail once a counter has overflowed."""
+        m, conditions = self.model.machine, []
+        for field, type_ in self.model.program.state.fields if self.predicates[name].kind == "lemma" else ():
+            if isinstance(type_, IntType) and successor[field] is not self.model.state[field]:
+                with suppress(Unsupported):
+                    conditions.append(within(m, type_, successor[field], m.free.unread))
+        return conj(conditions)
 
     def holds_in_state(self, name: str) -> Claim:
         """Return the claim that the pre-state satisfies a conjunct."""
@@ -184,7 +196,10 @@ class Claims:
             encoded = self.model.encode(predicate, step.successor)
             if encoded != self.pre_state[name]:
                 yield from _split_claim(
-                    name, action, step.taken, _new_violation(encoded, self.pre_state[name])
+                    name,
+                    action,
+                    conj((step.taken, self._applies(name, step.successor))),
+                    _new_violation(encoded, self.pre_state[name]),
                 )
 
     def _boundary_raises(self, transition: Steps) -> Iterator[Claim]:

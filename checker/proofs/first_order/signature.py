@@ -150,7 +150,17 @@ class Signature:
         family = self.quorums[membership]
         intersect, least = self.quorum_sizes.intersect(family, family), self.quorum_sizes.min_size(family)
         axioms = [self._intersection_axiom(membership, membership)] if intersect else []
+        if family == QuorumFamily(family.members):
+            axioms.append(self._two_members_axiom(membership))
         return [*axioms, *([self._size_axiom(membership, least)] if least > intersect else [])]
+
+    def _two_members_axiom(self, membership: Symbol) -> Formula:
+        """Return the axiom that a majority has two members if its sort has: a node's own vote is not enough."""
+        members, quorums = membership.arguments
+        quorum, first, second, other = fresh(quorums), fresh(members), fresh(members), fresh(members)
+        enough = disj((neg(same(first, second)), forall((other,), same(other, first))))
+        inside = [holds(membership, member, quorum) for member in (first, second)]
+        return forall((quorum,), exists((first, second), conj((*inside, enough))))
 
     def _intersection_axiom(self, membership: Symbol, other: Symbol) -> Formula:
         """Return the quorum intersection axiom. The caller must have proved that the sizes add up to more

@@ -66,6 +66,7 @@ class _Combination:
             for factor, part in zip(factors, sums, strict=True)
         ]
         self._sorts = sums[0].sorts
+        self._is_count = list(factors) == [1] and sums[0].is_count and size is None
         self._constant = 0 if size is None else -1
         self.parameters = [variable for _, _, given in self._parts for variable in given]
         totals = [(factor, Apply(part.total, given)) for factor, part, given in self._parts]
@@ -90,7 +91,7 @@ class _Combination:
     def _support(self, points: Sequence[Point]) -> Formula:
         """Either the addends at these distinct points make up the total, or there is one more that is not zero."""
         if len(points) > MAX_CHANGED:
-            return TRUE
+            return at_most(linear((), len(points)), self.total) if self._is_count else TRUE
         point = tuple(map(fresh, self._sorts))
         is_new = [neg(conj(map(same, point, other))) for other in points]
         is_another = conj((*is_new, neg(same(self.at(point), ZERO))))
