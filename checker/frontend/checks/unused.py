@@ -323,6 +323,10 @@ def _is_mentioned_again(cls: type[Any], name: str) -> bool:
     return not all(texts) or sum(len(re.findall(rf"\b{name}\b", text)) for text in texts) > 1
 
 
+def _is_base_of(written: Any, actual: Any) -> bool:
+    return written == actual or (isinstance(actual, type) and written in actual.__mro__)
+
+
 def _check_state_annotations(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Report parameters that are annotated with the model's state class, but with different type arguments."""
     state_type = next(iter(type_arguments(cls, Model).values()), None)
@@ -334,7 +338,7 @@ def _check_state_annotations(cls: type[Any], state: type[Any], marked: Marked) -
         for parameter, hint in method_hints(cls, function).items():
             if parameter == "return" or get_origin(hint) is not state or hint == state_type:
                 continue
-            if Any not in get_args(hint):
+            if Any not in get_args(hint) and not all(map(_is_base_of, get_args(hint), get_args(state_type))):
                 yield note(
                     "unused/type-arguments",
                     f"`{parameter}` of `{name}` is annotated as a different `{state.__name__}` than that of "

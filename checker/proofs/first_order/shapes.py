@@ -425,6 +425,11 @@ ADDEND = Variable("addend", INTEGER)
 
 def sum_over(m: Evaluator, addends: Sequence[tuple[MemberGenerator, Number]]) -> Number:
     """Return the sum of one addend for each distinct member that the generators describe."""
+    match addends:
+        case [(MemberGenerator((x,), condition, value), Number(((test, term, _),)) as addend)] if (
+            condition == test == TRUE and value == member(x) and (term is None or x not in term.free)
+        ):  # the same addend for every member of a sort
+            return numbers.product(_size(m, x.sort), addend)
     graphs: dict[tuple[Label, tuple[Variable, ...]], list[Formula]] = {}
     for generator, addend in addends:
         is_addend = disj(conj((c.condition, same(ADDEND, *c.terms))) for c in decompose(m, addend))

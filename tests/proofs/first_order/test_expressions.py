@@ -144,6 +144,7 @@ EXACT = (
     "len(s.up | {s.me}) == s.round",
     "sum(s.small for n in s.up | {s.me}) > 3",
     "3 * len(s.up) > 2 * self.nodes",
+    "sum(s.round for n in self.every(Node)) == 2 * self.nodes",
     # Almost a majority.
     "2 * (len(s.up) + 1) > self.nodes",
     "2 * len(s.up) >= self.nodes",
