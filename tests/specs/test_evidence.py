@@ -6,6 +6,7 @@ import re
 import pytest
 
 from checker import check
+from checker.frontend.declarations import declare
 from checker.lang import frozen
 from checker.library.discovery import find
 from impl.services.registry import SERVICES
@@ -59,11 +60,15 @@ BASES = PROVES | {entry["subclass"]: spec for spec, entry in REFINEMENTS.items()
 def test_auxiliary_subclass_overrides_no_rule(spec):
     """Otherwise its proof or refinement would be about other code than runs."""
     base, subclass = find(BASES[spec]), find(spec)
-    assert issubclass(subclass, base)
+    # The proof of Raft has other lemmas than `raft`, so it shares the rules and properties without deriving from it.
+    assert issubclass(subclass, base) or spec == "raft-any-size"
+    assert all(
+        hasattr(subclass, prop.name) for prop in declare(base()).properties if prop.kind != "sometimes"
+    )
     overridden = {
         name
         for name, method in inspect.getmembers(base, inspect.isfunction)
-        if not name.startswith("__") and getattr(subclass, name) is not method
+        if not name.startswith("__") and getattr(subclass, name, method) is not method
     }
     assert overridden <= {"begin_history", "remember", "record"}
 

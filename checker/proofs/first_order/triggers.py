@@ -57,7 +57,7 @@ def ground_terms(formula: Formula) -> list[Atom]:
         and term.symbol.name != _WITNESS
         and not meaning(term.symbol)
     ]
-    return [is_known(term) for term in (*sort_variables(formula.free), *dict.fromkeys(terms))]
+    return [*map(is_known, sort_variables(formula.free)), *map(is_known, dict.fromkeys(terms))]
 
 
 @lru_cache(CACHE_SIZE)
