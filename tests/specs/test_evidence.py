@@ -62,9 +62,8 @@ def test_auxiliary_subclass_overrides_no_rule(spec):
     base, subclass = find(BASES[spec]), find(spec)
     # The proof of Raft has other lemmas than `raft`, so it shares the rules and properties without deriving from it.
     assert issubclass(subclass, base) or spec == "raft-any-size"
-    assert all(
-        hasattr(subclass, prop.name) for prop in declare(base()).properties if prop.kind != "sometimes"
-    )
+    safety = {prop.name for prop in declare(base()).properties if prop.kind != "sometimes"}
+    assert safety <= {prop.name for prop in declare(subclass()).properties}
     overridden = {
         name
         for name, method in inspect.getmembers(base, inspect.isfunction)

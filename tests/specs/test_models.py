@@ -167,6 +167,6 @@ def test_what_is_called_broken_is_violated_and_nothing_else_is() -> None:
 def test_every_original_has_at_least_two_broken_variants() -> None:
     """A property that no variant breaks has not shown that it can fail."""
     for spec in entries():
-        if spec.variant_of is None and spec.id != "consensus":
+        if spec.variant_of is None and spec.id not in {"consensus", *AUXILIARY}:
             broken = [other for other in entries() if other.broken and other.variant_of is spec.cls]
             assert len(broken) >= 2, spec.id

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import inspect
 import sys
 from contextlib import suppress
 from typing import Annotated, Any, get_origin
@@ -85,7 +84,7 @@ class Scope:
     @staticmethod
     def takes_fields(record: RecordType) -> bool:
         """True if the constructor of a record takes its fields as positional arguments."""
-        parameters = inspect.signature(python_class(record.cls)).parameters.values()
+        parameters = signature(python_class(record.cls)).parameters.values()
         positional = [each.name for each in parameters if each.kind is each.POSITIONAL_OR_KEYWORD]
         return positional == [name for name, _ in record.fields]
 
