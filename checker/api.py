@@ -6,6 +6,7 @@ assert check(Raft(nodes=3)).holds
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Collection, Sequence
 from functools import cache
 from pathlib import Path
@@ -196,7 +197,6 @@ def simulate(
 
 
 @with_watchdog
-@restart_if_outgrown
 def prove(
     model: Model[Any],
     *,
@@ -242,41 +242,50 @@ def prove(
     from checker.temporal.refinement.step_property import prepare_refinements
 
     _validate_proof_arguments(method, depth, seed, timeout_s, query_timeout_s)
-    declaration = declare(model)
-    lints = lint_warnings(declaration)
-    _reject_order_dependence(declaration)
-    if not (any_size and isinstance(model, Cluster)):
-        _widen_for_proof(
-            declaration, Budget(WIDENING_STATES, timeout_s=timeout_s), stopped, any_size=any_size
-        )
-    selection = only_safety(
-        select(declaration, properties, deadlock),
-        properties,
-        "a proof covers only safety; use `quorate check`",
-    )
+    began = time.monotonic()  # widening a guessed type counts towards the timeout
 
-    refined = prepare_refinements(declaration, selection.refinements)
-    request = ProofRequest(
-        declaration=refined.declaration,
-        selected=(*selection.properties, *refined.added),
-        deadlock=selection.deadlock,
-        all_lemmas=properties is None,
-        spec=name or identify(type(model)),
-        plan=Plan(method, depth, find_lemmas),
-        search=CheckOptions(
-            budget=Budget(memory_gib=memory_gib), keep_going=True, name=name, stopped=stopped
-        ),
-        emit=emit,
-        recheck=recheck,
-        refined=refined,
-    )
-    session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped)
-    if isinstance(model, Cluster):
-        result = prove_cluster(request, session, any_size=any_size)
-    else:
-        result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
-    result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
-    return _remember(flag_unexpected_pass(result, declaration))
+    @restart_if_outgrown
+    def attempt() -> Result:
+        session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped, began)
+        declaration = declare(model)
+        lints = lint_warnings(declaration)
+        _reject_order_dependence(declaration)
+        if not (any_size and isinstance(model, Cluster)):
+            _widen_for_proof(
+                declaration,
+                Budget(WIDENING_STATES, timeout_s=session.seconds_left()),
+                stopped,
+                any_size=any_size,
+            )
+        selection = only_safety(
+            select(declaration, properties, deadlock),
+            properties,
+            "a proof covers only safety; use `quorate check`",
+        )
+
+        refined = prepare_refinements(declaration, selection.refinements)
+        request = ProofRequest(
+            declaration=refined.declaration,
+            selected=(*selection.properties, *refined.added),
+            deadlock=selection.deadlock,
+            all_lemmas=properties is None,
+            spec=name or identify(type(model)),
+            plan=Plan(method, depth, find_lemmas),
+            search=CheckOptions(
+                budget=Budget(memory_gib=memory_gib), keep_going=True, name=name, stopped=stopped
+            ),
+            emit=emit,
+            recheck=recheck,
+            refined=refined,
+        )
+        if isinstance(model, Cluster):
+            result = prove_cluster(request, session, any_size=any_size)
+        else:
+            result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
+        result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
+        return _remember(flag_unexpected_pass(result, declaration))
+
+    return attempt()
 
 
 def _validate_proof_arguments(

@@ -134,6 +134,7 @@ def _check(
         warnings=(*warnings, *explored.warnings, *limits, *warn_of_unreached(guards, explored.exploration)),
         not_native=explored.not_native,
         sorts=explored.sorts,
+        advice=options.advice,
     )
 
 

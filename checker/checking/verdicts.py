@@ -70,6 +70,7 @@ def build_result(
     warnings: Iterable[Diagnostic] = (),
     not_native: str | None = None,
     sorts: tuple[tuple[str, int], ...] = (),
+    advice: bool = True,
 ) -> Result:
     """Build the result of a search, with one verdict for each selected property.
 
@@ -112,7 +113,7 @@ def build_result(
         symmetry=SymmetryUsed(sorts, exploration.samples) if sorts else None,
         workers=exploration.workers,
         compaction=exploration.compaction,
-        unfinished=decider.unfinished(results, symmetry=bool(sorts)),
+        unfinished=decider.unfinished(results, symmetry=bool(sorts)) if advice else None,
         places=places,
         abandoned=exploration.abandoned,
         cluster=measure_cluster(declaration),

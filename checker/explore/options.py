@@ -48,7 +48,8 @@ class CheckOptions:
     """How to check a model; `checker.api.check` documents each option. Raises CallError for invalid options.
 
     With `walks`, the search is a simulation. `cut_loops` enables the warning that a bound may hide a liveness violation.
-    Without `hangs`, only a state without successors is a deadlock.
+    Without `hangs`, only a state without successors is a deadlock. Without `advice`, a search that runs out of budget
+    does not look for cheaper constants, which takes a new declaration for each.
     """
 
     properties: Sequence[str] | None = None
@@ -71,6 +72,7 @@ class CheckOptions:
     walks: Walks | None = None
     cut_loops: bool = True
     hangs: bool = True
+    advice: bool = True
     unbounded_network: bool = False
     any_crashes: bool = False
 

@@ -50,4 +50,4 @@ def search_reachable_states(
     any result.
     """
     budget = evolve(options.budget, timeout_s=timeout_s)
-    return run_check(model, evolve(options, properties=names, budget=budget, stopped=stopped))
+    return run_check(model, evolve(options, properties=names, budget=budget, stopped=stopped, advice=False))
