@@ -135,9 +135,9 @@ class _Summary:
         )
         earlier = nodes.Slice(self.domain, None, index, type=self.domain.type)
         so_far = build.let(self.domain.name, earlier, self._whole_loop())
-        return build.let(
-            index.name, first, self._with_accumulators(so_far, build.let(fold.name, item, fold.body))
-        )
+        # The exit was found on the initial accumulators, and an earlier iteration may have changed what it tests.
+        last = build.let(fold.name, item, _provided(exits, fold.body))
+        return build.let(index.name, first, self._with_accumulators(so_far, last))
 
     def _with_accumulators(self, values: Expr, body: Expr) -> Expr:
         whole = _fresh(values.type)

@@ -20,6 +20,7 @@ from checker.proofs.first_order.logic import (
     forall,
     iff,
     implies,
+    neg,
     same,
 )
 from checker.proofs.first_order.shapes import as_number, every, generators_of, length_of, require_same_keys
@@ -239,6 +240,8 @@ def _select_table(m: Evaluator, choices: Sequence[Choice]) -> Value:
     tables = [(condition, cast(Table, value)) for condition, value in choices]
     for _, table in tables[1:]:
         require_same_keys(m, tables[0][1].key, table.key)
+    # Outside its guards, no condition may hold. A dict would then lack no key, and so be infinite.
+    tables[-1] = neg(disj(condition for condition, _ in tables[:-1])), tables[-1][1]
     return Table(
         tables[0][1].key, lambda key: select(m, [(condition, table.at(key)) for condition, table in tables])
     )

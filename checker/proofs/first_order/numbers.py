@@ -103,7 +103,9 @@ def is_natural(signature: Signature, value: Number) -> Formula:
 
 def is_between(signature: Signature, low: Number, value: Number, high: Number) -> Formula:
     """Return the formula `low <= value < high`."""
-    return conj((less_equal(signature, low, value), neg(less_equal(signature, high, value))))
+    # Outside its guards, no case of `high` may apply. The range must be finite even there, or it has no maximum.
+    is_below = _by_cases(signature, high, value, lambda *case: neg(_less_equal(*case)))
+    return conj((less_equal(signature, low, value), is_below))
 
 
 def between(signature: Signature, low: Number, high: Number) -> MemberGenerator:

@@ -669,6 +669,20 @@ class FirstEndRaises(EndRaises):
         return True
 
 
+@frozen
+class CancelledExit(Members):
+    """The second iteration would leave the loop, but for the first."""
+
+    @always
+    def claim(self, s: Up) -> bool:
+        seen = frozenset({9})
+        for entry in ((0, False), (0, True), (1, True))[: 3 if len(s.up) > 2 else 2]:
+            if entry[1] and entry[0] not in seen:
+                return False
+            seen = seen | {entry[0]}
+        return True
+
+
 FALSE_WITH: tuple[tuple[type[Any], dict[str, int]], ...] = (
     (BeginsBeyond, {"nodes": 3}),
     (StepsBeyond, {"nodes": 3}),
@@ -696,5 +710,6 @@ FALSE_WITH: tuple[tuple[type[Any], dict[str, int]], ...] = (
     (PicksLevels, {"top": 4}),
     (AbstractSizeStays, {"nodes": 3}),
     (FirstEndRaises, {"nodes": 3}),
+    (CancelledExit, {"members": 3}),
 )
 """With these constants the claim is false, or something raises."""
