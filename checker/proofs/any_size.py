@@ -29,7 +29,7 @@ from checker.lang.errors import InternalError
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
-from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, program_of, proof_of
+from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, never_taken, program_of, proof_of
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
@@ -230,7 +230,19 @@ class _AnySize:
         notes = self._run_cross_check(
             [prop.name for prop in results if prop.verdict.evidence is Evidence.PROVED_ANY]
         )
-        return evolve(self._build_result(results, induction), notes=(*self.small.notes, *notes))
+        warnings = self._never_taken()
+        return evolve(
+            self._build_result(results, induction),
+            notes=(*warnings, *self.small.notes, *notes),
+            warnings=(*self.small.warnings, *warnings),
+        )
+
+    def _never_taken(self) -> tuple[Diagnostic, ...]:
+        """Warn about disabled actions, if the finite-instance prover could not look for them."""
+        if not self.attempt.is_too_large or self.attempt.idle or not self._proves(self.induction):
+            return ()
+        disabled = InductionProver(self.claims, self.session).find_disabled_actions(self.induction)
+        return never_taken(disabled, self.request.declaration)
 
     def _instances(self) -> Iterator[SmallInstance]:
         """Yield the instances to try for a violation. If the model's own is too large for Z3, so are larger ones."""

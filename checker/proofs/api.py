@@ -189,12 +189,12 @@ def _notes(request: ProofRequest, attempt: Attempt, second: RecheckResults | Non
         yield Diagnostic(NoteCode.SOLVER_MEMORY_UNLIMITED, text)
 
 
-def _warnings(attempt: Attempt, declaration: Declaration) -> tuple[Diagnostic, ...]:
-    """Return the reasons why a proof may be weaker than it appears."""
-    if not (names := format_missed(attempt.idle, declaration)):
-        return attempt.warnings
+def never_taken(actions: tuple[str, ...], declaration: Declaration) -> tuple[Diagnostic, ...]:
+    """Return the warning, if any, about the actions that an invariant disables."""
+    if not (names := format_missed(actions, declaration)):
+        return ()
     text = f"never taken: {names}. No state of the invariant enables it, so the proof says nothing about its effects."
-    return (*attempt.warnings, Diagnostic(WarningCode.ACTION_NOT_TAKEN, text))
+    return (Diagnostic(WarningCode.ACTION_NOT_TAKEN, text),)
 
 
 def _apply_initial_violation(
@@ -229,7 +229,10 @@ def _result(
         )
         failures = tuple(map(request.refined.add_abstract_trace, failures))
     places = places_of(declaration, (prop.name for prop in results))
-    warnings = locate((*declaration_warnings(declaration), *_warnings(attempt, declaration)), places)
+    warnings = locate(
+        (*declaration_warnings(declaration), *attempt.warnings, *never_taken(attempt.idle, declaration)),
+        places,
+    )
     first = f"Z3 {version()}"
     proof = Proof(
         method=attempt.method,

@@ -1,7 +1,7 @@
 """Vacuity check: some initial state must lie within the boundary, and should have a successor.
 
 Every property holds trivially in a model without behaviours, so this check runs in CPython before any proof.
-Errors in the spec are left to the proof methods, which report their location.
+Other errors in the spec are left to the proof methods, which report their location.
 """
 
 from __future__ import annotations
@@ -49,7 +49,9 @@ def check_vacuity(declaration: Declaration, session: Session) -> Vacuity:
                 inside += 1
                 if inside > MAX_INITIAL_STATES or _has_successor(system, state):
                     return Vacuity()
-    except SpecError:
+    except SpecError as error:
+        if error.problem.code == "model/no-initial-state":  # induction would succeed
+            raise
         return Vacuity()
     except OutOfBudget as exhausted:
         return Vacuity(empty="" if inside else exhausted.reason)

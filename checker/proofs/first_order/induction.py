@@ -315,6 +315,20 @@ class InductionProver:
                 conditions.append(Condition(claim, hypotheses, boundary))
         return conditions
 
+    def find_disabled_actions(self, result: InductionResult) -> tuple[str, ...]:
+        """Return the actions that a brief attempt shows to be disabled in every state of the invariant."""
+
+        def is_impossible(action: str, taken: Formula) -> bool:
+            strongest = self._conditions(result, Claim("taken", action, taken), guess=result.invariant)[:1]
+            (answer,) = self._prove_each([strongest], [Effort("triggers", SHORT)])
+            return isinstance(answer, ClaimProof)
+
+        return tuple(
+            action
+            for action in self.claims.actions
+            if all(is_impossible(action, step.taken) for step in self.claims.steps(action).steps)
+        )
+
     def record_exceeded_bounds(self, result: InductionResult) -> None:
         """Record the bounds that initial states and actions are not proved to stay within."""
         exceeded: dict[str, None] = {}

@@ -8,7 +8,8 @@ from typing import Any
 import pytest
 
 from checker.api import check, prove
-from checker.lang import Model, Size, action, always, frozen, initial
+from checker.diagnostics import WarningCode
+from checker.lang import Model, Size, action, always, frozen, initial, lemma
 from checker.lang.errors import SpecError
 from checker.result.result import Evidence, Result
 from tests.proofs.first_order.small_truths import FALSE_WITH, Node, Up
@@ -69,3 +70,47 @@ def test_a_property_with_the_name_of_a_claim_is_refused(any_size: bool) -> None:
     with pytest.raises(SpecError) as caught:
         prove(Taken(), any_size=any_size)
     assert caught.value.problem.code == "prove/reserved-name"
+
+
+@frozen
+class Count:
+    """A plain integer."""
+
+    value: int
+
+
+@frozen
+class Unbounded(Model[Count]):
+    """With a lemma and a plain integer, the proof skips the finite instance."""
+
+    can_start: bool = True
+
+    @initial
+    def begins(self) -> Count | None:
+        return Count(0) if self.can_start else None
+
+    @action
+    def sets(self, s: Count) -> Count:
+        return Count(1)
+
+    @action
+    def repairs(self, s: Count) -> Count | None:
+        return Count(0) if s.value < 0 else None
+
+    @lemma
+    def is_bit(self, s: Count) -> bool:
+        return 0 <= s.value <= 1
+
+    @always
+    def claim(self, s: Count) -> bool:
+        return s.value >= 0
+
+
+@pytest.mark.slow
+def test_vacuity_is_reported_without_a_finite_instance() -> None:
+    (warning,) = prove(Unbounded(), any_size=True).warnings
+    assert warning.code is WarningCode.ACTION_NOT_TAKEN
+    assert "`repairs`" in str(warning)
+    with pytest.raises(SpecError) as caught:
+        prove(Unbounded(can_start=False), any_size=True)
+    assert caught.value.problem.code == "model/no-initial-state"
