@@ -1,4 +1,4 @@
-/* initial start() (paxos.py:125) */
+/* initial start() (paxos.py:127) */
 static void start_2(Worker *worker)
 {
     State next;
@@ -22,7 +22,7 @@ static void start_2(Worker *worker)
     found_initial(worker, &next);
 }
 
-/* action phase1a(s: State, b: 0..1 (0 .. max_ballot)) (paxos.py:134):
+/* action phase1a(s: State, b: 0..1 (0 .. max_ballot)) (paxos.py:136):
  * The leader of ballot b asks all acceptors for a promise. */
 static void phase1a(Worker *worker, const State *s)
 {
@@ -34,7 +34,7 @@ static void phase1a(Worker *worker, const State *s)
     }
 }
 
-/* action phase1b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot)) (paxos.py:139):
+/* action phase1b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot)) (paxos.py:141):
  * An acceptor promises a higher ballot, and reports its last vote. */
 static void phase1b(Worker *worker, const State *s)
 {
@@ -56,7 +56,7 @@ static void phase1b(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.last_votes (paxos.py:146):
+/* Paxos.last_votes (paxos.py:148):
  * The highest votes that a quorum reports for ballot b; {None} if it reports none. */
 static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Set_Acceptor quorum)
 {
@@ -102,7 +102,7 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
     return members;
 }
 
-/* Paxos.may_propose (paxos.py:173):
+/* Paxos.may_propose (paxos.py:175):
  * True if v may be proposed when `last` is the highest vote reported. */
 static bool may_propose(Value v, const OneB_or_None *last)
 {
@@ -111,7 +111,7 @@ static bool may_propose(Value v, const OneB_or_None *last)
 }
 
 /* action phase2a(s: State, b: 0..1 (0 .. max_ballot), quorum: set of Acceptor, last: OneB |
- * None, v: Value) (paxos.py:160):
+ * None, v: Value) (paxos.py:162):
  * The leader of b proposes the value of the highest vote that a quorum reports, or any value if
  * none. */
 static void phase2a(Worker *worker, const State *s)
@@ -137,13 +137,13 @@ static void phase2a(Worker *worker, const State *s)
     }
 }
 
-/* Paxos.may_accept (paxos.py:190): True if an acceptor's promises let it vote in ballot b. */
+/* Paxos.may_accept (paxos.py:192): True if an acceptor's promises let it vote in ballot b. */
 static bool may_accept(const State *s, Acceptor a, int64_t b)
 {
     return s->max_bal.at[a] <= b;
 }
 
-/* action phase2b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot), v: Value) (paxos.py:178):
+/* action phase2b(s: State, a: Acceptor, b: 0..1 (0 .. max_ballot), v: Value) (paxos.py:180):
  * An acceptor votes for a proposal, unless it has promised not to. */
 static void phase2b(Worker *worker, const State *s)
 {
@@ -184,7 +184,7 @@ static uint64_t model_affected(const State *before, const State *after)
     return affected;
 }
 
-/* Paxos.chosen (paxos.py:194): The values for which some quorum voted in one ballot. */
+/* Paxos.chosen (paxos.py:196): The values for which some quorum voted in one ballot. */
 static Set_Value chosen_2(const State *s)
 {
     Set_Value members = empty_Set_Value();
@@ -215,13 +215,13 @@ static Set_Value chosen_2(const State *s)
     return members;
 }
 
-/* always agreement (paxos.py:212): At most one value is chosen. */
+/* always agreement (paxos.py:214): At most one value is chosen. */
 static bool agreement(const State *s)
 {
     return size_Set_Value(chosen_2(s)) <= 1;
 }
 
-/* always one_proposal_per_ballot (paxos.py:217): At most one value is proposed in a ballot. */
+/* always one_proposal_per_ballot (paxos.py:219): At most one value is proposed in a ballot. */
 static bool one_proposal_per_ballot(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -238,7 +238,7 @@ static bool one_proposal_per_ballot(const State *s)
     return true;
 }
 
-/* always only_proposals_get_votes (paxos.py:227):
+/* always only_proposals_get_votes (paxos.py:229):
  * Every vote is for the value proposed in its ballot. */
 static bool only_proposals_get_votes(const State *s)
 {
@@ -255,7 +255,7 @@ static bool only_proposals_get_votes(const State *s)
     return true;
 }
 
-/* always last_vote_is_remembered (paxos.py:232):
+/* always last_vote_is_remembered (paxos.py:234):
  * An acceptor's recorded last vote is the highest that it has cast. */
 static bool last_vote_is_remembered(const State *s)
 {
@@ -270,7 +270,7 @@ static bool last_vote_is_remembered(const State *s)
     return true;
 }
 
-/* lemma last_votes_lie_behind (paxos.py:242):
+/* lemma last_votes_lie_behind (paxos.py:244):
  * No acceptor has voted in a ballot above its `max_bal`. */
 static bool last_votes_lie_behind(const State *s)
 {
@@ -280,7 +280,7 @@ static bool last_votes_lie_behind(const State *s)
     return true;
 }
 
-/* lemma last_votes_were_cast (paxos.py:248):
+/* lemma last_votes_were_cast (paxos.py:250):
  * An acceptor has really cast the vote that it records as its last. */
 static bool last_votes_were_cast(const State *s)
 {
@@ -306,7 +306,7 @@ static bool last_votes_were_cast(const State *s)
     return true;
 }
 
-/* lemma promises_are_kept (paxos.py:259):
+/* lemma promises_are_kept (paxos.py:261):
  * An acceptor's `max_bal` is at least every ballot that it has promised. */
 static bool promises_are_kept(const State *s)
 {
@@ -319,7 +319,7 @@ static bool promises_are_kept(const State *s)
     return true;
 }
 
-/* lemma reported_votes_were_cast (paxos.py:265): Every vote that is reported has been cast. */
+/* lemma reported_votes_were_cast (paxos.py:267): Every vote that is reported has been cast. */
 static bool reported_votes_were_cast(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -347,14 +347,14 @@ static bool reported_votes_were_cast(const State *s)
     return true;
 }
 
-/* lemma reported_votes_are_earlier (paxos.py:275):
+/* lemma reported_votes_are_earlier (paxos.py:277):
  * Every reported vote was cast in a ballot below the one being promised. */
 static bool reported_votes_are_earlier(const State *s)
 {
     return !meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_BAL);
 }
 
-/* Paxos.voted_in (paxos.py:309) */
+/* Paxos.voted_in (paxos.py:311) */
 static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
 {
     for (int v = 0; v < 2; v++) {
@@ -368,7 +368,7 @@ static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
     return false;
 }
 
-/* lemma reports_leave_no_vote_out (paxos.py:282):
+/* lemma reports_leave_no_vote_out (paxos.py:284):
  * An acceptor has cast no vote between the one it reports and the ballot it promises. */
 static bool reports_leave_no_vote_out(const State *s)
 {
@@ -386,7 +386,7 @@ static bool reports_leave_no_vote_out(const State *s)
     return true;
 }
 
-/* Paxos.shown_safe (paxos.py:299):
+/* Paxos.shown_safe (paxos.py:301):
  * True if a quorum has reached ballot b, and its last vote below b, if any, was for v. */
 static bool shown_safe(Worker *worker, const State *s, int64_t b, Value v)
 {
@@ -443,7 +443,7 @@ static bool shown_safe(Worker *worker, const State *s, int64_t b, Value v)
     return false;
 }
 
-/* lemma proposals_are_safe (paxos.py:293):
+/* lemma proposals_are_safe (paxos.py:295):
  * For every proposal, a quorum's votes show that no earlier ballot chooses another value. */
 static bool proposals_are_safe(const State *s)
 {
@@ -457,7 +457,7 @@ static bool proposals_are_safe(const State *s)
     return true;
 }
 
-/* lemma no_quorum_chooses_another (paxos.py:313):
+/* lemma no_quorum_chooses_another (paxos.py:315):
  * For every proposal, each quorum has a member that blocks other values in each earlier ballot. */
 static bool no_quorum_chooses_another(const State *s)
 {
@@ -491,20 +491,20 @@ static bool no_quorum_chooses_another(const State *s)
     return true;
 }
 
-/* sometimes something_is_chosen (paxos.py:328) */
+/* sometimes something_is_chosen (paxos.py:330) */
 static bool something_is_chosen(const State *s)
 {
     return 0 < size_Set_Value(chosen_2(s));
 }
 
-/* sometimes a_vote_is_reported (paxos.py:332):
+/* sometimes a_vote_is_reported (paxos.py:334):
  * A later ballot learns of an earlier vote: the case that makes Paxos more than voting. */
 static bool a_vote_is_reported(const State *s)
 {
     return meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_2);
 }
 
-/* final no_ballot_is_left (paxos.py:207):
+/* final no_ballot_is_left (paxos.py:209):
  * All ballots of this bounded model are used up, and messages can only be repeated. */
 static bool no_ballot_is_left(const State *s)
 {
