@@ -145,6 +145,10 @@ def classify_failure(failure: InductionFailure, searched: Result) -> InductionFa
     checked = next((prop for prop in searched.properties if prop.name == failure.conjunct), None)
     if checked is not None and checked.verdict.evidence is Evidence.VIOLATED and checked.trace:
         return _use_real_trace(failure, checked)
+    if failure.has_other_constants:
+        return evolve(
+            failure, explanation="That instance was not searched: run `quorate check` with its constants"
+        )
     if searched.stopped is not None:
         why = f"The search of the reachable states did not finish: {searched.stopped}"
         return evolve(failure, explanation=why)

@@ -90,7 +90,11 @@ def _unknown(result: Result, proof: Proof) -> str | None:
     about = undecided or "undecided properties"
     reasons = [result.stopped, *(each.reason for each in proof.obligations if each.outcome == "unknown")]
     more = more_of(reasons)
-    other = "add a `@lemma`, or try another `--seed`" if proof.any_size else "try smaller constants"
+    other = (
+        "add a `@lemma`, try another `--seed`, or run `quorate check` with larger constants, where it may be false"
+        if proof.any_size
+        else "try smaller constants"
+    )
     return f"{about}: allow {more}; or {other}." if more else f"{about}: {other}."
 
 

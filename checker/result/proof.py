@@ -59,7 +59,7 @@ class InductionFailure:
     says whether the first state is reachable (None if unknown), and `explanation` says what that implies.
     `differing` counts the fields in which the first state differs from the initial state. If `minimal` is
     true, no CTI for this conjunct and action differs in fewer. If `resists_search` is true, the lemma search
-    found no lemma that excludes the first state.
+    found no lemma that excludes the first state; it may have moved to an instance that `has_other_constants`.
     """
 
     conjunct: str
@@ -71,6 +71,7 @@ class InductionFailure:
     differing: int = 0
     minimal: bool = False
     resists_search: bool = False
+    has_other_constants: bool = False
 
 
 @frozen

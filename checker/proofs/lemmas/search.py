@@ -324,4 +324,10 @@ class LemmaFinder(ExitStack):
                     builder = CounterexampleBuilder(instance.declaration, instance.theory, self._session)
                     failure = builder.build(learner.consecution.as_failure(goal, learner.unexcluded[goal]))
                     why = (*failure.why, f"in the instance{constants}") if constants else failure.why
-                    yield evolve(failure, why=why, minimal=False, resists_search=True)
+                    yield evolve(
+                        failure,
+                        why=why,
+                        minimal=False,
+                        resists_search=True,
+                        has_other_constants=bool(constants),
+                    )
