@@ -77,17 +77,15 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         claims, free = claims_of(request)
         if request.declaration.lemmas and is_capped(request.declaration.state):
             # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
-            plan = evolve(ONE_SIZE, inferred=LemmaSearch(), is_advisory=True, max_gates=0)
-            small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
-            direct = _AnySize(request, session, claims, free, small, attempt)
-            if _has_violation(small) or not direct.undecided or session.out_of_budget():
+            direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
+            if direct.is_settled:
                 return direct.result()
         if not request.plan.infers_lemmas:
             return _prove_with(LemmaSearch(), request, session, claims, free).result()
         first = None
         if request.declaration.lemmas:
             first = _prove_with(LemmaSearch(), request, session, claims, free)
-            if _has_violation(first.small) or not first.undecided or session.out_of_budget():
+            if first.is_settled:
                 return first.result()
         search = _search_lemmas(request, session, free)
         if first is not None and not search.found and not search.failures:
@@ -122,12 +120,18 @@ def _search_lemmas(request: ProofRequest, session: Session, free: FreeConstants)
 
 
 def _prove_with(
-    search: LemmaSearch, request: ProofRequest, session: Session, claims: Claims, free: FreeConstants
+    search: LemmaSearch,
+    request: ProofRequest,
+    session: Session,
+    claims: Claims,
+    free: FreeConstants,
+    *,
+    skips_circuit: bool = False,
 ) -> _AnySize:
     """Run the finite-instance prover with the inferred lemmas, and prepare the proof for any size."""
     plan = evolve(ONE_SIZE, inferred=search, is_advisory=not search.is_refuted)
     has_advised = search.is_narrowed and set(_goals(request)) <= set(search.proved)
-    if has_advised or (request.declaration.lemmas and _has_wide_sets(request.declaration)):
+    if skips_circuit or has_advised or (request.declaration.lemmas and _has_wide_sets(request.declaration)):
         plan = evolve(plan, max_gates=0)
     small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
     for lemma in search.found:
@@ -209,6 +213,11 @@ class _AnySize:
     def undecided(self) -> list[str]:
         """The properties that the first-order proof leaves open."""
         return [prop.name for prop in self.small.properties if self._is_open(prop, self.induction)]
+
+    @property
+    def is_settled(self) -> bool:
+        """True if another attempt could not improve on this one."""
+        return _has_violation(self.small) or not self.undecided or bool(self.session.out_of_budget())
 
     def result(self) -> Result:
         """Return the result for all sizes, or the result for an instance that violates a property."""

@@ -7,7 +7,7 @@ is zero at all but finitely many points. No finite list of axioms defines a sum,
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import combinations_with_replacement
+from itertools import combinations, combinations_with_replacement
 
 from attrs import frozen
 
@@ -108,9 +108,8 @@ def sum_axioms(sums: Sequence[Sum], sizes: Mapping[Sort, Term]) -> Iterator[Form
         group = [part for part in sums if part.sorts == sorts]
         for part in group:
             yield from _Combination([part], [1]).axioms()
-        for pair in combinations_with_replacement(group, 2):
-            if pair[0] is not pair[1]:
-                yield from _Combination(pair, [1, -1]).axioms()
+        for pair in combinations(group, 2):
+            yield from _Combination(pair, [1, -1]).axioms()
         if len(sorts) != 1 or (size := sizes.get(sorts[0])) is None:
             continue
         counts = [part for part in group if part.is_count]
