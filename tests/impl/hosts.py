@@ -103,9 +103,12 @@ class Hosts:
         """Ask a leader to write, and wait until all others that run have it as well: any of them can be elected then."""
         command = encode_command(op.Put(key, value), read_ms=0, clock=0)
         asked = asyncio.create_task(submit_and_wait(self.up[name], "", command))
-        while not (await asyncio.wait({asked}, timeout=0.05))[0] or not self._have_it_all(name):
+        while not (await asyncio.wait({asked}, timeout=0.05))[0]:
             self.fires(name, Timer.HEARTBEAT)
         await asked
+        while not self._have_it_all(name):
+            self.fires(name, Timer.HEARTBEAT)
+            await asyncio.sleep(0.01)  # without a pause, heartbeats fill the inbox during a slow write
 
     def _have_it_all(self, leader: str) -> bool:
         """Whether all that run have told the leader that its log is on their disks."""
