@@ -54,13 +54,15 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
     """
     _require_independent_constants(declaration.model, free)
     _require_written_keys(program)
+    _require_checked_expressions(declaration)
     other = _other_instance(declaration, free)
     share_guesses(declaration, other)
     other_program = compile_model(other)
+    comparison = _Comparison(free)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
         original, variant = getattr(program, part), getattr(other_program, part)
-        if _skeleton(original, free) != _skeleton(variant, free):
-            changed = _first_difference(original, variant, free)
+        if not comparison.matches(original, variant):
+            changed = comparison.first_difference(original, variant)
             at, name = getattr(changed, "at", None), getattr(changed, "title", getattr(changed, "name", part))
             is_helper = part == "functions" and lowering_of(declaration.model) is not None
             subject = (
@@ -75,6 +77,19 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
                 instead=INSTEAD,
                 at=at,
             )
+
+
+def _require_checked_expressions(declaration: Declaration) -> None:
+    """Raise SpecError if the program omits an expression that may raise. Only a replay of one instance evaluates it."""
+    lowering = lowering_of(declaration.model)
+    if lowering is not None and lowering.unchecked:
+        raise SpecError(
+            CODE,
+            "a proof for any size cannot tell whether this expression raises, or gives a valid delay",
+            why="It needs a float or another value that the state does not store, so only small instances evaluate it.",
+            instead="Compute it from integers, divide only by a constant, or log the operands instead.",
+            at=lowering.unchecked[0],
+        )
 
 
 def _require_written_keys(program: Program) -> None:
@@ -170,13 +185,6 @@ def _names(function: Any) -> set[str]:
     return {"__setattr__"} if code is None else {*names_in(code), *code.co_freevars}
 
 
-def _first_difference(original: Any, variant: Any, free: FreeConstants) -> Any:
-    if not isinstance(original, tuple):
-        return None
-    pairs = zip(original, variant, strict=False)
-    return next((a for a, b in pairs if _skeleton(a, free) != _skeleton(b, free)), None)
-
-
 def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaration:
     """Return the model with a different value for each free constant."""
     model = cast(Any, declaration.model)
@@ -201,16 +209,44 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
     )
 
 
-def _skeleton(value: Any, free: FreeConstants) -> Any:
-    """Return a comparable form of part of a program, without the sizes and bounds that depend on free constants."""
-    if isinstance(value, SortType):
-        return value.cls
-    if isinstance(value, tuple):
-        return tuple(_skeleton(part, free) for part in value)
-    if not attrs.has(type(value)):
-        return type(value), value
-    text = getattr(value, "text", "")
-    depends = any(name in free for name in identifiers_in(text))
-    ignored = (*IGNORED_FIELDS, *BOUNDS) if depends else IGNORED_FIELDS
-    fields = [field.name for field in attrs.fields(type(value)) if field.name not in ignored]
-    return (type(value), text if depends else "", *(_skeleton(getattr(value, name), free) for name in fields))
+@attrs.frozen
+class _Comparison:
+    """Compares parts of two programs, apart from the sizes and bounds that depend on free constants."""
+
+    free: FreeConstants
+    _known: dict[tuple[int, int], bool] = attrs.field(init=False, factory=dict)
+    """The results by the ids of two parts, which their programs keep alive. Most nodes share a few large types."""
+
+    def matches(self, left: Any, right: Any) -> bool:
+        """True if two parts are the same."""
+        key = id(left), id(right)
+        if key not in self._known:
+            self._known[key] = self._compare(left, right)
+        return self._known[key]
+
+    def first_difference(self, original: Any, variant: Any) -> Any:
+        """Return the first item of a tuple that differs in its variant, or None."""
+        pairs = zip(original, variant, strict=False) if isinstance(original, tuple) else ()
+        return next((a for a, b in pairs if not self.matches(a, b)), None)
+
+    def _compare(self, left: Any, right: Any) -> bool:
+        if isinstance(left, tuple) and isinstance(right, tuple):
+            return len(left) == len(right) and all(map(self.matches, left, right))
+        if type(left) is not type(right):
+            return False
+        if isinstance(left, SortType):
+            return left.cls is right.cls
+        if not attrs.has(type(left)):
+            return left is right or bool(left == right)
+        text = self._free_text(left)
+        ignored = (*IGNORED_FIELDS, *BOUNDS) if text else IGNORED_FIELDS
+        return text == self._free_text(right) and all(
+            self.matches(getattr(left, field.name), getattr(right, field.name))
+            for field in attrs.fields(type(left))
+            if field.name not in ignored
+        )
+
+    def _free_text(self, value: Any) -> str:
+        """Return the source text of a part if it mentions a free constant."""
+        text: str = getattr(value, "text", "")
+        return text if any(name in self.free for name in identifiers_in(text)) else ""
