@@ -28,6 +28,9 @@ from checker.proofs.first_order.logic import (
     substitute,
 )
 
+MAX_MATCHED = 14
+"""Maximum number of atoms in an existential that is matched, which takes exponential time. Five distinct members have 15."""
+
 
 def simplify(formulas: Iterable[Formula], kept: frozenset[Variable] = frozenset()) -> list[Formula]:
     """Return a simpler, equisatisfiable list of formulas.
@@ -105,7 +108,7 @@ def _is_implied(formula: Formula, atoms: frozenset[Formula]) -> bool:
     if isinstance(formula, Quantified) and not formula.every:
         variables, body = open_quantifier(formula)
         wanted = [conjunct for conjunct in parts(body) if isinstance(conjunct, Atom)]
-        return any(
+        return len(wanted) <= MAX_MATCHED and any(
             _is_implied(substitute(body, values), atoms)
             for values in _matches(wanted, atoms, frozenset(variables), {})
         )
