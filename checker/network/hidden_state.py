@@ -48,10 +48,11 @@ class Snapshot(Walker):
         return values
 
     def read_attribute(self, name: str, origin: Origin) -> None:
-        """Raise Unsupported for the one constant that the search ignores."""
+        """Raise Unsupported for the one constant that the search ignores. It also ignores `with_message`."""
         if name == "max_in_flight":
             raise Unsupported("its code reads `max_in_flight`")
-        super().read_attribute(name, origin)
+        if name != "with_message":
+            super().read_attribute(name, origin)
 
     def visit_reference(self, function: FunctionType, reference: Reference, origin: Origin) -> None:
         """Save a global variable, or one of an enclosing function."""

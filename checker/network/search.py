@@ -82,7 +82,8 @@ def search_cluster(
     """Search with symmetry over `sorts`, if it proves real. Raises Unsupported, and SpecError for an error in the spec."""
     require_conditions(system.declaration)
     skips_idle_steps, notes = True, list[Diagnostic]()
-    snapshot = Snapshot(type(system.model), [goal.function for goal in goals])
+    initial = [action.function for action in system.declaration.initial]
+    snapshot = Snapshot(type(system.model), [*(goal.function for goal in goals), *initial])
     while True:
         tables = ClusterTransitions(
             system, Permutations(sorts), any_crashes=settings.any_crashes, skips_idle_steps=skips_idle_steps

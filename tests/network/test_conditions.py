@@ -106,6 +106,11 @@ def test_timer_guard_that_reads_its_own_node(run, count, exit_code):
     assert_decided(run(write_spec(TICKS, guard, timeout, HOLDS)), exit_code)
 
 
+def test_restriction_may_read_the_bound(run):
+    body = "w if w.in_flight.total() == self.max_in_flight else super().with_message(w, packet)"
+    assert_decided(run(write_spec(write_method("with_message(self, w, packet)", body), HOLDS)), 0)
+
+
 def test_own_initial_state(run):
     world = "evolve(self.boots(frozenset()), in_flight=Bag([Packet(n, n, 3)]))"
     assert_decided(run(write_spec("@initial\n" + write_method("stale(self, n: Node)", world), HOLDS)), 1)
@@ -382,6 +387,11 @@ def write_receive(body):
             "all(v.nodes[n].count < 3 for n in w.nodes if v.nodes[n] is w.nodes[n])", "kept", worlds="vw"
         ),
         write_receive("(Local(message) if self.max_in_flight > 1 else node), ()"),
+        write_method("begin_history(self)", "frozenset({min(3, self.max_in_flight)})"),
+        "@initial\n"
+        + write_method(
+            "full(self)", "evolve(self.boots(frozenset()), history=frozenset({self.max_in_flight}))"
+        ),
         write_receive("CALLS.count += 1\nreturn node, ()"),
     ],
 )
