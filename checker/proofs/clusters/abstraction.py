@@ -13,6 +13,7 @@ from attrs import evolve, frozen
 
 from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.ir.program import Predicate, Program
+from checker.compiler.ir.typing import options
 from checker.frontend.declarations import STEPS, Action, Declaration, declare
 from checker.frontend.marks import UNMARKED, marked_methods, owner_of
 from checker.frontend.relaxed import marks_of_constants
@@ -29,7 +30,7 @@ from checker.lang.type_parts import all_parts
 from checker.lang.world import PROOF_FIELDS, World
 from checker.lang.wrappers import as_written
 from checker.network.conditions import Unsupported, parse_exactly, require_standard_environment
-from checker.proofs.clusters.dependence import OPAQUE, Uses, is_antitone
+from checker.proofs.clusters.dependence import OPAQUE, Uses, is_antitone, names_world, reads_only_members
 from checker.proofs.clusters.environment import PendingNetwork, SentNetwork, always_may_fire
 from checker.proofs.clusters.worlds import PendingWorld, SentWorld
 from checker.proofs.first_order.free_constants import identifiers_in
@@ -50,6 +51,8 @@ A prover skips such steps, but in the real cluster they may change the network o
 
 _ACTIONS = ("network_delivers", "timer_fires", "client_requests", "node_crashes", "node_restarts")
 _SUBSUMED = ("network_delivers_a_copy", "network_loses", "node_crashes_while_sending")
+_STEPS = ("initial", "action")
+_NAMES_WORLD = "it uses the class `World`, which the states of a proof do not have"
 _ORIGIN = "__quorate_cluster__"
 
 
@@ -86,8 +89,12 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
         for name, (_, role) in marked.items()
         if role.kind in ("sometimes", "final", "temporal", "fairness")
     }
-    removed = frozenset({*unused, *_bypassed_overrides(model)})
-    excluded: dict[str, str] = {}
+    excluded = {
+        name: _NAMES_WORLD
+        for name, (_, role) in marked.items()
+        if name not in unused and role.kind not in _STEPS and names_world(type(model), [name])
+    }
+    removed = frozenset({*unused, *excluded, *_bypassed_overrides(model)})
     while True:
         derived = declare(_derive(model, evolve(precision, counters=COUNTERS), removed))
         program, obstacles = _compile(derived)
@@ -105,6 +112,7 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     needed = {use for _, use in _uses_in_steps(derived, program)} | _constants_in_types(derived, removed)
     if "max_in_flight" in needed:
         raise Unsupported("one of its own types, or a model that it refines, depends on `max_in_flight`")
+    _require_all_events(declaration, derived, needed)
     needed.update(*(reads[name] for name in reads.keys() - removed - lemmas))
     counters = (
         precision.counters | _counters_in(needed) | {name for name in COUNTERS if getattr(model, name) == 0}
@@ -140,7 +148,8 @@ def with_many_messages(model: AnyCluster) -> AnyCluster:
 
 def may_drop_outputs(model: AnyCluster) -> bool:
     """True if a step may have a message or a reply among its effects that never reaches the state."""
-    return model.lossy or model.crashes > 0 or _is_overridden(type(model), "with_message")
+    has_faults = model.lossy or model.crashes > 0 or not model.restarts  # a node may start out down
+    return has_faults or _is_overridden(type(model), "with_message")
 
 
 # -- the derived class --
@@ -208,6 +217,8 @@ def _require_conditions(declaration: Declaration) -> None:
             raise Unsupported(f"`{name}` has its own condition")
     if _with_constants(cast(Any, cls), declaration.model) != declaration.model:
         raise Unsupported("its constructor changes the constants that it is given")
+    if names_world(cls, (name for name, (_, role) in marked.items() if role.kind in _STEPS)):
+        raise Unsupported(_NAMES_WORLD)
     if _is_overridden(cls, "first_sends"):
         raise Unsupported("`first_sends` is overridden")
     own = {*dir(PendingNetwork), *(f"_counts_{name}" for name in COUNTERS)} - set(dir(Cluster))
@@ -221,6 +232,28 @@ def _require_conditions(declaration: Declaration) -> None:
                     raise Unsupported(f"`{owner.__name__}.{name}` reads which messages are lost")
         if any(initial.parameters[0].name in parameter.arguments for parameter in initial.parameters):
             raise Unsupported(f"a parameter of `{initial.name}` depends on which messages are lost")
+
+
+def _require_all_events(declaration: Declaration, derived: Declaration, uses: Set[str]) -> None:
+    """Raise Unsupported if a node of the cluster can handle an event that the derived model does not offer."""
+    model = cast(AnyCluster, declaration.model)
+    # `network_loses` restarts a node even without the action `node_restarts`.
+    if model.lossy and model.restarts and model.crashes == 0 and uses & {"down=", "crashes="}:
+        raise Unsupported("a node starts out down and may restart, although `crashes` is 0")
+    own, offered = (
+        [
+            option
+            for action in actions
+            if action.name == name
+            for option in options(action.parameters[-1].type)
+        ]
+        for actions, name in (
+            (declaration.actions, "client_requests"),
+            (derived.actions, "unrestricted_client_requests"),
+        )
+    )
+    if offered and any(option not in offered for option in own):
+        raise Unsupported("`client_requests` has its own type for the command")
 
 
 def _only_passes_on(method: Any) -> bool:
@@ -334,6 +367,8 @@ def _why_excluded(model: AnyCluster, program: Program, uses: Uses, predicate: Pr
     for use in sorted(used & growing):
         if predicate.is_refinement or not is_antitone(program, predicate, growing):
             return f"it {_describe(use)}, and may become false when one of them is delivered or lost"
+    if not reads_only_members(program, predicate.body):
+        return "it uses `in_flight` other than in `for`, `in`, `len` or a test for emptiness"
     return ""
 
 

@@ -7,16 +7,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 from enum import Flag
+from typing import Any, get_origin
 
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.program import Function, Predicate, Program, Transition
 from checker.compiler.ir.traversal import iter_subexpressions, operands
 from checker.frontend.bytecode import nested_code
+from checker.frontend.walker import Origin, Walker
 from checker.lang import cluster
 from checker.lang.errors import Location
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType, SeqType, SetType
+from checker.lang.world import PROOF_FIELDS, World
 from checker.proofs.clusters import environment, worlds
 from checker.proofs.first_order.free_constants import identifiers_in
 
@@ -128,7 +131,67 @@ class Uses:
 
 
 def _is_links(function: Function) -> bool:
-    return _name(function) == "links" and function.at is not None and function.at.file == worlds.__file__
+    return _name(function) == "links" and _is_of_state(function)
+
+
+def _is_of_state(function: Function) -> bool:
+    return function.at is not None and function.at.file == worlds.__file__
+
+
+def reads_only_members(program: Program, body: Expr) -> bool:
+    """True if code only iterates over the network, takes its length, or looks a packet up in it.
+
+    The real network is a bag and the abstract one a set. The compiler may decide any other use from the type, as in
+    `w.in_flight != Bag()`, and then the code does not show the dependence.
+    """
+
+    def is_network(node: Expr) -> bool:
+        if isinstance(node, nodes.Call):
+            callee = program.function(node.function)
+            return _name(callee) == "in_flight" and _is_of_state(callee)
+        is_field = isinstance(node, nodes.Field) and node.name in PROOF_FIELDS
+        return is_field and getattr(next(operands(node)).type, "cls", None) is program.state.cls
+
+    bodies, called = [body], set()
+    for each in bodies:
+        parts = list(iter_subexpressions(each))
+        collections = [collection for part in parts for collection in _list_collections(part)]
+        if sum(map(is_network, parts)) > sum(map(is_network, collections)):
+            return False
+        for part in parts:
+            if isinstance(part, nodes.Call) and part.function not in called and not is_network(part):
+                called.add(part.function)
+                bodies.append(program.function(part.function).body)
+    return True
+
+
+def _list_collections(node: Expr) -> list[Expr]:
+    """Return the operands of which a node reads only the distinct members."""
+    match node:
+        case nodes.Length(collection) | nodes.Member(_, collection) | nodes.Fold(domain=collection):
+            return [collection]
+        case nodes.Subset(left, right):
+            return [left, right]
+    return [clause.domain for clause in getattr(node, "qualifiers", ()) if isinstance(clause, nodes.For)]
+
+
+def names_world(cls: type[Any], methods: Iterable[str]) -> bool:
+    """True if the methods may use the class `World`, as `case World()` does. An abstract state is no instance of it."""
+    finder = _WorldFinder()
+    finder.add_class(cls)
+    for name in methods:
+        finder.read_attribute(name, Origin())
+    finder.run()
+    return finder.is_found
+
+
+class _WorldFinder(Walker):
+    is_found = False
+
+    def visit(self, value: Any, origin: Origin) -> None:
+        self.is_found |= value is World
+        if get_origin(value) is not World:  # an alias can only be an annotation
+            super().visit(value, origin)
 
 
 class Trend(Flag):

@@ -26,6 +26,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.network_lemmas import proof_fields_in
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
+from checker.lang.plain import is_capped
 from checker.network.conditions import Unsupported
 from checker.proofs.any_size import proof_for_any_size
 from checker.proofs.api import ProofRequest, proof_of
@@ -353,16 +354,22 @@ class _ClusterProver:
     def _report(self, best: tuple[Abstraction, Result] | None) -> Result:
         request = self._request
         decided = {} if best is None else {prop.name: prop for prop in self._carry_over(*best)}
+        unconfirmed = {}
+        if best is not None and self._assumes_own_guess(*best):
+            real = {*self._goals, *names_of(request.declaration)}
+            unconfirmed = {name: decided.pop(name) for name in [*decided] if name in real and decided[name]}
         names = [
             prop.name
             for prop in request.selected
             if prop.kind == "sometimes" or not (self._any_size or decided.get(prop.name))
         ]
+        names += [name for name in unconfirmed if name not in names]
         options = evolve(request.search, temporal=False)
         searched = search_in_session(
             self._model, names + [DEADLOCK] * request.deadlock, options, self._session
         )
         decided |= {prop.name: prop for prop in (() if searched is None else searched.properties)}
+        decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}
         result = self._blank_result() if best is None else self._with_proof(self._blank_result(), *best)
         properties = []
         for prop in request.selected:
@@ -391,6 +398,16 @@ class _ClusterProver:
             if result.holds
             else evolve(result, stopped=result.stopped or self._session.out_of_budget() or None)
         )
+
+    def _assumes_own_guess(self, abstraction: Abstraction, result: Result) -> bool:
+        """True if a proof may assume a guessed number of sent messages or replies, so that a search must confirm it.
+
+        If the cluster itself has a capped guess, `search_beyond_proof` does that.
+        """
+        assert result.proof is not None
+        if self._any_size or not result.proof.bounds or is_capped(self._request.declaration.state):
+            return False
+        return is_capped(declare(abstraction.model).state)
 
     def _carry_over(self, abstraction: Abstraction, result: Result) -> Iterator[PropertyResult]:
         """Yield the results for the goals, and for the proved lemmas that are true of the cluster or of its proof."""

@@ -73,6 +73,17 @@ COUNTS_CRASHES = "def recover(self, me, node): return self.bump(node)"
 SETS_TIMER = "def effects(self, me): return (Send(me, Ping(0)), SetTimer(Timer.A))\n"
 REFUSES = "def client_requests(self, w, n: Node, c: bool): return super().client_requests(w, n, c) if w.down else None"
 NOT_ASKED = "not any(w.nodes[n].asked for n in w.nodes)"
+ONE_DOWN = """
+def candidates(self): return self.every(Node)
+def boots(self, lost: frozenset[Given[Node]] = subset_of(Cluster.first_sends), n: Node = one_of(candidates)):
+    return evolve(super().boots(lost), down=frozenset({n}))
+"""
+EXCEEDS = """
+def receive(self, me, node, sender, message): return node, ()
+def request(self, me, node, command):
+    if self.nodes == 1 or node.asked: return None
+    return evolve(node, asked=True), (*(Send(n, Ping(3)) for n in self.every(Node) if n != me), SetTimer(Timer.A))
+"""
 
 
 def build(folder, safe, body="", **constants):
@@ -102,6 +113,9 @@ FALSE = {
     "set after cancel": (NO_COUNT, "def effects(self, me): return (CancelTimer(Timer.A), SetTimer(Timer.A))", {}),
     "loss bypasses an override": (NOT_ASKED, REFUSES, {"lossy": True}),
     "lost message exceeds its type": (NO_COUNT, "def effects(self, me): return (Send(me, Ping(3)), SetTimer(Timer.A))", {"lossy": True}),
+    "class pattern": ("self.is_idle(w)", "def is_idle(self, w):\n  match w:\n    case World(requests=1): return False\n  return True", {}),
+    "compared with a bag": (f"w.in_flight != Bag() or {NOT_ASKED}", "", {}),
+    "compared in a helper": (f"all(p.to != p.sender for p in w.in_flight) and (self.has(w.in_flight) or {NOT_ASKED})", "def has(self, packets): return packets != Bag()", {}),
     "first start": ("len(w.history) <= 2", "def remember(self, h, me, before, after): return h | {me}", {}),
 }  # fmt: skip
 
@@ -173,6 +187,60 @@ def test_failure_of_the_abstraction_alone_is_no_violation(tmp_path, line):
 def test_other_environment_is_refused(tmp_path, body):
     with pytest.raises(SpecError, match="any number of messages"):
         prove_any(build(tmp_path, NO_COUNT, body))
+
+
+@pytest.mark.parametrize(
+    ("body", "reason"),
+    [
+        ("def may_fire(self, w, n, t): return isinstance(w, World)", "`World`"),
+        ("def client_requests(self, w, n: Node, c: bool | None): return super().client_requests(w, n, c)", "its own type"),
+        (ONE_DOWN, "starts out down"),
+    ],
+    ids=["class of the state", "wider command", "restart without a crash"],
+)  # fmt: skip
+def test_what_the_abstraction_would_miss_is_refused(tmp_path, body, reason):
+    with pytest.raises(SpecError, match=reason):
+        prove_any(build(tmp_path, "True", body, lossy=True))
+
+
+CHAIN = """
+from quorate import *
+
+class Node(Sort): pass
+
+@frozen
+class Local:
+    done: Durable[bool]
+
+@frozen
+class Spec(Cluster[Node, Local, int, None, bool]):
+    nodes: Size[Node] = 1
+    max_in_flight: int = 1
+
+    def boot(self, me): return Local(False)
+    def request(self, me, node, command): return node, (Send(me, 0),)
+    def receive(self, me, node, sender, m): return Local(m == 6), (Send(me, m + 1),) if m < {last} else ()
+
+    @always
+    def safe(self, w): return not any(node.done for node in w.nodes.values())
+
+    @lemma
+    def is_a_chain(self, w):
+        return all(0 <= p.message < len(w.sent) and Packet(p.to, p.to, max(0, p.message - 1)) in w.sent for p in w.sent)
+"""
+
+
+@pytest.mark.parametrize(("last", "evidence"), [(6, Evidence.VIOLATED), (5, Evidence.PROVED)])
+def test_guessed_capacity_of_the_sent_messages_hides_no_violation(tmp_path, monkeypatch, last, evidence):
+    monkeypatch.setattr("checker.lang.guesses.MAX_ITEMS", 3)
+    result = prove(load(tmp_path, CHAIN.format(last=last)).Spec(), deadlock=False, find_lemmas=False)
+    assert result["safe"].verdict.evidence is evidence
+
+
+def test_message_to_a_dead_node_may_exceed_its_type(tmp_path):
+    body = "@lemma\ndef exceeded(self, w): return all(not w.timers[n] for n in w.nodes) or any(p.message.number > 2 for p in w.sent)"
+    model = build(tmp_path, NO_COUNT, ONE_DOWN + EXCEEDS + body, restarts=False)
+    assert prove(model, deadlock=False, find_lemmas=False)["safe"].verdict.evidence is Evidence.VIOLATED
 
 
 def test_deadlock_freedom_is_only_searched(tmp_path):
