@@ -52,6 +52,7 @@ from checker.compiler.sharing import may_hold_twice, sources_of
 from checker.compiler.sources import MISSING, Source
 from checker.compiler.unit import Unit
 from checker.frontend.adapter import HANDLERS
+from checker.frontend.lowering import support
 from checker.frontend.owners import is_user_function
 from checker.lang import source as locations
 from checker.lang.cluster import Cluster
@@ -223,9 +224,18 @@ def _build_call(
     if any(ctx.unit.types.is_empty(value.type) for value in values):
         return ctx.stuck("an argument of this call has no possible value", node), False
     holds_twice &= not (target.isolated and ctx.unit.inspects_handlers)
-    instance = specialise(
-        ctx.unit, target.source, arguments, holds_twice=holds_twice, isolated=target.isolated
-    )
+    try:
+        instance = specialise(
+            ctx.unit, target.source, arguments, holds_twice=holds_twice, isolated=target.isolated
+        )
+    except SpecError as error:
+        if target.source.function.__module__ != support.__name__:
+            raise
+        # The call was generated from an expression of a process, which is what the user can change.
+        cause = error.problem
+        raise SpecError(
+            cause.code, cause.what, why=cause.why, instead=cause.instead, at=ctx.at(node), notes=cause.notes
+        ) from None
     if instance is None:
         return ctx.stuck(f"the recursion is more than {MAX_DEPTH} calls deep", node), False
     function = instance.function

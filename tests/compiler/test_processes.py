@@ -165,3 +165,27 @@ def test_a_dict_with_values_of_several_types_is_refused_in_the_users_terms(tmp_p
 def test_a_refusal_does_not_name_a_generated_method(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("checker.compiler.blocks.MAX_STATEMENTS", 0)
     assert row_problem(tmp_path).what == "this step of a process is too long or too deeply nested"
+
+
+IDENTITY = """
+from quorate import *
+
+class State(Shared):
+    n: int = 0
+
+@frozen
+class Spec(Model[State]):
+    @process
+    async def client(self, s: State) -> None:
+        await step()
+        s.n = int(s.n % 2 is s.n % 3)
+"""
+
+
+@pytest.mark.slow
+def test_a_refusal_in_a_support_function_is_reported_at_the_users_line(tmp_path: Path) -> None:
+    with pytest.raises(SpecError, match="`is` compares") as refusal:
+        compile_model(declare(load(IDENTITY, tmp_path).Spec()))
+    (problem,) = refusal.value.problems
+    assert problem.at is not None
+    assert Path(problem.at.file).parent == tmp_path
