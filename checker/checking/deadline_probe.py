@@ -8,6 +8,7 @@ from __future__ import annotations
 import operator
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, Self
 
 from checker.explore.reference.clocks import CLOCK, find_services
@@ -77,14 +78,29 @@ class Reading(int):
         return int(self) % period
 
 
+class _Offsets(dict[Any, int]):
+    """The offsets of a clock, which call `record` when the time of some node is read."""
+
+    record: Callable[[], None]
+
+    def get(self, node: Any, default: Any = None, /) -> Any:
+        if node is not None:
+            self.record()
+        return super().get(node, default)
+
+
 class DeadlineProbe:
-    """Collects the latest deadline. It is `ticks` after a state that was probed, and `culprit` tests it."""
+    """Collects the latest deadline. It is `ticks` after a state that was probed, and `culprit` tests it.
+
+    `drifting` has the paths of the clocks that allow drift, and from which the spec reads the time of a node.
+    """
 
     def __init__(self, system: ReferenceSystem, spans: Mapping[str, int]) -> None:
         assert system.declaration.adapter is not None
         self._system, self._adapter, self._spans = system, system.declaration.adapter, spans
         self.ticks = 0
         self.culprit: str | None = None
+        self.drifting: set[str] = set()
 
     def probe(self, start: State, steps: Steps, end: State) -> None:
         """Run every property and action in the state `end`, to which the `steps` lead from `start`."""
@@ -113,6 +129,9 @@ class DeadlineProbe:
         state = declaration.thaw(start)
         for path, clock in find_services(state, CLOCK):
             clock.now = clock.horizon = Reading(clock.now, clock.now + FAR, self._spans.get(path, 0), record)
+            if clock.max_drift and not clock.offsets:
+                clock.offsets = _Offsets()
+                clock.offsets.record = partial(self.drifting.add, path)
         for index, arguments in steps:
             action = declaration.actions[index]
             state = self._adapter.run_in_place(action.function, action.parameters, state, arguments)

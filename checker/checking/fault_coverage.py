@@ -34,7 +34,7 @@ def _advise(handler: FaultHandler, timeouts: int | None) -> str:
         return f"Nothing times out; {_enable('timeouts', timeouts)}."
     from asyncio import CancelledError  # most models never need asyncio
 
-    if issubclass(CancelledError, handler.classes):
+    if issubclass(CancelledError, handler.classes) and not issubclass(Exception, handler.classes):
         return "Nothing cancels this code; call it inside asyncio.timeout(...), with `timeouts: int = 1`."
     return "The model injects only TimeoutError, in calls of services; let a service raise this error, with `choose`."
 

@@ -39,7 +39,9 @@ MIN_SAMPLE, MAX_SAMPLE = 150, 5000
 MAX_INITIAL_STATES = 50
 
 LOOKAHEAD = 4
-"""How many steps may lie between reading a clock and acting on the result."""
+"""The depth to which the steps after reading a clock are tried. Beyond it, one random walk follows the reading."""
+
+WALK_LENGTH = 40
 
 EXPIRY_STATES = 1000
 """The search for an expiry gives up after this many states in which the time to live has not decreased."""
@@ -81,7 +83,7 @@ def explore_with_time_limits(task: Task) -> Explored:
         if (
             deadlock
             and has_clocks
-            and not warnings
+            and all(warning.code is WarningCode.MODEL_LIMIT for warning in warnings)
             and HangDetector(clocks.system).classify(deadlock[-1].state) is not Activity.DEADLOCKED
         ):
             if task.liveness is not None and DEADLOCK in task.liveness.hangs:
@@ -150,6 +152,14 @@ def _check_deadlines(clocks: Clocks, sample: Sample, spans: Mapping[str, int]) -
     seen: set[State] = set()
     probe = DeadlineProbe(clocks.system, spans)
     differing = next(filter(None, (compare(state, 0, seen, probe) for state in sample)), None)
+    for path in (
+        sorted(probe.drifting)[:1] if not _has_keys(clocks.system.declaration, CLOCK, "offsets") else ()
+    ):
+        text = (
+            f"the nodes read their own time from `{path}`, but no clock ever drifts. Add an action that calls "
+            f"s.{path}.drift(node, forward), or assume exact clocks with Clock(max_drift=0)."
+        )
+        yield Diagnostic(WarningCode.MODEL_LIMIT, text)
     culprit = differing or probe.culprit
     if culprit is None or not spans:
         return
@@ -180,14 +190,16 @@ def _find_difference(
     """Take the same steps from two states that differ in their time. Name the first step or property that differs."""
     system, margin = clocks.system, clocks.leap // 2
     names = [prop.name for prop in system.declaration.properties if prop.kind != "step"]
-    start = near
+    start, known = near, _count_readings(order(near), order(far), margin)
+    random = Random(len(seen))
     pairs: list[tuple[State, State, Steps]] = [(near, far, ())]
-    for near, far, steps in pairs:
+    for index, (near, far, steps) in enumerate(pairs):
         if (near, far) in seen:
             continue
         seen.add((near, far))
         if probe is not None:
             probe.probe(start, steps, near)
+        further = []
         for predicate in system.predicates(names):
             with suppress(SpecError):
                 if predicate.holds(near) != predicate.holds(far):
@@ -204,8 +216,13 @@ def _find_difference(
                 if after is None:
                     return system.processes.title(name)
                 # The sample has the other successors, in which no new reading of a clock is stored.
+                pair = first, second, (*steps, (action, arguments))
                 if len(steps) < LOOKAHEAD and (steps or after != readings) and len(pairs) < LOOKAHEAD**2:
-                    pairs.append((first, second, (*steps, (action, arguments))))
+                    pairs.append(pair)
+                elif after != known and (first, second) not in seen:
+                    further.append(pair)
+        if further and index == len(pairs) - 1 and len(steps) < WALK_LENGTH:
+            pairs.append(random.choice(further))
     return None
 
 
@@ -226,8 +243,12 @@ def _count_readings(near: Any, far: Any, margin: int) -> int | None:
 
 def has_expiring_keys(declaration: Declaration) -> bool:
     """True if a search has given a key a time to live, as the inferred types show."""
-    ttls = (dict(store.fields)["ttls"] for store in service_types(declaration, STORE))
-    return any(isinstance(kind, MapType) and kind.key.count() for kind in ttls)
+    return _has_keys(declaration, STORE, "ttls")
+
+
+def _has_keys(declaration: Declaration, service: str, field: str) -> bool:
+    kinds = (dict(record.fields)[field] for record in service_types(declaration, service))
+    return any(isinstance(kind, MapType) and kind.key.count() for kind in kinds)
 
 
 def _is_out_of_phase(declaration: Declaration, behaviour: Sequence[Move]) -> bool:

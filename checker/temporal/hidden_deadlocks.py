@@ -34,6 +34,19 @@ WARNINGS = {
     f"such states leaves open whether that is a deadlock: {{}}. {DAEMON_ADVICE}",
 }
 
+NO_END = {
+    Activity.WAITING: Diagnostic(
+        WarningCode.CLOCK_HORIZON,
+        "the processes cannot end before the clock's horizon. Their last steps were not checked; give the `Clock` a "
+        "later one.",
+    ),
+    Activity.BOUNDED: Diagnostic(
+        WarningCode.HIDDEN_DEADLOCK,
+        "the processes cannot end within the bounds. Either a loop never succeeds, or a bound is too low for its "
+        "last steps.",
+    ),
+}
+
 BUSY_DAEMON = (
     "a daemon can run forever without blocking, and @at_end properties are then not evaluated: {}. "
     "Let it wait in `until`."
@@ -65,7 +78,7 @@ def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) ->
     examples: dict[Activity, State] = {}
     daemons = {point.name for point in lowering.awaits.values() if point.process.daemon}
     is_endless = any(edge.is_endless and edge.start not in daemons for edge in lowering.edges)
-    is_cut = can_end = False
+    activities = set()
     unfinished = graph.bottom_components(marks, final_atoms)
     for number in unfinished:
         source.poll()
@@ -80,8 +93,7 @@ def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) ->
             return TemporalOutcome(
                 DEADLOCK, False, "", moves, why=_explain(system, detector, moves[-1].state)
             )
-        is_cut |= activity is Activity.WAITING
-        can_end |= activity is Activity.ENDED
+        activities.add(activity)
         if activity in WARNINGS:
             examples.setdefault(activity, state)
     warnings = tuple(
@@ -91,9 +103,9 @@ def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) ->
         )
         for activity, state in examples.items()
     )
-    if is_cut and not (is_endless or can_end or graph.ever()[0] & final_atoms):
-        text = "the processes cannot end before the clock's horizon. Their last steps were not checked; give the `Clock` a later one."
-        warnings += (Diagnostic(WarningCode.CLOCK_HORIZON, text),)
+    cuts = tuple(warning for activity, warning in NO_END.items() if activity in activities)
+    if cuts and not (is_endless or Activity.ENDED in activities or graph.ever()[0] & final_atoms):
+        warnings += cuts
     return TemporalOutcome(DEADLOCK, True, "", warnings=warnings)
 
 

@@ -1,9 +1,11 @@
 """Deadlocks of processes that a polling loop, a daemon or an action of the environment would hide."""
 
 import asyncio
+from typing import Annotated
 
 import pytest
 from quorate import (
+    Between,
     Clock,
     Model,
     Service,
@@ -12,6 +14,7 @@ from quorate import (
     action,
     at_end,
     check,
+    choose,
     final,
     frozen,
     process,
@@ -236,6 +239,26 @@ class EndsOnlyByCrash(WritesWhilePolling):
 @pytest.mark.parametrize("cls", [WritesWhilePolling, EndsOnlyByCrash, ReadsForever, DaemonHidesTheEnd])
 def test_a_loop_that_may_be_intended_is_a_warning(cls):
     assert outcome(check(cls())) == [WarningCode.HIDDEN_DEADLOCK]
+
+
+class Attempts(Shared):
+    count: Annotated[int, Between(0, 2)] = 0
+
+
+@frozen
+class CountsAttempts(Model[Attempts]):
+    may_succeed: bool
+
+    @process
+    async def client(self, s: Attempts) -> None:
+        while not choose({False, self.may_succeed}):
+            s.count += 1
+            await step()
+
+
+@pytest.mark.parametrize(("may_succeed", "codes"), [(True, []), (False, [WarningCode.HIDDEN_DEADLOCK])])
+def test_a_loop_that_only_a_bound_ends_is_a_warning(may_succeed, codes):
+    assert outcome(check(CountsAttempts(may_succeed))) == codes
 
 
 @frozen

@@ -15,6 +15,7 @@ from quorate import (
     check,
     choose,
     frozen,
+    initial,
     process,
     prove,
     sometimes,
@@ -160,6 +161,43 @@ def test_an_exact_or_computed_deadline_beyond_the_horizon_is_a_warning(cls, hori
     result = check(cls(lease=11))
     assert limits(result) == [WarningCode.CLOCK_HORIZON]
     assert any(f"Clock(horizon={horizon})" in warning for warning in result.warnings)
+
+
+@frozen
+class ComparedMuchLater(StoredDeadline):
+    @process
+    async def client(self, s: Timed) -> None:
+        began = s.clock.time()
+        await step()
+        ended = s.clock.time()
+        for _ in range(5):
+            await step()
+        s.late = ended - began > self.lease
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("lease", "codes"), [(2, []), (30, [WarningCode.CLOCK_HORIZON])])
+def test_a_reading_is_followed_until_it_is_compared(lease, codes):
+    assert limits(check(ComparedMuchLater(lease))) == codes
+
+
+@frozen
+class NeverDrifts(StoredDeadline):
+    max_drift: int = 1
+
+    @initial
+    def begin(self, s: Timed) -> None:
+        s.clock.max_drift = self.max_drift
+
+    @process
+    async def client(self, s: Timed) -> None:
+        s.late = s.clock.time("a") > s.clock.time("b")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("max_drift", "codes"), [(0, []), (1, [WarningCode.MODEL_LIMIT])])
+def test_clocks_of_nodes_that_never_drift_are_a_warning(max_drift, codes):
+    assert limits(check(NeverDrifts(max_drift=max_drift))) == codes
 
 
 @frozen
@@ -401,6 +439,72 @@ class HandlesRaisedError(Handles):
             raise
         except ConnectionError:
             s.failed = True
+
+
+@frozen
+class HandlesTheRest(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        try:
+            await s.gateway.charge()
+        except TimeoutError:
+            pass
+        except OSError:  # a base of TimeoutError
+            s.failed = True
+
+
+class Recorder:
+    def __init__(self, shop):
+        self.shop = shop
+
+    async def __aenter__(self):
+        pass
+
+    async def __aexit__(self, cls, error, traceback):
+        self.shop.failed = cls is not None
+        return True
+
+
+@frozen
+class HandlesOnExit(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        async with Recorder(s):
+            await s.gateway.charge()
+
+
+@frozen
+class HandlesInFinally(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        is_charged = False
+        try:
+            await s.gateway.charge()
+            is_charged = True
+        finally:
+            if not is_charged:
+                s.failed = True
+
+
+@frozen
+class CleansUpAlways(Handles):
+    @process
+    async def client(self, s: Shop) -> None:
+        try:
+            await s.gateway.charge()
+        finally:
+            if s.failed:
+                s.failed = False
+
+
+@pytest.mark.parametrize("model", [HandlesTheRest(1), HandlesOnExit(), HandlesInFinally()], ids=repr)
+def test_a_handler_that_is_shadowed_or_has_no_except_is_a_warning(model):
+    assert limits(check(model)) == [WarningCode.FAULT_NOT_INJECTED]
+
+
+@pytest.mark.parametrize("model", [HandlesOnExit(1), HandlesInFinally(1), CleansUpAlways()], ids=repr)
+def test_a_cleanup_that_can_run_is_no_warning(model):
+    assert limits(check(model)) == []
 
 
 @frozen

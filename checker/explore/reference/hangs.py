@@ -34,7 +34,9 @@ class Activity(Enum):
     """What the processes that are not daemons do from some state on."""
 
     WORKING = auto()
-    """They make progress, or would beyond a bound that the result reports."""
+    """They make progress."""
+    BOUNDED = auto()
+    """Their next steps exceed a bound that the result reports."""
     WAITING = auto()
     """They wait for a time beyond the horizon of a clock."""
     FAILING = auto()
@@ -129,7 +131,7 @@ class HangDetector:
                 writes = writes or self._is_write(state, action, after)
                 if system.fault(after, state) is not None or not system.inside(after):
                     if action in self._awaits:
-                        return Activity.WORKING
+                        return Activity.BOUNDED
                     is_cut = True
                 elif (form := self._canonical(after)) not in seen:
                     seen.add(form)

@@ -163,8 +163,8 @@ class Region:
     catches: tuple[type[Any], ...] = ()
     timeout: Timeout | None = None
     exits: dict[Hashable, tuple[Way, Label]] = field(factory=dict)
-    clauses: Sequence[tuple[Location, tuple[type[Any], ...]]] = ()
-    """The location and the classes of each clause that recovers from an exception."""
+    clauses: Sequence[tuple[Location | None, tuple[type[Any], ...]]] = ()
+    """The location and the classes of each clause, in the order of matching. One that only re-raises has no location."""
 
 
 @frozen
@@ -177,9 +177,9 @@ class Clause:
     entries: tuple[Label, ...]
 
 
-def _is_handled_fault(way: Way, classes: tuple[type[Any], ...]) -> bool:
+def _is_handled_fault(way: Instance, classes: tuple[type[Any], ...]) -> bool:
     """True if a clause catches an exception. A ready-made service's rejection does not stand in for a timeout."""
-    if not isinstance(way, Instance) or not issubclass(way.cls, classes):
+    if not issubclass(way.cls, classes):
         return False
     file = getattr(sys.modules.get(way.cls.__module__), "__file__", None)
     return not (file and owner_of(file) is Owner.LIBRARY and issubclass(TimeoutError, classes))
@@ -358,11 +358,12 @@ class Builder(ABC):
         start = len(self.operations)
         with self.setting_attributes(regions=[*self.regions, region]):
             body()
+        ways = [(way, label) for way, label in region.exits.values() if isinstance(way, Instance)]
         for at, classes in region.clauses:
-            ways = region.exits.values()
             entries = (label for way, label in ways if _is_handled_fault(way, classes))
             awaits = any(isinstance(operation, Wait) for operation in self.operations[start:])
-            self.clauses.append(Clause(at, classes, awaits, tuple(entries)))
+            self.clauses += [Clause(at, classes, awaits, tuple(entries))] if at else []
+            ways = [(way, label) for way, label in ways if not issubclass(way.cls, classes)]
         self.emit(Jump(end := Label()))
         for way, label in region.exits.values():
             self.mark(label)
@@ -395,10 +396,13 @@ class Builder(ABC):
             first.raised_at |= way.raised_at
         self.emit(Jump(label))
 
-    def protect(self, body: Callable[[], object], cleanup: Callable[[Way], object]) -> None:
+    def protect(
+        self, body: Callable[[], object], cleanup: Callable[[Way], object], handler: Location | None = None
+    ) -> None:
         """Lower a body, and `cleanup` for every way out of it, which is None after its last statement.
 
-        The cleanup must pass the way on with `leave`, unless it suppresses it.
+        The cleanup must pass the way on with `leave`, unless it suppresses it. `handler` is its location, if it
+        treats an exception differently from the other ways.
         """
         self.thread.has_cleanup = True
 
@@ -410,7 +414,7 @@ class Builder(ABC):
             body()
             self.leave(None)
 
-        self.region(Region(lambda way: True), finish, handle)
+        self.region(Region(lambda way: True, clauses=[(handler, (BaseException,))]), finish, handle)
 
     def exception(self, cls: type[BaseException]) -> Instance:
         """Return an exception that has only its class."""

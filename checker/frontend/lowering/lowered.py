@@ -154,7 +154,7 @@ class AwaitEdge:
 
 @frozen
 class FaultHandler:
-    """An `except` clause or a `suppress` around an await, which runs only after an injected timeout, or never."""
+    """Code that handles an exception of an await, and runs only after an injected timeout, or never."""
 
     at: Location
     classes: tuple[type[Any], ...]

@@ -17,6 +17,7 @@ from checker.frontend.lowering.bindings import (
     Invalid,
     Known,
     Manager,
+    Method,
     Value,
     is_exception_class,
 )
@@ -29,6 +30,9 @@ from checker.frontend.lowering.loops import lower_for, lower_while, static_calle
 from checker.frontend.lowering.objects import attribute, slot_of
 from checker.frontend.lowering.targets import assign_target, lower_augmented, lower_delete, match_pattern
 from checker.frontend.lowering.waits import SHARED_LOCK
+from checker.frontend.owners import Owner, owner_of
+from checker.lang import source
+from checker.lang.errors import Location
 
 _UNSUPPORTED: dict[type[ast.stmt], tuple[str, str]] = {
     ast.AsyncFor: ("`async for`", "Write `while True:` around a call that returns the next item."),
@@ -167,9 +171,22 @@ def _try(b: Builder, node: ast.Try) -> None:
             b.leave(way)
 
     if node.finalbody:
-        b.protect(lambda: _try_except(b, node), run_finally)
+        test = _find_test_of_progress(node)
+        b.protect(lambda: _try_except(b, node), run_finally, b.locate(test) if test else None)
     else:
         _try_except(b, node)
+
+
+def _find_test_of_progress(node: ast.Try) -> ast.If | None:
+    """Return the `if` by which a `finally` block tests a flag that the `try` block sets, as in `if not done`."""
+    flags = {
+        ast.unparse(target)
+        for part in (*node.body, *node.orelse)
+        if isinstance(part, ast.Assign) and isinstance(part.value, ast.Constant)
+        for target in part.targets
+    }
+    tests = (part for part in node.finalbody if isinstance(part, ast.If))
+    return next((part for part in tests if flags & {*map(ast.unparse, ast.walk(part.test))}), None)
 
 
 def _try_except(b: Builder, node: ast.Try) -> None:
@@ -190,9 +207,8 @@ def _try_except(b: Builder, node: ast.Try) -> None:
 
     region = Region(lambda way: isinstance(way, Instance) and issubclass(way.cls, named), named)
     region.clauses = [
-        (b.locate(handler), classes)
+        (None if ast.unparse(handler.body[0]) == "raise" else b.locate(handler), classes)
         for classes, handler in clauses
-        if ast.unparse(handler.body[0]) != "raise"
     ]
     b.region(region, body, handle)
     b.emit(Jump(end))
@@ -280,4 +296,17 @@ def _with_object(
             b.leave(way)
 
     value = call("enter")
-    b.protect(lambda: inside(value), leave)
+    method = attribute(b, manager, "__exit__" if isinstance(node, ast.With) else "__aexit__")
+    b.protect(lambda: inside(value), leave, _locate_exit_handler(method))
+
+
+def _locate_exit_handler(method: Binding) -> Location | None:
+    """Return the location of a user's `__exit__` or `__aexit__`, if it reads the exception."""
+    if not isinstance(method, Method) or owner_of(method.function.__code__.co_filename) is Owner.LIBRARY:
+        return None
+    node = source.code_node(method.function.__code__)
+    if not isinstance(node, source.Definition):
+        return None
+    _, *parameters = (part.arg for part in ast.walk(node.args) if isinstance(part, ast.arg))
+    is_read = any(isinstance(part, ast.Name) and part.id in parameters for part in ast.walk(node))
+    return source.at_function(method.function) if is_read else None
