@@ -165,6 +165,8 @@ class _Recheck:
     def _find_obstacles(self) -> Iterator[tuple[Obstacle, str]]:
         if self.base and self.searching.is_over():
             yield Obstacle.STOPPED, ""
+        if self._avoids_the_end():
+            yield Obstacle.IDLE, ""
         for warning in self.warnings:
             yield Obstacle.WARNING, warning
         for limit, value in self.searched.items():
@@ -174,6 +176,22 @@ class _Recheck:
         if has_grown or self.repeats_more:
             for counter in self.fixed:
                 yield Obstacle.FIXED_LIMIT, counter
+
+    def _avoids_the_end(self) -> bool:
+        """True if an @at_end property may be gained by a new deadlock or failure, which the selection leaves out."""
+        lowering, selected = self.new.code.lowering, self.searching.request.properties
+        if (
+            selected is None
+            or DEADLOCK in selected
+            or not lowering
+            or {*self.names}.isdisjoint(lowering.at_end)
+        ):
+            return False
+        new = self.searching.check_each(self.new.code.model, [DEADLOCK])
+        if not new.violated:
+            return not new.holds
+        old = self.searching.check_each(self.old.code.model, [DEADLOCK])
+        return not {prop.name for prop in new.violated} <= {prop.name for prop in old.violated}
 
     @property
     def has_subject(self) -> bool:

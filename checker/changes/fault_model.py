@@ -125,6 +125,27 @@ class FaultModel:
             if caps or {*dict(self.code.writes[name])} <= {*self.events}  # and not a mere statistic
         ]
 
+    @property
+    def one_shot_faults(self) -> list[str]:
+        """The flags that let a fault happen only once, and that nothing else reads: a budget of one."""
+        return [
+            name
+            for name, writes in self.code.writes.items()
+            if {ast.unparse(value) for _, value in writes} in ({"True"}, {"False"})
+            if (uses := [pair for pair in self.code.nodes if _is_attribute(pair[1], name)])
+            if {*dict(uses)} == {*dict(writes)} and all(self._is_injection(*write, name) for write in writes)
+        ]
+
+    def _is_injection(self, routine: Routine, value: ast.expr, flag: str) -> bool:
+        """True if a flag guards its own assignment, and that is part of an event, is chosen, or raises."""
+        guards = list(find_guards(routine, value))
+        tested = [node for guard in guards for node in ast.walk(guard.test)]
+        return any(_is_attribute(node, flag) for node in tested) and (
+            routine in self.events
+            or "choose" in map(last_name, tested)
+            or any(isinstance(node, ast.Raise) for node in guards[0].scope)
+        )
+
     def list_conditions(self, name: str) -> list[Any]:
         """Return the conditions without which an event has no effect at all."""
         conditions = []
@@ -151,6 +172,10 @@ class FaultModel:
                 yield routine.name, [ast.unparse(node.func), *guards]
             elif isinstance(node, ast.If) and "choose" in map(last_name, ast.walk(node.test)):
                 yield routine.name, list_inputs(self.code, routine, node.test, self.limit_names)
+
+
+def _is_attribute(node: ast.AST, name: str) -> bool:
+    return isinstance(node, ast.Attribute) and node.attr == name
 
 
 def _find_count_operator(name: str, value: ast.expr) -> type[ast.operator] | None:
@@ -195,7 +220,9 @@ def find_unmarked_budgets(
         for name in after.fixed_counters
         if has_grown and _format_comparisons(old.code, name) == _format_comparisons(new.code, name)
     ]
-    return budgets, list(dict.fromkeys([*new.fixed_counters, *kept]))
+    return budgets, list(
+        dict.fromkeys([*new.fixed_counters, *kept, *(new.one_shot_faults if has_grown else ())])
+    )
 
 
 def _format_comparisons(code: StepCode, counter: str) -> set[str]:

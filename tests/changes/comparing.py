@@ -27,7 +27,11 @@ def edited(text: str, *edits: tuple[str, str]) -> str:
 
 
 def compare(
-    folder: Path, old: Mapping[str, str] | str, new: Mapping[str, str] | str, model: str
+    folder: Path,
+    old: Mapping[str, str] | str,
+    new: Mapping[str, str] | str,
+    model: str,
+    properties: list[str] | None = None,
 ) -> Difference:
     """Compare a model of two `spec.py` files in different folders.  A mapping has further files by name."""
     for version, files in (("old", old), ("new", new)):
@@ -35,7 +39,7 @@ def compare(
         for name, text in ({"spec.py": files} if isinstance(files, str) else files).items():
             (folder / version / name).write_text(IMPORTS + text if name == "spec.py" else text)
     versions = two_versions(*(f"{folder / version / 'spec.py'}:{model}" for version in ("old", "new")))
-    return compare_versions(*versions, ComparisonRequest())
+    return compare_versions(*versions, ComparisonRequest(properties=properties))
 
 
 def compare_classes(folder: Path, text: str, old: str, new: str) -> Difference:

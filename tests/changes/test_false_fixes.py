@@ -329,6 +329,21 @@ def test_lock_leaves_no_instance_idle(tmp_path: Path, text: str, guard: str) -> 
     assert (diff.exit_code, diff.idle) == (0, ()), diff.open
 
 
+@pytest.mark.parametrize(
+    ("edit", "obstacle"),
+    [
+        (("#end", "await until(lambda: not s.overdrawn)"), Obstacle.IDLE),
+        (("#end", "if s.overdrawn: raise ValueError"), Obstacle.IDLE),
+        (("#guard", "if s.closed: return"), None),
+    ],
+)
+def test_selection_does_not_hide_an_avoided_end(
+    tmp_path: Path, edit: tuple[str, str], obstacle: Obstacle | None
+) -> None:
+    diff = compare(tmp_path, PAYMENTS, edited(PAYMENTS, edit), "Spec", ["covered"])
+    assert (diff.exit_code, obstacles(diff)) == (3 if obstacle else 0, [obstacle])
+
+
 def test_removed_work_in_a_large_model(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("checker.changes.lost_work.MAX_STATES", 1)
     assert change(tmp_path, PAYMENTS, NO_ROUNDS).idle
@@ -344,6 +359,40 @@ def test_restricted_action_is_named(tmp_path: Path) -> None:
 def test_unmarked_literal_budget_leaves_gain_unconfirmed(tmp_path: Path) -> None:
     diff = change(tmp_path, edited(UNMARKED, ("self.budget", "1")), ("copies: int = 1", "copies: int = 2"))
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
+
+
+FAILS_ONCE = edited(
+    FLAKY,
+    ("failures_left: int = 1", "is_shaky: bool = True"),
+    ("self.failures_left > 0", "self.is_shaky"),
+    ("self.failures_left -= 1", "self.is_shaky = False"),
+)
+ONE_SHOT = {
+    "a choice": (FAILS_ONCE, ("ATTEMPTS = 1", "ATTEMPTS = 2")),
+    "an exception": (
+        edited(FAILS_ONCE, (" and choose([True, False])", "")),
+        ("ATTEMPTS = 1", "ATTEMPTS = 2"),
+    ),
+    "an action": (
+        edited(
+            RESEND,
+            ("over: bool = False", "over: bool = False\n    has_eaten: bool = False"),
+            ("s.lost >= self.budget", "s.has_eaten"),
+            ("lost=s.lost + 1", "lost=1, has_eaten=True"),
+        ),
+        ("copies: int = 1", "copies: int = 2"),
+    ),
+}
+
+
+@pytest.mark.parametrize("case", ONE_SHOT)
+def test_flag_as_a_budget_leaves_gain_unconfirmed(tmp_path: Path, case: str) -> None:
+    diff = change(tmp_path, *ONE_SHOT[case])
+    assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
+
+
+def test_unlimited_retries_fix_a_fault_that_happens_once(tmp_path: Path) -> None:
+    assert change(tmp_path, FAILS_ONCE, FOREVER).exit_code == 0
 
 
 def test_vote_is_a_fix_for_a_faulty_minority() -> None:
