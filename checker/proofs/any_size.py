@@ -1,6 +1,7 @@
 """Proves properties for every size of a model: `quorate prove --any-size`.
 
-1. The lemma search looks for lemmas that hold at several sizes. If the spec has lemmas, they are tried alone first.
+1. The first states of small instances are searched for a violation. Then the lemma search looks for lemmas that
+hold at several sizes. If the spec has lemmas, they are tried alone first.
 2. The finite-instance prover runs with the model's own constants. A counterexample found there is the result.
 Whatever it proves is then attempted for all sizes in first-order logic (`checker.proofs.first_order`). It only
 advises: if its circuit is too large, everything is attempted.
@@ -29,8 +30,17 @@ from checker.lang.errors import InternalError
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
-from checker.proofs.api import RECURSION_LIMIT, ProofRequest, attempt_proof, never_taken, program_of, proof_of
+from checker.proofs.api import (
+    RECURSION_LIMIT,
+    ProofRequest,
+    attempt_proof,
+    never_taken,
+    program_of,
+    proof_of,
+    result_of_violation,
+)
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
+from checker.proofs.clusters.abstraction import real_cluster
 from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.errors import Unsupported
@@ -43,7 +53,9 @@ from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.lemmas.search import LemmaFinder
+from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
+from checker.proofs.small_violations import find_shallow_violation
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.verdicts import overall
@@ -58,6 +70,12 @@ RECHECK_S = 10.0
 
 INSTANCE_S = 15.0
 """Time limit for each additional instance. Large instances of some models take hours."""
+
+EARLY_STATES, EARLY_S, EARLY_SHARE = 50, 5.0, 0.25
+"""Limits for the search before a proof: the states of each instance, and the seconds and part of the timeout for all."""
+
+LATE_STATES = 2_000
+"""Maximum number of states of each small instance that are searched after a proof has failed."""
 
 LEMMAS_S = 120.0
 """Time limit for the lemma search, unless it was requested."""
@@ -75,6 +93,8 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     try:
         session.begin("formulas for any size")
         claims, free = claims_of(request)
+        if (violation := _find_early_violation(request, session, free)) is not None:
+            return result_of_violation(request, session, violation)
         if request.declaration.lemmas and is_capped(request.declaration.state):
             # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
             direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
@@ -105,6 +125,24 @@ def _goals(request: ProofRequest) -> list[str]:
     return [prop.name for prop in request.selected if prop.kind != "sometimes"] + [
         DEADLOCK
     ] * request.deadlock
+
+
+def _find_early_violation(request: ProofRequest, session: Session, free: FreeConstants) -> Result | None:
+    """Search small instances briefly. A violation with the model's own constants takes precedence."""
+    declaration, goals = request.declaration, _goals(request)
+    if real_cluster(declaration.model, ()):  # random walks have tested the abstraction
+        return None
+    instances = (instance.declaration for instance in small_instances(declaration, free))
+    with session.time_share(EARLY_SHARE), session.time_limit(EARLY_S, "searching small instances"):
+        violation = find_shallow_violation(instances, goals, EARLY_STATES, session)
+    if violation is None:
+        return None
+    own = search_in_session(
+        declaration.model, [prop.name for prop in violation.properties], request.search, session
+    )
+    if own is None or not own.violated:
+        return violation
+    return own if is_capped(declaration.state) else None  # with narrow types, induction quickly adds detail
 
 
 def _search_lemmas(request: ProofRequest, session: Session, free: FreeConstants) -> LemmaSearch:
@@ -224,6 +262,8 @@ class _AnySize:
         if _has_violation(self.small):
             return self.small
         induction, undecided = self.induction, self.undecided
+        if undecided and (violation := self._find_late_violation()) is not None:
+            return result_of_violation(self.request, self.session, violation)
         tried: list[tuple[int, Result | None]] = []
         for instance in self._instances() if undecided and not self.session.out_of_budget() else ():
             other = self._prove_instance(instance.declaration, undecided)
@@ -245,6 +285,15 @@ class _AnySize:
             notes=(*warnings, *self.small.notes, *notes),
             warnings=(*self.small.warnings, *warnings),
         )
+
+    def _find_late_violation(self) -> Result | None:
+        """Search the small instances further if they have wide integers, on which Z3 may use up their time."""
+        declaration = self.request.declaration
+        if not is_capped(declaration.state) or real_cluster(declaration.model, ()):
+            return None
+        instances = (instance.declaration for instance in small_instances(declaration, self.free))
+        with self.session.time_limit(INSTANCE_S, "searching small instances"):
+            return find_shallow_violation(instances, self.undecided, LATE_STATES, self.session)
 
     def _never_taken(self) -> tuple[Diagnostic, ...]:
         """Warn about disabled actions, if the finite-instance prover could not look for them."""

@@ -10,6 +10,7 @@ from attrs import evolve, frozen
 
 from checker.checking.caveats import declaration_warnings, format_missed
 from checker.checking.exactness import check_exactness
+from checker.checking.selection import names_of
 from checker.checking.verdicts import trace_of
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
@@ -88,6 +89,42 @@ def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Atte
     finally:
         sys.setrecursionlimit(limit)
     return _result(request, attempt, session, second), attempt
+
+
+def blank_result(request: ProofRequest, session: Session) -> Result:
+    """Return a result without properties or obligations."""
+    declaration = request.declaration
+    places = places_of(declaration, names_of(declaration))
+    warnings = locate(declaration_warnings(declaration), places)
+    return Result(
+        spec=request.spec,
+        constants=tuple((constant.name, constant.value) for constant in declaration.constants),
+        engine="z3",
+        mode="prove",
+        verdict=Verdict(Evidence.UNKNOWN),
+        states=None,
+        seconds=session.seconds,
+        properties=(),
+        actions=(),
+        bounds_reached=(),
+        stopped=None,
+        notes=warnings,
+        warnings=warnings,
+        proof=Proof("induction", (), (), seed=session.seed),
+        places=places,
+    )
+
+
+def result_of_violation(request: ProofRequest, session: Session, searched: Result) -> Result:
+    """Return the result of a proof that ends because a search of some instance has found a violation."""
+    properties = tuple(
+        prop
+        if prop in searched.violated
+        else evolve(prop, verdict=Verdict(Evidence.UNKNOWN), evidence="a violation ended the proof")
+        for prop in searched.properties
+    )
+    blank = blank_result(request, session)
+    return evolve(blank, constants=searched.constants, properties=properties, verdict=overall(properties))
 
 
 def _reject_reserved_names(declaration: Declaration) -> None:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import islice, takewhile
 from math import prod
+from typing import Any
 
 from attrs import frozen
 
@@ -18,6 +19,7 @@ from checker.explore.options import CheckOptions, Order
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Action, Declaration
 from checker.lang.errors import InternalError, SpecError, counted
+from checker.lang.model import Model
 from checker.lang.plain import is_guessed
 from checker.lang.types import IntType
 from checker.proofs.clusters.abstraction import real_cluster
@@ -25,6 +27,7 @@ from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import larger_instances
 from checker.proofs.reachable_states import search_reachable_states
 from checker.proofs.session import Session
+from checker.result.result import Result
 
 MAX_STATES = 300
 """Maximum number of states in each search."""
@@ -62,7 +65,7 @@ def cross_check(
 ) -> list[CrossCheck]:
     """Search two larger instances for violations of what is proved.  Raises InternalError if there is one."""
     instances = islice(
-        takewhile(_is_searchable, larger_instances(declaration, free, refined=refined)), len(ORDERS)
+        takewhile(is_searchable, larger_instances(declaration, free, refined=refined)), len(ORDERS)
     )
     if any(isinstance(type_, IntType) and not is_guessed(type_) for _, type_ in declaration.state.fields):
         # A search would check a lemma even after a counter has overflowed, where the proof does not claim it.
@@ -72,22 +75,9 @@ def cross_check(
         constants = " ".join(f"{name}={getattr(instance.model, name)}" for name in free.names)
         session.begin(f"cross-checking with {constants}")
         model, names = real_cluster(instance.model, proved) or (instance.model, proved)
-        affordable = max(MIN_STATES, MAX_CALLS // max(1, sum(map(_count_choices, instance.actions))))
-        options = CheckOptions(
-            search=order,
-            budget=Budget(
-                max_states=min(affordable, MAX_STATES if model is instance.model else MAX_CLUSTER_STATES)
-            ),
-            engine="python",
-            symmetry=False,
-            deadlock=DEADLOCK in proved,
-            temporal=False,
-            hangs=False,  # the proof claims only that a step is enabled
-        )
+        max_states = MAX_STATES if model is instance.model else MAX_CLUSTER_STATES
         try:
-            result = search_reachable_states(
-                model, names, options, timeout_s=session.seconds_left(), stopped=session.stopped
-            )
+            result = search_briefly(instance, model, names, order, max_states, session)
         except SpecError as error:
             if error.problem.code == "run/unfinished":
                 break
@@ -107,7 +97,31 @@ def cross_check(
     return checks
 
 
-def _is_searchable(instance: Declaration) -> bool:
+def search_briefly(
+    instance: Declaration,
+    model: Model[Any],
+    names: Sequence[str],
+    order: Order,
+    max_states: int,
+    session: Session,
+) -> Result:
+    """Search the first states of `model`, which is the instance or the cluster that it abstracts, in CPython."""
+    affordable = max(MIN_STATES, MAX_CALLS // max(1, sum(map(_count_choices, instance.actions))))
+    options = CheckOptions(
+        search=order,
+        budget=Budget(max_states=min(affordable, max_states)),
+        engine="python",
+        symmetry=False,
+        deadlock=DEADLOCK in names,
+        temporal=False,
+        hangs=False,  # the proof claims only that a step is enabled
+    )
+    return search_reachable_states(
+        model, names, options, timeout_s=session.seconds_left(), stopped=session.stopped
+    )
+
+
+def is_searchable(instance: Declaration) -> bool:
     """True if every action has few enough argument tuples. The state limit does not bound the work per state."""
     return all(_count_choices(action) <= MAX_CHOICES for action in (*instance.initial, *instance.actions))
 

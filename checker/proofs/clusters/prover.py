@@ -13,7 +13,6 @@ from typing import Any, cast
 
 from attrs import evolve
 
-from checker.checking.caveats import declaration_warnings
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import names_of, select
 from checker.checking.unbounded import check_unbounded
@@ -29,7 +28,7 @@ from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_capped
 from checker.network.conditions import Unsupported
 from checker.proofs.any_size import proof_for_any_size
-from checker.proofs.api import ProofRequest, proof_of
+from checker.proofs.api import ProofRequest, blank_result, proof_of, result_of_violation
 from checker.proofs.attempt import SEARCH_S, Plan
 from checker.proofs.clusters.abstraction import (
     COUNTERS,
@@ -46,8 +45,6 @@ from checker.proofs.first_order.errors import CODE
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
-from checker.result.places import locate, places_of
-from checker.result.proof import Proof
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.temporal.refinement.step_property import prepare_refinements
 
@@ -314,42 +311,9 @@ class _ClusterProver:
             result = search_in_session(with_many_messages(model), names, options, self._session)
         if result is None or not result.violated:
             return None
-        properties = tuple(
-            prop
-            if prop in result.violated
-            else evolve(prop, verdict=_UNKNOWN, evidence="a violation ended the proof")
-            for prop in result.properties
-        )
-        return evolve(
-            self._blank_result(),
-            constants=result.constants,
-            properties=properties,
-            verdict=overall(properties),
-        )
+        return result_of_violation(self._request, self._session, result)
 
     # -- the result --
-
-    def _blank_result(self) -> Result:
-        declaration = self._request.declaration
-        places = places_of(declaration, names_of(declaration))
-        warnings = locate(declaration_warnings(declaration), places)
-        return Result(
-            spec=self._request.spec,
-            constants=tuple((constant.name, constant.value) for constant in declaration.constants),
-            engine="z3",
-            mode="prove",
-            verdict=_UNKNOWN,
-            states=None,
-            seconds=self._session.seconds,
-            properties=(),
-            actions=(),
-            bounds_reached=(),
-            stopped=None,
-            notes=warnings,
-            warnings=warnings,
-            proof=Proof("induction", (), (), seed=self._session.seed),
-            places=places,
-        )
 
     def _report(self, best: tuple[Abstraction, Result] | None) -> Result:
         request = self._request
@@ -370,7 +334,8 @@ class _ClusterProver:
         )
         decided |= {prop.name: prop for prop in (() if searched is None else searched.properties)}
         decided |= {name: prop for name, prop in unconfirmed.items() if decided.get(name)}
-        result = self._blank_result() if best is None else self._with_proof(self._blank_result(), *best)
+        blank = blank_result(request, self._session)
+        result = blank if best is None else self._with_proof(blank, *best)
         properties = []
         for prop in request.selected:
             why = self._why_not.get(prop.name) or self._session.out_of_budget() or "time ran out"
