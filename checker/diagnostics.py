@@ -57,6 +57,7 @@ class WarningCode(Enum):
     NOT_REPLAYED = "not-replayed"
     MODEL_LIMIT = "model-limit"
     BOUNDED_NETWORK = "network-not-unbounded"
+    CLAIM_NOT_PROVED = "claim-not-proved"
     OTHER = "other-warning"
 
 
@@ -69,6 +70,7 @@ LIMIT_CODES = frozenset(
         WarningCode.NOT_REPLAYED,
         WarningCode.MODEL_LIMIT,
         WarningCode.BOUNDED_NETWORK,
+        WarningCode.CLAIM_NOT_PROVED,
     }
 )
 """Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence."""

@@ -1,7 +1,8 @@
 """Completes a proof by a search for what induction cannot see.
 
 A proof assumes the guessed bounds and the horizon of a clock, and knows a deadlock only as a state without
-successors. If any of these matters for a model, a search either decides it or the result gets a warning.
+successors. If any of these matters for a model, a search either decides it or the result gets a warning. So does
+a proof that keeps a constant fixed which `@tolerates` changes.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from checker.explore.reference.clocks import CLOCK, STORE, service_types
 from checker.explore.reference.hangs import list_hidden_properties
 from checker.lang.plain import is_capped
 from checker.proofs.api import ProofRequest
+from checker.proofs.declared_instances import warn_of_unproved_claims
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
@@ -26,6 +28,7 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
     """Return the result of a proof with the violations, bounds and warnings that only a search finds."""
     declaration, proof = request.declaration, result.proof
     assert proof is not None
+    result = _add_warnings(result, list(warn_of_unproved_claims(declaration.model, result)))
     known = names_of(declaration)
     names = [
         prop.name
