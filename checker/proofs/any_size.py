@@ -26,7 +26,7 @@ from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import FAIRNESS, Declaration
-from checker.lang.errors import InternalError
+from checker.lang.errors import InternalError, counted
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
@@ -394,16 +394,25 @@ class _AnySize:
         evidence = f"{held.get(prop.name, '')}; not proved for any size: {self._why_not(prop, induction)}"
         return evolve(prop, verdict=Verdict(Evidence.UNKNOWN), evidence=evidence.removeprefix("; "))
 
+    @property
+    def _inferred(self) -> set[str]:
+        return {lemma.name for lemma in self.attempt.lemmas.found}
+
     def _why_not(self, prop: PropertyResult, induction: InductionResult) -> str:
         """Explain why a property is not proved for any size."""
         if prop.name in self.claims.unsupported:
             return str(self.claims.unsupported[prop.name].to_spec_error(prop.name).problem.what)
         if prop.name in induction.undecided:
+            if prop.kind == "lemma":
+                return induction.undecided[prop.name]
+            unproved = [each for each in induction.obligations if each.outcome == "unknown"]
+            dropped = {each.conjunct for each in unproved} & self._inferred
             others = [
                 f"{each.conjunct} in {each.step or 'the initial states'}"
-                for each in induction.obligations
-                if each.outcome == "unknown" and each.conjunct != prop.name and prop.kind != "lemma"
+                for each in unproved
+                if each.conjunct not in {prop.name, *dropped}
             ]
+            others += [counted(len(dropped), "inferred lemma")] * bool(dropped)
             return induction.undecided[prop.name] + (
                 f"; also unproved: {', '.join(others)}" if others else ""
             )
@@ -469,6 +478,7 @@ class _AnySize:
         obligations = [
             evolve(item, solvers=self._agreeing_solvers(item, solver, second))
             for item in induction.obligations
+            if item.conjunct in induction.invariant or item.conjunct not in self._inferred
         ]
         proof = evolve(
             self.small.proof,

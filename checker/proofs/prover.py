@@ -323,6 +323,10 @@ class Prover:
         if len(self.attempt.proved) <= len(before.proved):
             self.attempt = before
         used = tuple(lemma for lemma in search.found if lemma.name in self.attempt.invariant)
+        unused = {lemma.name for lemma in search.found}.difference(self.attempt.invariant)
+        self.attempt.obligations = tuple(
+            each for each in self.attempt.obligations if each.conjunct not in unused
+        )
         stopped = (search.stopped or self.session.out_of_budget()) if self._undecided_goals() else ""
         self.attempt.lemmas = evolve(
             search, found=used, stopped=stopped, tried=0 if stopped else search.tried

@@ -8,6 +8,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterable, Sequence
 
+from attrs import evolve
 from rich.console import RenderableType
 from rich.text import Text
 
@@ -28,7 +29,7 @@ def proof_parts(result: Result, proof: Proof, width: int, *, verbose: bool) -> l
     """Return the summary of a proof, the lemmas found and, if `verbose`, the table of obligations."""
     parts: list[RenderableType] = [lines_of(_summary(result, proof, width))]
     if proof.obligations and verbose:
-        parts += [Text(), obligations_table(proof.obligations, FIRST[proof.method], width)]
+        parts += [Text(), obligations_table(_merge_unprintable(proof), FIRST[proof.method], width)]
     rest = [*_open(proof.obligations, width), *_bounds(proof, width), *_found(proof)]
     return [*parts, lines_of(rest)] if rest else parts
 
@@ -84,6 +85,13 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
     if proof.emitted is not None:
         lines += wrapped(f"verification conditions: {proof.emitted}", width)
     return lines
+
+
+def _merge_unprintable(proof: Proof) -> list[Obligation]:
+    """Give one row to the inferred lemmas that a spec cannot write. Their names come from generated code."""
+    internal = {lemma.name for lemma in proof.found if not lemma.source}
+    title = counted(len(internal), "inferred lemma")
+    return [evolve(each, conjunct=title) if each.conjunct in internal else each for each in proof.obligations]
 
 
 def _agreed(obligations: Sequence[Obligation]) -> list[str]:
