@@ -51,6 +51,7 @@ from checker.proofs.first_order.instances import SmallInstance, small_instances
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
+from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.lemmas.search import LemmaFinder
 from checker.proofs.reachable_states import search_in_session
@@ -194,6 +195,7 @@ def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
     declaration = request.declaration
     if request.refined is not None:
         declaration = evolve(declaration, properties=request.refined.own)
+    require_known_awaits(declaration)
     program = compile_model(declaration)
     free = with_unread(free_constants(declaration), declaration, program)
     require_uniform(declaration, program, free)

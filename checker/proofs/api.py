@@ -23,6 +23,7 @@ from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
 from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
+from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
@@ -145,6 +146,7 @@ def _reject_reserved_names(declaration: Declaration) -> None:
 def program_of(request: ProofRequest) -> Program:
     """Compile the model, adding the refinements to prove as properties."""
     _reject_reserved_names(request.declaration)
+    require_known_awaits(request.declaration)
     refined = request.refined
     if refined is None:
         return compile_model(request.declaration)

@@ -13,6 +13,7 @@ from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
+from checker.lang.source import line_text
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.efforts import QUICK
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
@@ -20,6 +21,7 @@ from checker.proofs.first_order.induction import InductionProver
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
 from checker.proofs.guessed_types import declare_with_caps
+from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.session import Session
 from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
@@ -227,7 +229,7 @@ def test_a_search_checks_such_lemmas(test: str, tmp_path: Path) -> None:
     ("old", "new", "message"),
     [
         ("swap", "swop", '"client.swap"'),
-        ('"new"', '"neu"', "are: old, new"),
+        ('"new"', '"neu"', 'are: "old", "new"'),
         ("if s.", "if not s.", "test that first"),
     ],
 )
@@ -237,6 +239,26 @@ def test_a_wrong_name_is_an_error_that_lists_the_right_ones(
     with pytest.raises(SpecError, match=message) as error:
         prove(counter(tmp_path, OWN.replace(old, new)), any_size=True)
     assert "<awaits" not in str(error.value)
+
+
+@pytest.mark.parametrize("any_size", [False, True])
+@pytest.mark.parametrize(("old", "new"), [("client.swap", "client.swop"), ("new", "neu")])
+def test_a_wrong_name_is_reported_at_its_line_before_any_query(
+    old: str, new: str, any_size: bool, tmp_path: Path
+) -> None:
+    """No state reaches the call, so only the source shows the mistake."""
+    with pytest.raises(SpecError, match=f'"{new}"') as error:
+        prove(counter(tmp_path, f"s.store.value >= 0 or {OWN.replace(old, new)}"), any_size=any_size)
+    at = error.value.problem.at
+    assert error.value.problem.code == "prove/unknown-name"
+    assert at is not None
+    assert line_text(at.file, at.line)[at.column - 1 :].startswith(f'"{new}"')
+
+
+def test_a_constant_may_guard_an_await_that_needs_a_fault(tmp_path: Path) -> None:
+    require_known_awaits(declare(counter(tmp_path, f"self.clients < 9 or {CALLS}")))
+    with pytest.raises(SpecError, match="`calls_at` knows no await"):
+        require_known_awaits(declare(counter(tmp_path, CALLS)))
 
 
 def test_a_property_cannot_name_an_await_without_a_label(tmp_path: Path) -> None:
