@@ -119,7 +119,7 @@ class _LargerBoundsSearch:
         """Return the first result with a violation, or else the original result with the attempts added."""
         self.left = max(MULTIPLE * self.recheck.counts.distinct, MIN_STATES)
         for stage in (self._search_declared, self._search_first_round, self._search_further, self._walk_all):
-            if (violation := stage()) is not None:
+            if not self.recheck.must_stop() and (violation := stage()) is not None:
                 return violation
         attempts = tuple(
             evolve(attempt, conditions=list_conditions(self.recheck.model, attempt.constants, self.bounds))
@@ -149,6 +149,8 @@ class _LargerBoundsSearch:
     def _search_declared(self) -> Result | None:
         """Search the declared instances, which are listed cheapest first."""
         for larger in filter(self._list_open, self.declared):
+            if self.recheck.must_stop():
+                break
             limit = self._allot_states(larger)
             if valid_instance(self.recheck.model, larger) is None:
                 self.recheck.tried.append(
@@ -227,10 +229,12 @@ class _LargerBoundsSearch:
 
     def _check(self, larger: Larger, limit: int | None = None) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
-        model = valid_instance(self.recheck.model, larger)
+        if larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
+            return None
+        model = valid_instance(self.recheck.model, larger)  # this probes the model, which can take seconds
         # Even if nothing is open, the size of this instance decides how much further the bounds are raised.
         names = [prop.name for prop in self._list_open(larger) or self.recheck.properties]
-        if model is None or larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
+        if model is None or self.recheck.must_stop():
             return None
         try:
             with skipping_trial(self.recheck.first.engine == "native"):

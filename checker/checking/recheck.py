@@ -57,6 +57,7 @@ class Recheck:
             budget=budget,
             search="bfs",
             progress=label_progress(self.options.progress, label),
+            advice=False,
             cut_loops=False,  # only the warnings of the first check are reported
         )
 

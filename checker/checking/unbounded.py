@@ -175,6 +175,7 @@ class _Instance:
                 *(note for note in notes if isinstance(note.code, WarningCode)),
             ),
             sorts=tuple((str(sort), sort.size) for sort in findings.sorts),
+            advice=task.options.advice,
         )
         selected: list[Any] = [*chosen.properties, *chosen.temporal, *chosen.refinements]
         covered = {prop.name for prop in result.properties}

@@ -461,6 +461,14 @@ def test_a_walk_that_leaves_the_boundary_is_reported(engine):
     assert [(bound.kind, bound.times > 0) for bound in result.bounds_reached] == [("boundary", True)]
 
 
+def test_a_recheck_without_time_declares_no_instance(monkeypatch):
+    first, declared = check(Counters()), []
+    monkeypatch.setattr(larger_bounds, "valid_instance", lambda model, larger: declared.append(larger))
+    result = larger_bounds.with_larger_bounds(Counters(), first, CheckOptions(stopped=lambda: True), True)
+    assert result.holds
+    assert declared == []
+
+
 def test_interrupted_walks_are_reported_with_their_cause():
     attempt = WithLarger((("most", 4),), "not finished", said="interrupted", sample=Sample(0, 3, 90, 0))
     text = render_brief(evolve(check(Counters()), larger_bounds=(attempt,)))
