@@ -61,6 +61,24 @@ def check_exactness(
         return () if search and search.stopped else (Diagnostic(WarningCode.NOT_REPLAYED, text),)
 
 
+def check_unused_values(declaration: Declaration) -> Iterator[Diagnostic]:
+    """Warn of each unused value that the replay of this instance never computes, although a larger instance may."""
+    lowering = lowering_of(declaration.model)
+    if lowering is None or not lowering.discarded or not can_replay(declaration):
+        return
+    from checker.explore.twin.coverage import find_unreplayed  # most models never need asyncio
+
+    assert declaration.adapter is not None
+    with declaration.adapter.without_widening():
+        missed = find_unreplayed(declaration, lowering.discarded)
+    for at in missed:
+        text = (
+            f"the proof assumes that the unused value at {format_place(at)} raises no error. The real coroutine "
+            "did not get there with the model's own constants, so raise their defaults."
+        )
+        yield Diagnostic(WarningCode.NOT_REPLAYED, text, at)
+
+
 def explore_exactly(
     declaration: Declaration, search: Callable[[], Explored], poll: Callable[[], None]
 ) -> Explored:

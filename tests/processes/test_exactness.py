@@ -126,6 +126,8 @@ RAISES = [
     "print('%d' % s.limit)",
     "print(len(await s.db.get(0)))",
     "print(100 / s.n)",
+    "print(s.n**-1)",
+    "print(1 << (s.n - 1))",
     "print(s.limit > 0)",
     "if s.n:\n    name = 1\nprint(name)",
     "unused = s.limit + 1",

@@ -84,6 +84,23 @@ def replay_by_coverage(
     )
 
 
+def find_unreplayed(declaration: Declaration, places: Collection[Location]) -> list[Location]:
+    """Return the places in the real coroutines whose lines the replay by coverage does not run."""
+    files, lines_run = {at.file for at in places}, set()
+
+    def trace(frame: FrameType, event: str, argument: Any) -> Any:
+        lines_run.add((frame.f_code.co_filename, frame.f_lineno))
+        return trace if frame.f_code.co_filename in files else None
+
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        replay_by_coverage(declaration)
+    finally:
+        sys.settrace(previous)
+    return [at for at in places if (at.file, at.line) not in lines_run]
+
+
 class _Graph:
     """A part of the state graph, with `size` transitions. The `novel` ones were the first to take some branch."""
 

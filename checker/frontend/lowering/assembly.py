@@ -362,6 +362,7 @@ class _Assembly:
             handlers=tuple(list_fault_handlers(self.writers)),
             positions={position.frame: position for position in positions},
             lemma_methods=self.lemma_methods,
+            discarded=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.discarded)),
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)

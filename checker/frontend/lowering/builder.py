@@ -214,6 +214,7 @@ class Builder(ABC):
         self.details: dict[type[Any], set[str]] = {}
         self.dict_loops: list[tuple[Hashable, Operation, str]] = []
         self.unchecked: list[Location] = []
+        self.discarded: list[Location] = []
         self.lost_reads: list[Location] = []
         self.inlined: set[FunctionType] = set()
         self.stack: list[Scope] = []

@@ -172,6 +172,7 @@ class Lowering:
     `all_ended` names the `final` predicate that every process has ended.
     `end_guard` names the `sometimes` property without which the properties `at_end` could hold vacuously.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
+    `discarded` are all that the steps leave out. If one fails whenever it runs, only the replay notices.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
     `positions` is keyed by frame class, and `lemma_methods` are the methods of the state that take their names.
     """
@@ -195,6 +196,7 @@ class Lowering:
     positions: Mapping[type[Any], Position]
     lemma_methods: frozenset[str]
     unchecked: tuple[Location, ...] = ()
+    discarded: tuple[Location, ...] = ()
     lost_reads: tuple[Location, ...] = ()
 
 

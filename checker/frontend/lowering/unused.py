@@ -64,8 +64,12 @@ class _Checks:
             operation = self.operations[self.index]
             if isinstance(operation, Unused):
                 self._check_unused(operation)
+                if not isinstance(parse(operation.expression), ast.Constant | ast.Name):
+                    self.b.discarded.append(operation.at)
             elif self.analysis.is_dead(self.index) and operation.code not in self.b.variables:
-                self._add_check(self._errors(parse(operation.code)))
+                self._add_check(self._errors(node := parse(operation.code)))
+                if any(isinstance(part, ast.BinOp | ast.JoinedStr) for part in ast.walk(node)):
+                    self.b.discarded.append(operation.at)
         return [new for index, op in enumerate(self.operations) for new in (*self.added[index], op)]
 
     def _check_unused(self, operation: Unused) -> None:
@@ -137,10 +141,7 @@ class _Checks:
                 yield from self._under("if not isinstance({}, str)", left, division)
             case ast.BinOp(left, operator, right):
                 yield from self._operands(left, right, are_alike=isinstance(operator, ast.Add | ast.Sub))
-                if isinstance(operator, ast.Div | ast.FloorDiv) and self._varies(right):
-                    yield from self._under(
-                        "if {} == 0", right, ["raise ZeroDivisionError('division by zero')"]
-                    )
+                yield from self._domain_errors(left, operator, right)
             case ast.Compare(left, [ast.Lt() | ast.LtE() | ast.Gt() | ast.GtE(), *_], [right, *_]):
                 yield from self._operands(left, right, are_alike=True)
             case ast.Compare(_, [ast.In() | ast.NotIn()], [items]) | ast.Call(ast.Name("len"), [items]):
@@ -151,8 +152,23 @@ class _Checks:
                 yield f"{self.assigned}(None, {ast.unparse(flag)}, {ast.unparse(label)})"
             case ast.Call(ast.Name("int"), [text]) if self._can_evaluate(node) and self._varies(text):
                 yield ast.unparse(node)
+            case ast.Call(ast.Name("float" | "int"), [text]) if self._may_be_text(text):
+                self._require(node)  # which fails: only the replay can parse it
+                yield from self._operand(text)
             case ast.Call(ast.Name(name), arguments) if name in _NUMERIC:
                 yield from (line for argument in arguments for line in self._operand(argument))
+
+    def _domain_errors(self, left: ast.expr, operator: ast.operator, right: ast.expr) -> Iterator[str]:
+        """Yield statements that raise if an operator is undefined for these numbers."""
+        division = ["raise ZeroDivisionError('division by zero')"]
+        match operator:
+            case ast.Div() | ast.FloorDiv() if self._varies(right):
+                yield from self._under("if {} == 0", right, division)
+            case ast.Pow() if self._may_shrink(right) and self._varies(ast.BinOp(left, operator, right)):
+                if not (isinstance(left, ast.Constant) and left.value):
+                    yield from self._under("if {} == 0", left, self._under("if {} < 0", right, division))
+            case ast.LShift() | ast.RShift() if self._varies(right) and self._may_shrink(right):
+                yield from self._under("if {} < 0", right, ["raise ValueError('negative shift count')"])
 
     def _operand(self, node: ast.expr) -> Iterator[str]:
         if (test := self._is_none(node)) != "False":
@@ -276,6 +292,10 @@ class _Checks:
     def _varies(self, node: ast.expr) -> bool:
         names = names_in(ast.unparse(node))
         return any(name in ("s", UNKNOWN) or name not in self.b.globals for name in names)
+
+    def _may_be_text(self, node: ast.expr) -> bool:
+        is_number = isinstance(node, ast.BinOp) and not isinstance(node.op, ast.Add | ast.Mod)
+        return self._varies(node) and not is_number and self._class(node) not in (bool, int, float)
 
     def _may_shrink(self, node: ast.expr) -> bool:
         return any(
