@@ -15,7 +15,7 @@ Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 
@@ -34,6 +34,7 @@ from checker.proofs.api import (
     RECURSION_LIMIT,
     ProofRequest,
     attempt_proof,
+    blank_result,
     never_taken,
     program_of,
     proof_of,
@@ -48,6 +49,7 @@ from checker.proofs.first_order.evidence import recheck_conditions, write_condit
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
 from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.first_order.instances import SmallInstance, small_instances
+from checker.proofs.first_order.polling import polling
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
@@ -59,7 +61,7 @@ from checker.proofs.session import Session
 from checker.proofs.small_violations import find_shallow_violation
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.symbolic.circuit import TooLarge
-from checker.proofs.verdicts import overall
+from checker.proofs.verdicts import Verdicts, overall
 from checker.result.proof import WELL_DEFINED, Obligation
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
@@ -93,7 +95,10 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
     try:
         session.begin("formulas for any size")
-        claims, free = claims_of(request)
+        try:
+            claims, free = claims_of(request, session.out_of_budget)
+        except OutOfBudget as spent:
+            return _unfinished(request, session, spent.reason)
         if (violation := _find_early_violation(request, session, free)) is not None:
             return result_of_violation(request, session, violation)
         if request.declaration.lemmas and is_capped(request.declaration.state):
@@ -190,8 +195,23 @@ def _has_violation(result: Result) -> bool:
     return any(prop.kind != "lemma" for prop in result.violated)
 
 
-def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
-    """Encode the model and its properties in first-order logic. Raises SpecError if an action cannot be encoded."""
+def _unfinished(request: ProofRequest, session: Session, reason: str) -> Result:
+    """Return the result of a proof that stopped before it had formulas."""
+    properties = Verdicts(request.declaration, Attempt(stopped=reason), ()).all(
+        request.selected, request.deadlock
+    )
+    if request.refined is not None:
+        properties = request.refined.convert_results(properties)
+    return evolve(blank_result(request, session), properties=properties, stopped=reason)
+
+
+def claims_of(
+    request: ProofRequest, out_of_budget: Callable[[], str] = lambda: ""
+) -> tuple[Claims, FreeConstants]:
+    """Encode the model and its properties in first-order logic.
+
+    Raises SpecError if an action cannot be encoded, and OutOfBudget once the callback returns a stop reason.
+    """
     declaration = request.declaration
     if request.refined is not None:
         declaration = evolve(declaration, properties=request.refined.own)
@@ -209,11 +229,14 @@ def claims_of(request: ProofRequest) -> tuple[Claims, FreeConstants]:
                 refinements.append(RefinementFormulas(declaration, item.refinement, model))
             except Unsupported as outside:
                 without[item.name] = outside
-        claims = Claims(model, [item for item in program.properties if item.kind != "sometimes"], refinements)
-        claims.unsupported.update(without)
-        for transition in (*program.initial, *program.actions):
-            subject = transition.name
-            model.steps(transition, None if transition.state is None else model.state)
+        with polling(out_of_budget):
+            claims = Claims(
+                model, [item for item in program.properties if item.kind != "sometimes"], refinements
+            )
+            claims.unsupported.update(without)
+            for transition in (*program.initial, *program.actions):
+                subject = transition.name
+                model.steps(transition, None if transition.state is None else model.state)
     except Unsupported as outside:
         raise outside.to_spec_error(step_titles(declaration).get(subject, subject)) from outside
     return claims, free

@@ -16,6 +16,7 @@ attempted again. If time runs out, the attempt keeps everything proved so far.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import nullcontext
 from functools import partial
 
 from attrs import evolve
@@ -27,6 +28,7 @@ from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, Property
 from checker.proofs.attempt import (
+    ADVICE_SHARE,
     AUTO_K,
     BOUNDED_S,
     K_S,
@@ -189,7 +191,10 @@ class Prover:
 
     def _first_induction(self) -> None:
         try:
-            self._induction(1, self.attempt.lemmas.found, explains=True)
+            with self.session.time_share(ADVICE_SHARE) if self.plan.is_advisory else nullcontext():
+                self._induction(1, self.attempt.lemmas.found, explains=True)
+                if self.plan.is_advisory and self.missing and (reason := self.session.out_of_budget()):
+                    raise TooLarge(reason)  # what is undecided here is still worth trying for any size
         except TooLarge:
             self.attempt.is_too_large = not self.session.out_of_budget()
             raise

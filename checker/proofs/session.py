@@ -15,7 +15,7 @@ import psutil
 from attrs import define, evolve, field, frozen
 
 from checker.diagnostics import Diagnostic, StopReason
-from checker.explore.budget import INTERRUPTED, out_of_time
+from checker.explore.budget import INTERRUPTED, out_of_share, out_of_time
 from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
@@ -98,7 +98,7 @@ class Session:
         """Limit the block to a part of what is left of the timeout, so that later phases can still run."""
         if self.timeout_s is None:
             return nullcontext()
-        return self._deadline(share * (self.timeout_s - self.seconds), out_of_time(self.timeout_s))
+        return self._deadline(share * (self.timeout_s - self.seconds), out_of_share(self.timeout_s))
 
     @contextmanager
     def _deadline(self, seconds: float, reason: str) -> Iterator[None]:

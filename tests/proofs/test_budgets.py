@@ -8,10 +8,12 @@ import pytest
 
 from checker.api import prove
 from checker.diagnostics import Diagnostic, StopReason
-from checker.explore.budget import out_of_time
+from checker.explore.budget import out_of_share, out_of_time
 from checker.explore.reference.where_interrupted import unfinished
 from checker.explore.system import OutOfBudget
 from checker.proofs.lemmas.learner import Learner
+from checker.proofs.prover import Prover
+from checker.proofs.session import Session
 from checker.report.limits import options_for
 from checker.report.text import render
 from checker.result.result import Result
@@ -71,6 +73,30 @@ def test_a_search_that_found_nothing_out_is_no_search(monkeypatch: pytest.Monkey
     found = proved(method="induction")
     assert found.proof is not None
     assert found.proof.failures[0].reachable is None
+
+
+def test_the_timeout_ends_the_encoding_for_any_size(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("checker.proofs.first_order.polling.POLL_EVERY", 1)
+    monkeypatch.setattr(
+        "checker.proofs.any_size._find_early_violation", lambda *_: pytest.fail("it was encoded")
+    )
+    result = proved(any_size=True, timeout_s=1e-9)
+    assert (result.exit_code, result.stopped) == (3, out_of_time(1e-9))
+
+
+@pytest.mark.slow
+def test_the_fixed_size_prover_leaves_time_for_the_general_one(monkeypatch: pytest.MonkeyPatch) -> None:
+    def use_all_time(self: Prover, *_: Any, **__: Any) -> None:
+        self.session.began -= self.session.seconds_left() or 0
+
+    monkeypatch.setattr(Prover, "_induction", use_all_time)
+    assert proved(any_size=True, timeout_s=1000).exit_code == 0
+
+
+def test_a_phase_does_not_report_the_whole_budget_as_spent() -> None:
+    session = Session(timeout_s=1000)
+    with session.time_share(0):
+        assert session.out_of_budget() == out_of_share(1000)
 
 
 def test_what_has_to_be_reached_says_that_time_ran_out() -> None:

@@ -24,11 +24,13 @@ from itertools import islice
 from attrs import define, field
 
 from checker.explore.search import DEADLOCK
+from checker.explore.system import OutOfBudget
 from checker.proofs.first_order.claims import Claim, Claims
 from checker.proofs.first_order.conditions import Condition
 from checker.proofs.first_order.efforts import FIRST, MORE, QUICK, SHORT, ClaimProof, Effort
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.logic import Formula, Junction, Quantified
+from checker.proofs.first_order.polling import polling
 from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.session import Session
 from checker.proofs.theory import EVERY_STATE, INITIAL
@@ -260,7 +262,10 @@ class InductionProver:
     def _encode_claims(self, name: str, action: str) -> tuple[list[Claim], str]:
         """Return the claims for one conjunct and action, and an error message if they cannot be encoded."""
         try:
-            return list(self._claims(name, action)), ""
+            with polling(self.session.out_of_budget):
+                return list(self._claims(name, action)), ""
+        except OutOfBudget as spent:
+            return [], spent.reason
         except Unsupported as error:
             return [], f"{error} is not supported in a proof for any size"
 

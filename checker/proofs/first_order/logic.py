@@ -17,6 +17,7 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.lang.errors import InternalError
+from checker.proofs.first_order.polling import poll
 
 
 @frozen
@@ -153,6 +154,7 @@ _Unsigned = tuple[Symbol | None, tuple[Term, ...]]
 
 
 def _junction(every: bool, parts: Iterable[Formula]) -> Formula:
+    poll()
     operands: dict[Formula, None] = {}
     signs: dict[_Unsigned, bool] = {}
     for part in parts:
@@ -201,6 +203,7 @@ def neg(formula: Formula) -> Formula:
         case Atom():
             return Atom(formula.symbol, formula.arguments, not formula.positive)
         case Junction():
+            poll()
             return Junction(not formula.every, tuple(map(neg, formula.parts)))
         case Quantified():
             return Quantified(not formula.every, formula.variables, neg(formula.body))
