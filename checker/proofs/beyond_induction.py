@@ -19,6 +19,7 @@ from checker.proofs.api import ProofRequest
 from checker.proofs.declared_instances import warn_of_unproved_claims
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
+from checker.proofs.termination import always_terminates
 from checker.proofs.verdicts import overall
 from checker.result.result import Result
 from checker.temporal.hidden_deadlocks import warn_of_unchecked_hangs
@@ -63,6 +64,8 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
             "search; use `quorate check`."
         )
         warnings.append(Diagnostic(WarningCode.MODEL_LIMIT, text))
+    if hangs and always_terminates(declaration):
+        hangs = ()
     if hangs and is_open:
         warnings.append(warn_of_unchecked_hangs(hangs, "That needs a complete search; use `quorate check`."))
     elif hangs and proof.any_size:
