@@ -334,7 +334,11 @@ class Vocabulary:
                 continue
             fields = list(self.walk(apply("element", collection.term)))
             for field, other in product(fields, others):
-                is_wide = isinstance(field.type, ty.IntType) and bound_of(field.type) not in self._ordered
+                # Otherwise a lemma for each position is lightest, which fails once a longer list loses its head.
+                is_wide = isinstance(field.type, ty.IntType) and (
+                    bound_of(field.type) not in self._ordered
+                    or (bound_of(field.type) == INTEGERS and isinstance(collection.type, ty.SeqType))
+                )
                 if not is_wide and not isinstance(field.type, ty.SeqType):
                     continue
                 owners = [
