@@ -236,7 +236,10 @@ def claims_of(
             claims.unsupported.update(without)
             for transition in (*program.initial, *program.actions):
                 subject = transition.name
-                model.steps(transition, None if transition.state is None else model.state)
+                if transition.state is None:
+                    model.steps(transition, None)
+                else:
+                    claims.steps(transition.name)  # kept for the proof
     except Unsupported as outside:
         raise outside.to_spec_error(step_titles(declaration).get(subject, subject)) from outside
     return claims, free
