@@ -114,9 +114,14 @@ class Instance:
         return families
 
     def implicit_lemmas(self) -> list[Lemma]:
-        """Return what narrowing has assumed, and a proof with the real types may need: that integers are not negative."""
+        """Return what narrowing has assumed, and a proof with the real types may need.
+
+        Integers are not negative, and a dict that has room only for the key 0, like the groups of a `gather`, has no other.
+        """
+        if not self.is_narrowed:
+            return []
         lemmas = []
-        for formula in self.vocabulary.below_range() if self.is_narrowed else ():
+        for formula in (*self.vocabulary.below_range(), *self.vocabulary.beyond_only_key()):
             variables = tuple(name_variables(each.domain for each in formula.free))
             lemmas.append(
                 Lemma(

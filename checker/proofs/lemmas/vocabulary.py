@@ -145,6 +145,19 @@ class Vocabulary:
                 for test in visit(self.walk(apply("element", leaf.term))):
                     yield conjoin(*leaf.guards, apply("some", leaf.term, test))
 
+    def beyond_only_key(self) -> Iterator[Term]:
+        """Yield, for each dict whose guessed keys are only 0, the formula that it has another key."""
+        for leaf in self.leaves:
+            match leaf.term:
+                case Term("get", (table, Term("variable", domain=domain) as key)) if domain == INTEGERS:
+                    keys = getattr(self.translator.type_of(table), "key", None)
+                    if isinstance(keys, ty.IntType) and is_guessed(keys) and keys.low == keys.high == 0:
+                        absent, is_zero = (
+                            Term("is", (leaf.term,), Absent.__name__),
+                            apply("==", key, number(0)),
+                        )
+                        yield conjoin(*leaf.guards, negate(absent), negate(is_zero))
+
     def _templates(self, tier: Tier) -> Iterator[Template]:
         for fact in self.facts:
             if_absent = fact.weight + 1 if tier >= Tier.EXISTENTIAL else 0
