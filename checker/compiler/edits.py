@@ -204,6 +204,7 @@ class Edit:
         if isinstance(type_, RecordType):
             name = step if isinstance(step, str) else type_.fields[self._position(step)][0]
             if fixed or ctx.unit.is_declared(type_):
+                ctx.unit.note_store(type_.cls, name, self.scope.possible_options(value))
                 value = ctx.store(value, dict(type_.fields)[name], self.node)
                 return Update(owner, ((name, value),), type=type_, at=self.at)
             fields = {old: Field(owner, old, type=part) for old, part in type_.fields} | {name: value}

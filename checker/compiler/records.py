@@ -85,7 +85,7 @@ def compile_constructor(
         values.append(
             default_of_field(ctx, cls, name, field, node)
             if argument is None
-            else _field_value(ctx, argument, field, scope)
+            else _field_value(ctx, argument, (cls, name), field, scope)
         )
     ctx.built[node] = [((name,), argument) for name, argument in arguments.items()]
     if type_ is None:
@@ -97,7 +97,9 @@ def _expected_generic(ctx: Context, cls: type[Any], expected: FiniteType | None)
     return _expected_record_type(cls, expected) if getattr(python_class(cls), "__parameters__", ()) else None
 
 
-def _field_value(ctx: Context, node: ast.expr, type_: FiniteType | None, scope: Scope) -> Expr:
+def _field_value(
+    ctx: Context, node: ast.expr, field: tuple[type[Any], str], type_: FiniteType | None, scope: Scope
+) -> Expr:
     """Compile the value for a field. As in `freeze`, a set takes a frozenset, and a Map takes a new dict."""
     value = ctx.require_reusable(ctx.expr(node, scope, type_), ctx.at(node))
     if type_ is None:
@@ -113,6 +115,7 @@ def _field_value(ctx: Context, node: ast.expr, type_: FiniteType | None, scope: 
     is_map = isinstance(type_, MapType) and not changeable_classes(type_)
     if is_map and isinstance(node, ast.Dict | ast.DictComp) and ctx.unit.plain and not ctx.unit.exclusive:
         value = build.cast(value, type_) or value
+    ctx.unit.note_store(*field, scope.possible_options(value))
     return ctx.coerce(value, scope, type_, ctx.at(node))
 
 
@@ -157,7 +160,7 @@ def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope)
         bound.apply_defaults()
         given = {name: value if isinstance(value, Expr) else _new_constant(ctx, lambda value=value: value, None, node) for name, value in bound.arguments.items()}  # type: ignore[misc]  # fmt: skip
         parts = [
-            _field_value(inner, fields[name], types.get(name), Scope(given))
+            _field_value(inner, fields[name], (cls, name), types.get(name), Scope(given))
             if name in fields
             else default_of_field(ctx, cls, name, types.get(name), node)
             for name in field_names(cls)
@@ -324,8 +327,11 @@ def evolve_record(ctx: Context, record: Expr, record_node: ast.expr, node: ast.C
         for name, value in keywords.items():
             if name not in names:
                 raise unknown_field(name, str(type_), list(names), ctx.at(value))
-            changes[names[name]] = _field_value(ctx, value, fields[names[name]] if is_fixed else None, scope)
-            parts.append(((names[name],), value))
+            field = names[name]
+            changes[field] = _field_value(
+                ctx, value, (type_.cls, field), fields[field] if is_fixed else None, scope
+            )
+            parts.append(((field,), value))
         parts.extend(_kept_fields(ctx, option, record_node, changes))
         if not is_fixed:
             return ctx.share(
@@ -446,7 +452,7 @@ def _extend_record(
         values = []
         for name, field_type in type_.fields:
             if name in given:
-                values.append(_field_value(ctx, given[name], field_type, scope))
+                values.append(_field_value(ctx, given[name], (type_.cls, name), field_type, scope))
             elif name in old_fields:
                 value = Field(reference, name, type=old_fields[name], at=ctx.at(node))
                 values.append(ctx.coerce(value, scope, field_type, ctx.at(node)))

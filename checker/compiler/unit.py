@@ -56,6 +56,8 @@ class Unit:
         self.partial_names: set[tuple[ast.AST, str]] = set()  # variables that may be read while unassigned
         self.mutations = 0
         self.misfits: list[FiniteType] = []  # the types of values that are stored where they cannot fit
+        self.stores: dict[tuple[type[Any], str, int], FiniteType] = {}
+        """The types of the values that each field of a record class is given, by class, field and id."""
         self.expression_types: list[tuple[str, ast.expr, FiniteType]] = []  # with the file of each expression
         self.state = declaration.state
         self.plain = declaration.plain
@@ -86,6 +88,10 @@ class Unit:
     def is_declared(self, type_: FiniteType) -> bool:
         """True for the type of a record that the state or a parameter may hold, so that it cannot be widened."""
         return isinstance(type_, RecordType) and self.records.get(type_.cls) == type_
+
+    def note_store(self, cls: type[Any], name: str, types: Iterable[FiniteType]) -> None:
+        """Record that a field is given a value of one of these types, which its own may lack."""
+        self.stores.update({(python_class(cls), name, id(type_)): type_ for type_ in types})
 
     def make_record(self, cls: type[Any], values: list[Expr], at: Location | None) -> Expr:
         """Build a record. Unless its class is declared, its fields have the types of the values."""

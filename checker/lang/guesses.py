@@ -77,6 +77,15 @@ class Observed:
         for name, part in other._parts.items():
             self.part(name).absorb(part)
 
+    def fill_in(self, other: Observed) -> None:
+        """Add the strings of another summary, and its classes where this one has none."""
+        if not self.classes:
+            self.absorb(other)
+            return
+        self.strings |= other.strings
+        for name, part in other._parts.items():
+            self.part(name).fill_in(part)
+
     def to_json(self) -> list[Any]:
         """Return the summary as JSON data."""
         classes = sorted(map(_name_of, self.classes))
@@ -150,6 +159,12 @@ class Guesses:
         self._max_items = max(self._max_items, other._max_items)
         for (owner, name), seen in other._places.items():
             self.at(owner, name).absorb(seen)
+        self.version += 1
+
+    def fill_in(self, other: Guesses) -> None:
+        """Apply `Observed.fill_in` to every field and parameter."""
+        for (owner, name), seen in other._places.items():
+            self.at(owner, name).fill_in(seen)
         self.version += 1
 
     def observe(self, value: Any, seen: Observed, *, given: bool = False, depth: int = 0) -> None:

@@ -7,21 +7,48 @@ proof. Only the first is an error in the spec, and only CPython can tell them ap
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
+from checker.compiler.flavours import DICT, flavour
+from checker.compiler.unit import Unit
 from checker.frontend.declarations import Declaration, declare
-from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import SpecError
-from checker.lang.guesses import Guesses, Observed, Outgrown, guesses_for, restart_if_outgrown
+from checker.lang.guesses import ITEM, VALUE, Guesses, Observed, Outgrown, guesses_for, restart_if_outgrown
 from checker.lang.model import Model, constants_of
-from checker.lang.plain import is_guessed
-from checker.lang.type_parts import all_parts
-from checker.lang.types import IntType, MapType
+from checker.lang.plain import Absent, is_guessed, is_mutable, is_text, python_class
+from checker.lang.type_parts import all_parts, direct_parts
+from checker.lang.types import (
+    BagType,
+    BoolType,
+    EnumType,
+    FiniteType,
+    IntType,
+    MapType,
+    NoneType,
+    RecordType,
+    SeqType,
+    SetType,
+    SortType,
+    TupleType,
+    UnionType,
+)
+from checker.lang.values import Bag, Map
 
 MISFITS = ("state/wrong-type", "action/outside-parameter")
 """Codes of the errors that a guess can cause while it is not allowed to widen."""
+
+_CLASSES: dict[type[Any], tuple[type[Any], ...]] = {
+    NoneType: (type(None),),
+    BoolType: (bool,),
+    IntType: (int,),
+    BagType: (Bag,),
+    SeqType: (tuple, list),
+    SetType: (frozenset, set),
+    MapType: (Map, dict),
+}
+"""The Python class of a type's values, followed by its mutable counterpart."""
 
 
 class Unconfirmed(Exception):
@@ -52,22 +79,66 @@ def share_guesses(declaration: Declaration, other: Declaration) -> None:
     """Give a declaration's types room for the values of another instance. Raises Outgrown if that changes one."""
     if declaration.adapter is not None and other.adapter is not None and has_guesses(declaration):
         declaration.adapter.table.absorb(other.adapter.table)
-        _guess_unseen_locals(declaration, declaration.adapter.table)
         if not declaration.adapter.is_current():
             raise Outgrown(declaration.adapter.table)
 
 
-def _guess_unseen_locals(declaration: Declaration, table: Guesses) -> None:
-    """Give a local its values from other awaits where it has none, since a larger instance may get there."""
-    lowering = lowering_of(declaration.model)
-    places: defaultdict[tuple[str, str], list[Observed]] = defaultdict(list)
-    for position in lowering.positions.values() if lowering else ():
-        for field in position.locals:
-            places[position.process.name, field].append(table.at(position.frame, field))
-    for summaries in places.values():
-        seen = [summary for summary in summaries if summary.classes]
-        for unseen in (summary for summary in summaries if seen and not summary.classes):
-            unseen.absorb(seen[0])
+def widen_for_stores(declaration: Declaration, unit: Unit) -> None:
+    """Give guessed fields the strings that compiled code may assign, and its classes if they have never had a value.
+
+    No search of small instances shows what a larger one stores. More classes would do harm: the type of an
+    assigned value often includes a None that a guard excludes. Raises Outgrown if a type changes.
+    """
+    if declaration.adapter is None or not has_guesses(declaration):
+        return
+    table, stored = declaration.adapter.table, Guesses()
+    for (cls, name, _), kind in unit.stores.items():
+        _observe_type(kind, stored.at(cls, name), stored)
+    table.fill_in(stored)
+    if not declaration.adapter.is_current():
+        raise Outgrown(table)
+
+
+def _pair_parts(kind: FiniteType, seen: Observed) -> Iterator[tuple[FiniteType, Observed]]:
+    """Yield a type and its nested types, each with its summary. The fields of records have their own."""
+    yield kind, seen
+    match kind:
+        case UnionType(options):
+            parts = [(option, seen) for option in options]
+        case TupleType(items):
+            parts = [(item, seen.part(position)) for position, item in enumerate(items)]
+        case SeqType(item) if flavour(kind) == DICT:
+            parts = [*zip(direct_parts(item), (seen.part(ITEM), seen.part(VALUE)), strict=False)]
+        case SeqType(item) | SetType(item) | BagType(item):
+            parts = [(item, seen.part(ITEM))]
+        case MapType(key, value):
+            parts = [(key, seen.part(ITEM)), (value, seen.part(VALUE))]
+        case _:
+            parts = []
+    for part in parts:
+        yield from _pair_parts(*part)
+
+
+def _observe_type(whole: FiniteType, summary: Observed, table: Guesses) -> None:
+    """Add the classes and strings of a type to a summary."""
+    for kind, seen in _pair_parts(whole, summary):
+        match kind:
+            case RecordType(cls, fields):
+                seen.classes.add(python_class(cls))
+                for name, field in fields:
+                    _observe_type(field, table.at(python_class(cls), name), table)
+            case EnumType(cls) if is_text(kind):
+                seen.classes.add(str)
+                seen.strings.update(member.value for member in cls)
+            case EnumType(cls) | SortType(cls) if cls is not Absent:
+                seen.classes.add(cls)
+            case TupleType(items):
+                seen.classes.add(tuple)
+                seen.sizes.add(len(items))
+            case SeqType() if flavour(kind) == DICT:
+                seen.classes.add(dict)
+            case _ if classes := _CLASSES.get(type(kind)):
+                seen.classes.add(classes[-1 if is_mutable(kind) else 0])
 
 
 def declare_like(model: Model[Any], like: Declaration) -> Declaration:

@@ -16,7 +16,7 @@ from typing import Any, cast
 
 import attrs
 
-from checker.compiler.compile_model import compile_model
+from checker.compiler.compile_model import ModelCompiler
 from checker.compiler.ir.nodes import Every
 from checker.compiler.ir.passes.rewriting import root_expressions
 from checker.compiler.ir.program import Program
@@ -31,7 +31,7 @@ from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import IntType, MapType, SeqType, SetType, SortType
 from checker.proofs.first_order.errors import CODE, INSTEAD
 from checker.proofs.first_order.free_constants import FreeConstants, identifiers_in
-from checker.proofs.guessed_types import declare_with_caps, share_guesses
+from checker.proofs.guessed_types import declare_with_caps, share_guesses, widen_for_stores
 from checker.proofs.lemmas.awaits import step_titles
 
 IGNORED_FIELDS = ("at", "doc", "text", "sources")
@@ -57,7 +57,9 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
     _require_checked_expressions(declaration)
     other = _other_instance(declaration, free)
     share_guesses(declaration, other)
-    other_program = compile_model(other)
+    compiler = ModelCompiler(other)
+    other_program = compiler.program(None)
+    widen_for_stores(declaration, compiler.unit)
     comparison = _Comparison(free)
     for part in ("state", "initial", "actions", "properties", "final", "boundary", "functions"):
         original, variant = getattr(program, part), getattr(other_program, part)
