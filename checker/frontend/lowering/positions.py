@@ -98,7 +98,9 @@ def _write_local_at(positions: list[Position]) -> Iterator[str]:
     for position in positions:
         process, frame = position.process, position.frame.__name__
         own = _own(process, process.field)
-        forms = [(f"where == {position.name!r} and isinstance(who, {frame})", "who", "name")]
+        forms = []  # the compiler nests one level for each, so write none that no lemma can use
+        if position.is_task or process.late or (position.point and position.point.gather):
+            forms.append((f"where == {position.name!r} and isinstance(who, {frame})", "who", "name"))
         if process.identity:
             forms.append((f"where == {position.name!r}", own, "name"))
         else:
