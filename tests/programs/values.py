@@ -30,7 +30,7 @@ def random_value(kind: FiniteType, random: Random) -> Any:
             values = [random_value(inner, random) for _, inner in fields]
             return cls(**dict(zip(names, values, strict=True)))
         case UnionType(options=options):
-            return random_value(random.choice(options), random)
+            return random_value(random.choice([*filter(_has_values, options)]), random)
         case TupleType(items=items):
             return tuple(random_value(item, random) for item in items)
         case SeqType(item=item, limit=limit):
@@ -47,6 +47,11 @@ def random_value(kind: FiniteType, random: Random) -> Any:
             return _bag(kind, random)
         case _:
             return random.choice(list(kind.members()))
+
+
+def _has_values(kind: FiniteType) -> bool:
+    """False for the frame of an await that no search has reached, whose locals have no type yet."""
+    return not isinstance(kind, RecordType) or all(inner != NOTHING for _, inner in kind.fields)
 
 
 def _bag(kind: BagType, random: Random) -> Bag[Any]:
