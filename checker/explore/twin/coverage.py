@@ -92,12 +92,7 @@ def find_unreplayed(declaration: Declaration, places: Collection[Location]) -> l
         lines_run.add((frame.f_code.co_filename, frame.f_lineno))
         return trace if frame.f_code.co_filename in files else None
 
-    previous = sys.gettrace()
-    sys.settrace(trace)
-    try:
-        replay_by_coverage(declaration)
-    finally:
-        sys.settrace(previous)
+    _call_traced(trace, replay_by_coverage, declaration)
     return [at for at in places if (at.file, at.line) not in lines_run]
 
 
@@ -184,12 +179,19 @@ def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[t
         lines.append((frame.f_code.co_filename, frame.f_lineno or 0))
         return trace
 
-    previous = sys.gettrace()
     token = identity_is_replayed.set(True)  # the adapter has accepted this transition
-    sys.settrace(trace)
     try:
-        function(declaration.model, *values)
+        _call_traced(trace, function, declaration.model, *values)
     finally:
-        sys.settrace(previous)
         identity_is_replayed.reset(token)
     return {(move.action or 0, *pair) for pair in pairwise(lines)}
+
+
+def _call_traced(trace: Callable[..., Any], function: Callable[..., object], *arguments: Any) -> None:
+    """Call a function under a trace function, and then restore that of a debugger or an outer call."""
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        function(*arguments)
+    finally:
+        sys.settrace(previous)
