@@ -41,7 +41,6 @@ from checker.proofs.api import (
     result_of_violation,
 )
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
-from checker.proofs.clusters.abstraction import real_cluster
 from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.errors import Unsupported
@@ -136,11 +135,8 @@ def _goals(request: ProofRequest) -> list[str]:
 def _find_early_violation(request: ProofRequest, session: Session, free: FreeConstants) -> Result | None:
     """Search small instances briefly. A violation with the model's own constants takes precedence."""
     declaration, goals = request.declaration, _goals(request)
-    if real_cluster(declaration.model, ()):  # random walks have tested the abstraction
-        return None
-    instances = (instance.declaration for instance in small_instances(declaration, free))
     with session.time_share(EARLY_SHARE), session.time_limit(EARLY_S, "searching small instances"):
-        violation = find_shallow_violation(instances, goals, EARLY_STATES, session)
+        violation = find_shallow_violation(declaration, free, goals, EARLY_STATES, session)
     if violation is None:
         return None
     own = search_in_session(
@@ -317,11 +313,10 @@ class _AnySize:
     def _find_late_violation(self) -> Result | None:
         """Search the small instances further if they have wide integers, on which Z3 may use up their time."""
         declaration = self.request.declaration
-        if not is_capped(declaration.state) or real_cluster(declaration.model, ()):
+        if not is_capped(declaration.state):
             return None
-        instances = (instance.declaration for instance in small_instances(declaration, self.free))
         with self.session.time_limit(INSTANCE_S, "searching small instances"):
-            return find_shallow_violation(instances, self.undecided, LATE_STATES, self.session)
+            return find_shallow_violation(declaration, self.free, self.undecided, LATE_STATES, self.session)
 
     def _never_taken(self) -> tuple[Diagnostic, ...]:
         """Warn about disabled actions, if the finite-instance prover could not look for them."""

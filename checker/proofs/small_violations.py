@@ -5,23 +5,28 @@ Z3 can take minutes on an instance with plain integers, even if its initial stat
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from contextlib import suppress
 
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError
+from checker.proofs.clusters.abstraction import real_cluster
 from checker.proofs.cross_check import is_searchable, search_briefly
+from checker.proofs.first_order.free_constants import FreeConstants
+from checker.proofs.first_order.instances import small_instances
 from checker.proofs.session import Session
 from checker.result.result import Result
 
 
 def find_shallow_violation(
-    instances: Iterable[Declaration], goals: Collection[str], max_states: int, session: Session
+    declaration: Declaration, free: FreeConstants, goals: Collection[str], max_states: int, session: Session
 ) -> Result | None:
     """Return the result of the first search that violates a goal. An error in the spec is left to the proof."""
+    if real_cluster(declaration.model, ()):  # random walks have tested the abstraction
+        return None
     session.begin("searching small instances")
-    for instance in instances:
+    for instance in (small.declaration for small in small_instances(declaration, free)):
         known = {DEADLOCK, *(prop.name for prop in instance.properties)}
         names = [name for name in goals if name in known]
         if not names or session.out_of_budget():
