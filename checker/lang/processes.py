@@ -14,7 +14,7 @@ import random
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from contextvars import ContextVar
 from enum import Enum
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, ClassVar, Protocol, TypeVar, cast
 
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names, python_class
@@ -76,6 +76,13 @@ class Service(Shared):
     Other processes can run before the effect of a call, and between the effect and the reply. Arguments and
     results are copied. A method may begin with `await until(...)`, and cannot wait anywhere else.
     """
+
+    __quorate_external__: ClassVar[bool] = False
+    """True if a real server computes the methods. They may then do I/O, but must be functions of the fields."""
+
+    def __quorate_describe__(self, method: str, arguments: Mapping[str, Any]) -> tuple[str, str] | None:
+        """Return the name by which faults are aimed at a call, and its arguments as text. None gives the defaults."""
+        return None
 
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
@@ -189,3 +196,12 @@ def any_order(items: Iterable[T]) -> Iterator[T]:
         item = choose(remaining)
         remaining -= {item}
         yield item
+
+
+limit_sink: ContextVar[Callable[[str], None] | None] = ContextVar("limit_sink", default=None)
+
+
+def report_limit(text: str) -> None:
+    """In a method of an external service: warn that the check covers less than the real server can do."""
+    if (sink := limit_sink.get()) is not None:
+        sink(text)
