@@ -61,6 +61,7 @@ ALLOWED = {
                           "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs"},
     "checker.implementations": {"specs", "checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files",
                                 "checker.history", "checker.library", "checker.native", "checker.result", "checker.tables", "checker.lang", "attrs"},
+    "checker.redis_service": {"checker.installation", "checker.lang", "redis"},
     "checker.testing": {"checker.api", "checker.checking.selection", "checker.explore", "checker.result", "checker.report",
                         "checker.lang", "attrs", "hypothesis", "pytest"},
 }  # fmt: skip

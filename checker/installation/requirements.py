@@ -40,6 +40,7 @@ REQUIREMENTS = {
     "cvc5": {"cvc5": "cvc5>=1.2"},
     "notebook": {"ipywidgets": "ipywidgets>=8.1"},
     "ray": {"ray": "ray>=2.61"},
+    "redis": {"redis": "redis>=5.0.1"},
     "testing": {"hypothesis": "hypothesis>=6.130", "pytest": "pytest>=8.2"},
 }
 """For each group of packages, the requirement that provides each top-level module."""

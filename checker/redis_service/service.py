@@ -1,0 +1,193 @@
+"""The service `RedisServer`: the state of a Redis server, and a method for each type of round trip."""
+
+from __future__ import annotations
+
+import copy
+import re
+import time
+from collections.abc import Mapping
+from functools import cache
+from types import ModuleType
+from typing import TYPE_CHECKING, Any, ClassVar, cast
+
+from checker.installation.requirements import install_advice
+from checker.lang.errors import CallError
+from checker.lang.processes import Service, choose, report_limit, scheduler, wait_until
+from checker.redis_service.commands import find_timeout, refuse
+from checker.redis_service.execution import compile_script, queue_commands, run_command
+from checker.redis_service.keyspace import Stream, normalise_data, normalise_ttls
+from checker.redis_service.scripts import compute_digest
+from checker.redis_service.values import Command, Error, Reply, Text, to_bytes, to_keyword
+
+if TYPE_CHECKING:
+    from redis.asyncio import Redis
+
+_SHOWN_LENGTH = 60
+
+
+class RedisServer(Service):
+    """A Redis server, whose commands a private `redis-server` computes. Processes use it through `client()`.
+
+    `data` maps each key to a `str` (`bytes` if it is not UTF-8), a list, a set, a dict of strings for a hash, a
+    dict of floats for a sorted set, or a stream. `ttls` has the milliseconds that a key was last given to live.
+    Both can be passed to the constructor. Keys expire only if the model has an action that calls `tick()`.
+    """
+
+    __quorate_external__: ClassVar[bool] = True
+
+    data: dict[Any, Any]
+    ttls: dict[Any, int]
+    watches: dict[int, Any]  # the keys of each WATCH in progress, or None once one of them was written
+    scripts: dict[str, Any]  # the sources from SCRIPT LOAD, by digest
+
+    def __init__(self, **values: Any) -> None:
+        super().__init__(**values)
+        self.data = normalise_data(self.data)
+        self.ttls = normalise_ttls(self.ttls, self.data)
+        _import_client()  # here and not in a process, where reading files is an error
+
+    def client(self, **options: Any) -> Redis:
+        """Return a new `redis.asyncio.Redis(**options)` that is connected to this service.
+
+        Raises SpecError for an option that names another server or database.
+        """
+        return cast("Redis", _import_client().create_client(self, options))
+
+    def tick(self) -> None:
+        """For an action: let any one key that has a time to live expire. The action is disabled if none has."""
+        if self.ttls or scheduler.get() is not None:
+            key = choose(tuple(self.ttls))
+            self.data.pop(key, None)
+            del self.ttls[key]
+            self._invalidate_watches(frozenset({key}))
+
+    async def execute(self, command: Command, protocol: int = 2, sources: tuple[Text, ...] = ()) -> Reply:
+        """Run a command, and return its reply in this version of RESP. The scripts in `sources` count as loaded."""
+        timeout = find_timeout(command)
+        # In a check, a timeout may end whenever the command finds nothing, so it need not wait.
+        if timeout == 0:
+            await wait_until(lambda: self._has_reply(command))
+        elif timeout is not None and scheduler.get() is None:
+            deadline = time.monotonic() + timeout
+            await wait_until(lambda: self._has_reply(command) or time.monotonic() >= deadline)
+        return self._apply(command, protocol, sources)
+
+    async def transact(
+        self,
+        commands: tuple[Command, ...],
+        watch: int | None = None,
+        protocol: int = 2,
+        sources: tuple[Text, ...] = (),
+    ) -> Reply:
+        """Run MULTI, the commands and EXEC, and end the watch. Return None if a watched key was written."""
+        is_invalid = watch is not None and self.watches.pop(watch, None) is None
+        queued = queue_commands(commands)
+        if any(isinstance(reply, Error) for reply in queued):
+            return Error("EXECABORT Transaction discarded because of previous errors.", queued)
+        return None if is_invalid else [self._apply(command, protocol, sources) for command in commands]
+
+    async def watch(self, keys: tuple[Text, ...], watch: int | None = None) -> int:
+        """Add keys to a watch, or start one. Return its number."""
+        if watch is None:
+            watch = min(set(range(len(self.watches) + 1)) - self.watches.keys())
+            self.watches = dict(sorted({**self.watches, watch: ()}.items()))
+        if (watched := self.watches.get(watch)) is not None:
+            self.watches[watch] = tuple(sorted({*watched, *keys}, key=to_bytes))
+        return watch
+
+    async def unwatch(self, watch: int) -> str:
+        """End a watch."""
+        self.watches.pop(watch, None)
+        return "OK"
+
+    async def find_last_ids(self, keys: tuple[Text, ...]) -> list[str]:
+        """Return the id that `$` means in each stream, for an XREAD that starts to block."""
+        streams = [self.data.get(key) for key in keys]
+        return [stream.last_id if isinstance(stream, Stream) else "0-0" for stream in streams]
+
+    def __quorate_describe__(self, method: str, arguments: Mapping[str, Any]) -> tuple[str, str] | None:
+        match method:
+            case "execute":
+                return _describe(arguments["command"])
+            case "transact":
+                return "multi", ", ".join("{}({})".format(*_describe(item)) for item in arguments["commands"])
+            case "watch":
+                return _describe(("WATCH", *arguments["keys"]))
+            case "unwatch":
+                return "unwatch", ""
+            case "find_last_ids":
+                return _describe(("XREAD", "STREAMS", *arguments["keys"], "$"))
+        return None
+
+    def _has_reply(self, command: Command) -> bool:
+        return run_command(self.data, self.ttls, command, 2).reply is not None
+
+    def _apply(self, command: Command, protocol: int, sources: tuple[Text, ...]) -> Reply:
+        match command:
+            case ("SCRIPT", *_):
+                return self._manage_scripts(command)
+            case ("UNWATCH",):  # in a transaction, whose watch has already ended
+                return "OK"
+            case ("EVALSHA" | "EVALSHA_RO" as name, digest, *arguments):
+                scripts = {**self.scripts, **{compute_digest(source): source for source in sources}}
+                if (source := scripts.get(to_keyword(digest).lower())) is None:
+                    return Error("NOSCRIPT No matching script. Please use EVAL.")
+                command = (str(name).replace("SHA", ""), source, *arguments)
+        watched = sorted({key for keys in self.watches.values() for key in keys or ()}, key=to_bytes)
+        outcome = run_command(self.data, self.ttls, command, protocol, tuple(watched))
+        self.data, self.ttls = copy.deepcopy(outcome.data), dict(outcome.ttls)
+        self._invalidate_watches(outcome.touched)
+        for limit in outcome.limits:
+            report_limit(limit)
+        return copy.deepcopy(outcome.reply)
+
+    def _manage_scripts(self, command: Command) -> Reply:
+        match [*map(to_keyword, command[1:2]), *command[2:]]:
+            case ["LOAD", source]:
+                reply = compile_script(source)
+                if not isinstance(reply, Error):
+                    self.scripts = dict(sorted({**self.scripts, reply: source}.items()))
+                return reply
+            case ["EXISTS", *digests] if digests:
+                return [int(to_keyword(digest).lower() in self.scripts) for digest in digests]
+            case ["FLUSH", *_]:
+                self.scripts = {}
+                return "OK"
+        raise refuse(command)
+
+    def _invalidate_watches(self, touched: frozenset[Text]) -> None:
+        for watch, keys in self.watches.items():
+            if keys is not None and not touched.isdisjoint(keys):
+                self.watches[watch] = None
+
+
+@cache
+def _import_client() -> ModuleType:
+    try:
+        import checker.redis_service.client as client
+    except ModuleNotFoundError as error:
+        if (error.name or "").partition(".")[0] != "redis":
+            raise
+        raise CallError(
+            "call/no-package",
+            "`RedisServer` needs the package `redis`, which is not installed",
+            why="Processes use the service through redis-py's own client.",
+            instead=install_advice("redis"),
+        ) from None
+    return client
+
+
+def _describe(command: Command) -> tuple[str, str]:
+    name, *arguments = command
+    if name in ("EVALSHA", "EVALSHA_RO") and arguments:
+        arguments[0] = arguments[0][:8]
+    elif name in ("EVAL", "EVAL_RO") and arguments and isinstance(arguments[0], str):
+        source = " ".join(arguments[0].split())
+        arguments[0] = source if len(source) <= _SHOWN_LENGTH else f"{source[:_SHOWN_LENGTH]}..."
+    return to_keyword(name).lower(), ", ".join(map(_format_argument, arguments))
+
+
+def _format_argument(argument: Text) -> str:
+    """Quote an argument, unless it looks like an option or a number."""
+    is_bare = isinstance(argument, str) and re.fullmatch(r"[A-Z]{2,}|-?(0|[1-9]\d*)(\.\d+)?", argument)
+    return str(argument) if is_bare else repr(argument)
