@@ -6,7 +6,9 @@ This code runs as part of a process. So it reads no clock, no random number and 
 from __future__ import annotations
 
 import inspect
+import math
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from typing import Any
 
 import redis
@@ -17,6 +19,7 @@ from redis.backoff import NoBackoff
 
 from checker.lang.errors import SpecError
 from checker.redis_service.commands import find_timeout, refuse
+from checker.redis_service.subscribers import SUBSCRIPTION_COMMANDS
 from checker.redis_service.values import Command, Error, Reply, Text, to_bytes, to_keyword, to_text
 
 _ADDRESS_OPTIONS = ("host", "port", "url", "path", "unix_socket_path", "connection_pool", "connection_class")
@@ -64,6 +67,7 @@ class ServiceConnection(AbstractConnection):
 
     def __init__(self, *, endpoint: Endpoint, **options: Any) -> None:
         super().__init__(**options)
+        self.health_check_interval = 0  # a health check reads the clock
         self._endpoint = endpoint
         self._close()
 
@@ -91,6 +95,8 @@ class ServiceConnection(AbstractConnection):
         self._replies: list[Reply] = []
         self._transaction: list[Command] | None = None
         self._watch: int | None = None
+        self._subscriber: int | None = None
+        self._received = 0
 
     async def on_connect(self) -> None:
         """Skip the handshake, which changes no key."""
@@ -99,8 +105,12 @@ class ServiceConnection(AbstractConnection):
         """Skip the handshake, in redis-py 6 and later."""
 
     async def disconnect(self, *arguments: Any, **options: Any) -> None:
-        """Drop the unread replies, the transaction and the watch."""
+        """Drop the unread replies, the transaction, the watch and the subscriptions."""
+        subscriber = self._subscriber
         self._close()
+        if subscriber is not None:
+            with suppress(OSError):  # then the server does not notice, as with a real socket
+                await self._endpoint.service.disconnect(subscriber)
 
     async def can_read(self) -> bool:
         """True if a reply is unread."""
@@ -124,13 +134,14 @@ class ServiceConnection(AbstractConnection):
         return [packed for command in commands for packed in self.pack_command(*command)]
 
     async def send_packed_command(self, command: Any, check_health: bool = True) -> None:
-        """Queue the result of `pack_command` or `pack_commands`."""
+        """Queue the result of `pack_command` or `pack_commands`. A subscriber sends at once: it may never read."""
         if not self.is_connected:
             await self.connect()
         for request in command:
-            if request[0] in ("SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR", "QUIT", "RESET"):
-                raise refuse(request)
-        self._requests += command
+            if request[0] in SUBSCRIPTION_COMMANDS or self._subscriber is not None:
+                await self._subscribe(request)
+            else:
+                self._requests.append(request)
 
     async def read_response(
         self,
@@ -143,7 +154,9 @@ class ServiceConnection(AbstractConnection):
         """Return the next reply. Raises redis-py's exceptions for an error reply and for an injected fault."""
         try:
             if not self._replies and not self._requests:
-                raise ConnectionError("Connection closed by server.")
+                if self._subscriber is None:
+                    raise ConnectionError("Connection closed by server.")
+                await self._receive(None if timeout == math.inf else timeout)
             # The commands between MULTI and EXEC take no round trip of their own.
             while not self._replies or (self._transaction is not None and self._requests):
                 await self._send(self._requests.pop(0))
@@ -151,7 +164,7 @@ class ServiceConnection(AbstractConnection):
         except BaseException as error:
             if disconnect_on_error:
                 self._close()
-            if isinstance(error, TimeoutError):
+            if isinstance(error, TimeoutError) and self._subscriber is None:
                 raise redis.TimeoutError(f"Timeout reading from {_NAME}") from None
             if isinstance(error, OSError):
                 raise redis.ConnectionError(f"Error while reading from {_NAME} : {error.args}") from None
@@ -159,6 +172,24 @@ class ServiceConnection(AbstractConnection):
         if isinstance(response, redis.RedisError):
             raise response
         return response
+
+    async def _subscribe(self, command: Command) -> None:
+        if command[0] not in (*SUBSCRIPTION_COMMANDS, "PING"):
+            raise refuse(command, "A subscriber can only subscribe, unsubscribe and ping.")
+        try:
+            self._subscriber = await self._endpoint.service.subscribe(
+                command, self._subscriber, int(self.protocol)
+            )
+        except OSError as error:
+            await self.disconnect()
+            raise redis.ConnectionError(f"Error while writing to {_NAME} : {error.args}") from None
+
+    async def _receive(self, timeout: float | None) -> None:
+        message = await self._endpoint.service.receive(self._subscriber, self._received, timeout)
+        if not self._is_open:
+            raise ConnectionError("Connection closed by another task.")
+        self._received += message is not None
+        self._replies.append(message)
 
     async def _send(self, command: Command) -> None:
         reply = await (self._run(command) if self._transaction is None else self._queue(command))

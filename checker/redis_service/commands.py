@@ -39,6 +39,14 @@ _PLAIN = """
 PLAIN = tuple(_PLAIN.split())
 """The commands that are functions of the keys as they are."""
 
+_OTHERS = """
+    SET GETEX SETEX PSETEX EXPIRE PEXPIRE EXPIREAT PEXPIREAT TTL PTTL EXPIRETIME PEXPIRETIME TIME KEYS SMEMBERS SDIFF
+    SINTER SUNION HKEYS HVALS HGETALL SCAN SSCAN HSCAN ZSCAN SPOP SRANDMEMBER RANDOMKEY XADD XCLAIM XAUTOCLAIM XPENDING
+    XINFO PUBSUB COPY SORT SORT_RO SELECT EVAL EVAL_RO EVALSHA EVALSHA_RO SCRIPT UNWATCH
+"""
+SUPPORTED = frozenset({*PLAIN, *_OTHERS.split()})
+"""The commands that are supported with at least some arguments, in a transaction too."""
+
 CLOCK_LIMIT = "The clock of Redis stands still. TIME is constant, and TTL returns the whole time to live."
 DEADLINE_LIMIT = "Absolute expiry times count as future. Such a key stays until `tick()` removes it."
 STREAM_ID_LIMIT = "Stream ids ignore the clock. XADD * increases only the sequence number."
@@ -116,6 +124,8 @@ class Translator:
             case "XPENDING":
                 return self._list_pending(command)
             case "XINFO" if words[1:2] == ["GROUPS"]:
+                return command
+            case "PUBSUB" if words[1:2] in (["NUMSUB"], ["NUMPAT"]):
                 return command
             case "COPY" if "DB" not in words[3:]:
                 return command

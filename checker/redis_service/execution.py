@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
 from checker.lang.errors import SpecError
 from checker.lang.processes import choose
-from checker.redis_service.commands import Answer, Translator
-from checker.redis_service.keyspace import build_commands, read_keys
+from checker.redis_service.commands import SUPPORTED, Answer, Translator, refuse
+from checker.redis_service.keyspace import read_keys
 from checker.redis_service.scripts import add_prelude, compute_digest, parse_request
-from checker.redis_service.server import Server, use_server
+from checker.redis_service.server import Server, Setup, use_server
 from checker.redis_service.values import Command, Error, Reply, Text, to_bytes
 
 MAX_TRANSLATIONS = 500
@@ -32,6 +31,8 @@ class Outcome:
     ttls: dict[Text, int]
     touched: frozenset[Text]
     """The watched keys that the command wrote."""
+    messages: list[list[Reply]]
+    """What the command published to each subscriber."""
     limits: tuple[str, ...]
 
 
@@ -40,24 +41,20 @@ class _ChoiceNeeded(Exception):
         self.options = options
 
 
-def run_command(
-    data: Mapping[Text, Any],
-    ttls: Mapping[Text, int],
-    command: Command,
-    protocol: int,
-    watched: tuple[Text, ...] = (),
-) -> Outcome:
+def run_command(setup: Setup, command: Command, protocol: int) -> Outcome:
     """Compute a command without blocking, and `choose` among its random outcomes."""
-    setup = build_commands(data, ttls)
     choices: tuple[Any, ...] = ()
-    while not isinstance(result := _compute(setup, command, protocol, watched, choices), Outcome):
+    while not isinstance(result := _compute(setup, command, protocol, choices), Outcome):
         choices += (choose(result),)
     return result
 
 
 @lru_cache(_CACHE_SIZE)
 def queue_commands(commands: tuple[Command, ...]) -> tuple[Reply, ...]:
-    """Return the replies to commands after MULTI, without running them. The commands must be supported."""
+    """Return the replies to commands after MULTI, without running them. Raises SpecError for an unsupported one."""
+    for command in commands:
+        if command[0] not in SUPPORTED:  # RESET, for one, would end the transaction and let the rest run
+            raise refuse(command)
     with use_server() as server:
         return tuple(server.channels[2].send([("MULTI",), *commands, ("DISCARD",)])[1:-1])
 
@@ -71,10 +68,9 @@ def compile_script(source: Text) -> Reply:
 
 @lru_cache(_CACHE_SIZE)
 def _compute(
-    setup: tuple[Command, ...],
+    setup: Setup,
     command: Command,
     protocol: int,
-    watched: tuple[Text, ...],
     choices: tuple[Any, ...],
 ) -> Outcome | tuple[Any, ...]:
     """Return the outcome, or the options of the next choice if `choices` has too few."""
@@ -91,14 +87,21 @@ def _compute(
         translator = Translator(server, 2 if is_script else protocol, is_script, take_choice, limits.append)
         try:
             if is_script:
-                reply = _run_script(server, setup, command, protocol, watched, translator)
+                reply = _run_script(server, setup, command, protocol, translator)
             else:
-                server.load(setup, watched)
+                server.load(setup)
                 reply = _run_step(server, translator.translate(command), protocol)
         except _ChoiceNeeded as choice:
             return choice.options
         data, ttls = read_keys(server.channels[2])
-        return Outcome(reply, data, ttls, server.find_touched(watched), tuple(dict.fromkeys(limits)))
+        return Outcome(
+            reply,
+            data,
+            ttls,
+            server.find_touched(setup),
+            server.collect_messages(setup),
+            tuple(dict.fromkeys(limits)),
+        )
 
 
 def _run_step(server: Server, step: Command | Answer, protocol: int) -> Reply:
@@ -111,21 +114,20 @@ def _run_step(server: Server, step: Command | Answer, protocol: int) -> Reply:
 
 def _run_script(
     server: Server,
-    setup: tuple[Command, ...],
+    setup: Setup,
     command: Command,
     protocol: int,
-    watched: tuple[Text, ...],
     translator: Translator,
 ) -> Reply:
     if len(command) < 3:
-        server.load(setup, watched)
+        server.load(setup)
         return _run_step(server, command, protocol)
     name, source, *arguments = command
     if b"math.random" in to_bytes(source):
         translator.report(LUA_RANDOM_LIMIT)
     plan: list[Command | Answer] = []
     while len(plan) <= MAX_TRANSLATIONS:
-        server.load(setup, watched)
+        server.load(setup)
         script = add_prelude(source, plan)
         reply = server.channels[protocol].query(name, script, *arguments)
         if (request := parse_request(reply)) is None:

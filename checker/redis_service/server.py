@@ -15,6 +15,8 @@ import threading
 import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from itertools import groupby, zip_longest
 from pathlib import Path
 
 from checker.lang.errors import CallError, InternalError, QuorateError, SpecError
@@ -31,6 +33,17 @@ _INSTALL = (
     "`conda install -c conda-forge redis-server`. On Windows, use WSL."
 )
 _MAX_FOLDER_LENGTH = 70  # the path of a Unix socket has about 100 bytes
+
+
+@dataclass(frozen=True)
+class Setup:
+    """All that a command can depend on or affect: the keys, and what other connections wait for."""
+
+    keys: tuple[Command, ...]
+    """The commands that create the keys."""
+    watched: tuple[Text, ...] = ()
+    subscriptions: tuple[tuple[Command, ...], ...] = ()
+    """The commands of each subscriber."""
 
 
 class Channel:
@@ -64,6 +77,17 @@ class Channel:
         """Run one command. It runs in a transaction, where a blocking command returns nil at once."""
         _, queued, replies = self.send([("MULTI",), command, ("EXEC",)])
         return queued if isinstance(queued, Error) else replies[0]
+
+    def drain(self) -> list[Reply]:
+        """Return the messages that this subscriber has received. The channel must speak RESP2."""
+        [message] = self.send([("PING",)])
+        messages = []
+        while message not in ("PONG", ["pong", ""]):
+            messages.append(message)
+            message = self._read()
+        # Redis delivers a message to several patterns in the order of a randomly seeded hash table.
+        groups = groupby(messages, key=lambda message: message[2:] if message[0] == "pmessage" else object())
+        return [item for _, group in groups for item in sorted(group, key=lambda item: to_bytes(item[1]))]
 
     def _read(self) -> Reply:
         line = self._input.readline()
@@ -113,6 +137,7 @@ class Server:
         self.channels: dict[int, Channel] = {}
         """A connection for each version of the protocol."""
         self._watchers: list[Channel] = []
+        self._subscribers: list[Channel] = []
         options = ["--port", "0", "--unixsocket", self.path, "--save", "", "--appendonly", "no"]
         options += ["--rename-command", "MIGRATE", ""]  # with which a script could reach another server
         log = Path(self.folder, "log")
@@ -148,24 +173,36 @@ class Server:
         if isinstance(hello, Error) or int(hello["version"].partition(".")[0]) < 7:
             raise CallError("redis/no-server", "the installed `redis-server` is too old", instead=_INSTALL)
 
-    def load(self, commands: Sequence[Command], watched: Sequence[Text]) -> None:
-        """Replace all keys by those that `commands` create, and then start to watch some keys."""
-        for reply in self.channels[2].send([("FLUSHALL", "SYNC"), ("SCRIPT", "FLUSH", "SYNC"), *commands]):
+    def load(self, setup: Setup) -> None:
+        """Replace all keys, watches and subscriptions."""
+        for reply in self.channels[2].send([("FLUSHALL", "SYNC"), ("SCRIPT", "FLUSH", "SYNC"), *setup.keys]):
             if isinstance(reply, Error):
                 raise SpecError("redis/data", f"Redis rejects the data of a `RedisServer`: {reply.message}")
-        while len(self._watchers) < len(watched):
-            self._watchers.append(Channel(self.path))
-        for key, watcher in zip(watched, self._watchers, strict=False):
+        for channels, count in (
+            (self._watchers, len(setup.watched)),
+            (self._subscribers, len(setup.subscriptions)),
+        ):
+            while len(channels) < count:
+                channels.append(Channel(self.path))
+        for key, watcher in zip(setup.watched, self._watchers, strict=False):
             watcher.send([("UNWATCH",), ("WATCH", key)])
+        for subscriber, commands in zip_longest(self._subscribers, setup.subscriptions, fillvalue=None):
+            assert subscriber is not None
+            subscriber.drain()  # what a script published before it was stopped
+            subscriber.send([("RESET",), *(commands or ())])
 
-    def find_touched(self, watched: Sequence[Text]) -> frozenset[Text]:
+    def find_touched(self, setup: Setup) -> frozenset[Text]:
         """Return the watched keys that were written since `load`, even with the value that they had."""
-        pairs = zip(watched, self._watchers, strict=False)
+        pairs = zip(setup.watched, self._watchers, strict=False)
         return frozenset(key for key, watcher in pairs if watcher.send([("MULTI",), ("EXEC",)])[1] is None)
+
+    def collect_messages(self, setup: Setup) -> list[list[Reply]]:
+        """Return the messages that each subscriber got since `load`."""
+        return [subscriber.drain() for subscriber in self._subscribers[: len(setup.subscriptions)]]
 
     def detach(self) -> None:
         """Close this process's connections and pipe. The server ends when no process holds the pipe."""
-        for channel in (*self.channels.values(), *self._watchers):
+        for channel in (*self.channels.values(), *self._watchers, *self._subscribers):
             channel.close()
         assert self.process.stdin is not None
         self.process.stdin.close()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import copy
 import re
 import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, ClassVar, cast
@@ -15,8 +15,10 @@ from checker.lang.errors import CallError
 from checker.lang.processes import Service, choose, report_limit, scheduler, wait_until
 from checker.redis_service.commands import find_timeout, refuse
 from checker.redis_service.execution import compile_script, queue_commands, run_command
-from checker.redis_service.keyspace import Stream, normalise_data, normalise_ttls
+from checker.redis_service.keyspace import Stream, build_commands, normalise_data, normalise_ttls
 from checker.redis_service.scripts import compute_digest
+from checker.redis_service.server import Setup
+from checker.redis_service.subscribers import SUBSCRIBE_LIMIT, Subscriber
 from checker.redis_service.values import Command, Error, Reply, Text, to_bytes, to_keyword
 
 if TYPE_CHECKING:
@@ -39,6 +41,7 @@ class RedisServer(Service):
     ttls: dict[Any, int]
     watches: dict[int, Any]  # the keys of each WATCH in progress, or None once one of them was written
     scripts: dict[str, Any]  # the sources from SCRIPT LOAD, by digest
+    subscribers: dict[int, Subscriber]
 
     def __init__(self, **values: Any) -> None:
         super().__init__(**values)
@@ -63,13 +66,8 @@ class RedisServer(Service):
 
     async def execute(self, command: Command, protocol: int = 2, sources: tuple[Text, ...] = ()) -> Reply:
         """Run a command, and return its reply in this version of RESP. The scripts in `sources` count as loaded."""
-        timeout = find_timeout(command)
-        # In a check, a timeout may end whenever the command finds nothing, so it need not wait.
-        if timeout == 0:
-            await wait_until(lambda: self._has_reply(command))
-        elif timeout is not None and scheduler.get() is None:
-            deadline = time.monotonic() + timeout
-            await wait_until(lambda: self._has_reply(command) or time.monotonic() >= deadline)
+        if (timeout := find_timeout(command)) is not None:
+            await _block(lambda: self._has_reply(command), timeout or None)
         return self._apply(command, protocol, sources)
 
     async def transact(
@@ -89,8 +87,7 @@ class RedisServer(Service):
     async def watch(self, keys: tuple[Text, ...], watch: int | None = None) -> int:
         """Add keys to a watch, or start one. Return its number."""
         if watch is None:
-            watch = min(set(range(len(self.watches) + 1)) - self.watches.keys())
-            self.watches = dict(sorted({**self.watches, watch: ()}.items()))
+            watch, self.watches = _add_entry(self.watches, ())
         if (watched := self.watches.get(watch)) is not None:
             self.watches[watch] = tuple(sorted({*watched, *keys}, key=to_bytes))
         return watch
@@ -105,22 +102,52 @@ class RedisServer(Service):
         streams = [self.data.get(key) for key in keys]
         return [stream.last_id if isinstance(stream, Stream) else "0-0" for stream in streams]
 
+    async def subscribe(self, command: Command, subscriber: int | None = None, protocol: int = 2) -> int:
+        """Run a command of a subscriber, or of a new one. Return its number; `receive` returns the replies."""
+        report_limit(SUBSCRIBE_LIMIT)
+        if subscriber is None:
+            subscriber, self.subscribers = _add_entry(self.subscribers, Subscriber())
+        if subscriber in self.subscribers:  # a late call can follow `disconnect`
+            self.subscribers[subscriber].apply(command, protocol)
+        return subscriber
+
+    async def receive(self, subscriber: int, received: int, timeout: float | None = None) -> Reply:
+        """Return the message after the first `received`, or None after `timeout` seconds."""
+
+        def has_message() -> bool:
+            state = self.subscribers.get(subscriber)
+            return state is None or state.received + len(state.messages) > received
+
+        await _block(has_message, timeout)
+        if (state := self.subscribers.get(subscriber)) is None:
+            return None
+        state.acknowledge(received)
+        if not state.messages:
+            return None
+        if timeout == 0 and choose(("arrived", "in flight"), default="arrived") == "in flight":
+            return None
+        return copy.deepcopy(state.messages[0])
+
+    async def disconnect(self, subscriber: int) -> None:
+        """Close the connection of a subscriber."""
+        self.subscribers.pop(subscriber, None)
+
     def __quorate_describe__(self, method: str, arguments: Mapping[str, Any]) -> tuple[str, str] | None:
         match method:
-            case "execute":
+            case "execute" | "subscribe":
                 return _describe(arguments["command"])
             case "transact":
                 return "multi", ", ".join("{}({})".format(*_describe(item)) for item in arguments["commands"])
             case "watch":
                 return _describe(("WATCH", *arguments["keys"]))
-            case "unwatch":
-                return "unwatch", ""
+            case "unwatch" | "receive" | "disconnect":
+                return method, ""
             case "find_last_ids":
                 return _describe(("XREAD", "STREAMS", *arguments["keys"], "$"))
         return None
 
     def _has_reply(self, command: Command) -> bool:
-        return run_command(self.data, self.ttls, command, 2).reply is not None
+        return run_command(Setup(build_commands(self.data, self.ttls)), command, 2).reply is not None
 
     def _apply(self, command: Command, protocol: int, sources: tuple[Text, ...]) -> Reply:
         match command:
@@ -134,7 +161,11 @@ class RedisServer(Service):
                     return Error("NOSCRIPT No matching script. Please use EVAL.")
                 command = (str(name).replace("SHA", ""), source, *arguments)
         watched = sorted({key for keys in self.watches.values() for key in keys or ()}, key=to_bytes)
-        outcome = run_command(self.data, self.ttls, command, protocol, tuple(watched))
+        subscriptions = tuple(subscriber.build_commands() for subscriber in self.subscribers.values())
+        setup = Setup(build_commands(self.data, self.ttls), tuple(watched), subscriptions)
+        outcome = run_command(setup, command, protocol)
+        for subscriber, messages in zip(self.subscribers.values(), outcome.messages, strict=True):
+            subscriber.messages += copy.deepcopy(messages)
         self.data, self.ttls = copy.deepcopy(outcome.data), dict(outcome.ttls)
         self._invalidate_watches(outcome.touched)
         for limit in outcome.limits:
@@ -159,6 +190,21 @@ class RedisServer(Service):
         for watch, keys in self.watches.items():
             if keys is not None and not touched.isdisjoint(keys):
                 self.watches[watch] = None
+
+
+async def _block(condition: Callable[[], bool], timeout: float | None) -> None:
+    """Wait for a condition, or for `timeout` seconds. In a check, a timeout may end at any moment, so at once."""
+    if timeout is None:
+        await wait_until(condition)
+    elif scheduler.get() is None:
+        deadline = time.monotonic() + timeout
+        await wait_until(lambda: condition() or time.monotonic() >= deadline)
+
+
+def _add_entry(entries: dict[int, Any], value: Any) -> tuple[int, dict[int, Any]]:
+    """Return the least free number, and a sorted copy with the value under it. Reuse keeps the states finite."""
+    number = min(set(range(len(entries) + 1)) - entries.keys())
+    return number, dict(sorted({**entries, number: value}.items()))
 
 
 @cache

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import random
 import re
-import shutil
 from collections.abc import Iterator
 from typing import Any
 
@@ -15,7 +14,7 @@ from checker.redis_service.server import Server
 from checker.redis_service.service import RedisServer
 
 redis = pytest.importorskip("redis")
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(not shutil.which("redis-server"), reason="needs Redis")]
+pytestmark = pytest.mark.slow
 
 TEMPLATES = """
     SET k v; SET k v NX; SET k v XX GET; SET k v EX t; SET k v PX t NX; SET k v KEEPTTL; SET k v EX t PX t; SET k
@@ -113,3 +112,28 @@ def test_random_commands_get_the_same_replies(
 
     for seed in range(6):
         asyncio.run(compare(seed))
+
+
+@pytest.mark.parametrize("options", [{}, {"protocol": 2}], ids=str)
+def test_subscribers_get_the_same_messages(oracle: Server, options: dict[str, Any]) -> None:
+    async def record(client: Any) -> list[Any]:
+        generator = random.Random(0)
+        publish = client.register_script(
+            "redis.call('publish', ARGV[1], 1) redis.call('set', 'k', 1) return redis.call('publish', ARGV[1], 2)"
+        )
+        events = []
+        async with client.pubsub() as pubsub:
+            for _ in range(60):
+                channel = generator.choice(["a1", "a2", "b"])
+                method = generator.choice(["subscribe", "unsubscribe", "psubscribe", "punsubscribe"])
+                await getattr(pubsub, method)("a*" if method.startswith("p") else channel)
+                events.append(await pubsub.get_message(timeout=10))
+                counts = [await client.publish(channel, "x"), await publish(args=[channel])]
+                events += [counts, *[await pubsub.get_message(timeout=10) for _ in range(3 * counts[0])]]
+        await client.aclose()
+        return events
+
+    service = RedisServer()
+    real = redis.asyncio.Redis(unix_socket_path=oracle.path, **options)
+    assert asyncio.run(record(service.client(**options))) == asyncio.run(record(real))
+    assert service.subscribers == {}
