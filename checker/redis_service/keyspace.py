@@ -135,6 +135,8 @@ def _build_stream(key: Text, stream: Stream) -> Iterator[Command]:
     yield "XGROUP", "DESTROY", key, ""
     for entry in sorted({*stream.entries, *deleted}, key=lambda entry: [*map(int, entry.split("-"))]):
         yield "XADD", key, entry, *_flatten(stream.entries.get(entry, [("", "")]))
+    set_counters = "XSETID", key, stream.last_id, "ENTRIESADDED", str(stream.entries_added)
+    yield set_counters  # Redis 8 caps a group's ENTRIESREAD at this count
     for name, group in stream.groups.items():
         entries_read = -1 if group.entries_read is None else group.entries_read
         yield "XGROUP", "CREATE", key, name, group.last_id, "ENTRIESREAD", str(entries_read)
@@ -148,8 +150,7 @@ def _build_stream(key: Text, stream: Stream) -> Iterator[Command]:
             yield "XTRIM", key, "MAXLEN", str(len(stream.entries))
         else:
             yield "XDEL", key, entry
-    counters = "ENTRIESADDED", str(stream.entries_added), "MAXDELETEDID", stream.max_deleted_id
-    yield "XSETID", key, stream.last_id, *counters
+    yield *set_counters, "MAXDELETEDID", stream.max_deleted_id
 
 
 def read_keys(channel: Channel) -> tuple[dict[Text, Any], dict[Text, int]]:
