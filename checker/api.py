@@ -37,7 +37,8 @@ from checker.explore.options import (
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare_lowered, has_processes
+from checker.frontend.processes import is_lowering_obstacle
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
@@ -248,7 +249,7 @@ def prove(
     @restart_if_outgrown
     def attempt() -> Result:
         session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped, began)
-        declaration = declare(model)
+        declaration = _declare_for_proof(model)
         lints = lint_warnings(declaration)
         _reject_order_dependence(declaration)
         if not (any_size and isinstance(model, Cluster)):
@@ -289,6 +290,17 @@ def prove(
         return _remember(flag_unexpected_pass(result, declaration))
 
     return attempt()
+
+
+def _declare_for_proof(model: Model[Any]) -> Declaration:
+    try:
+        return declare_lowered(model)
+    except SpecError as error:
+        if is_lowering_obstacle(error) and has_processes(model):
+            error.add(
+                "A proof needs the processes translated into actions. `quorate check` runs them as they are."
+            )
+        raise
 
 
 def _validate_proof_arguments(

@@ -58,6 +58,7 @@ class WarningCode(Enum):
     MODEL_LIMIT = "model-limit"
     BOUNDED_NETWORK = "network-not-unbounded"
     CLAIM_NOT_PROVED = "claim-not-proved"
+    SAMPLED = "outcomes-sampled"
     OTHER = "other-warning"
 
 
@@ -71,6 +72,7 @@ LIMIT_CODES = frozenset(
         WarningCode.MODEL_LIMIT,
         WarningCode.BOUNDED_NETWORK,
         WarningCode.CLAIM_NOT_PROVED,
+        WarningCode.SAMPLED,
     }
 )
 """Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence."""
@@ -102,6 +104,9 @@ class NoteCode(Enum):
     NOT_CROSS_CHECKED = "not-cross-checked"
     SERVICE_LIMIT = "service-limit"
     LINES_NOT_REPLAYED = "lines-not-replayed"
+    COROUTINES_RUN = "coroutines-run"
+    REPLACED = "replaced"
+    ONE_HEAP = "one-heap"
     OTHER = "other-note"
 
 

@@ -97,6 +97,12 @@ def warn_of_unreached(guards: Sequence[Property], exploration: Exploration) -> l
 
 def warn_of_guess(path: str, declaration: Declaration) -> Diagnostic:
     """Return the warning that a guessed bound has cut off behaviours. `path` leads to the value in the state."""
+    if path.startswith(("the loop", "a loop")):
+        text = (
+            f"{path} was cut off. It never repeats a state, because it counts, draws ids or reads the clock, so later "
+            "iterations were not checked. A larger --max-states raises the bound."
+        )
+        return Diagnostic(WarningCode.GUESSED_BOUND, text)
     described = ProcessView(declaration).describe_path(path)
     text = (
         f"{f'`{path}`' if described == path else described} grows beyond the bound that was guessed for it. "

@@ -38,6 +38,8 @@ MAX_STATES = 300
 
 def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated: str) -> Decisive | None:
     """Return the last step of a counterexample that the correct protocol would not take, or None."""
+    if declaration.tabulation is not None:
+        return None
     try:
         correct = _correct(declaration)
         if correct is None or violated not in {prop.name for prop in correct.properties}:

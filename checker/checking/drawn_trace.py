@@ -7,7 +7,7 @@ reason.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from attrs import evolve
 
@@ -36,7 +36,7 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
     steps = []
     for number, move in enumerate(behaviour):
         held = hints.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
-        shown = view.visible(move.state) if declaration.plain else None
+        shown = view.visible(move.state) if declaration.plain or declaration.tabulation else None
         if move.action is None:
             steps.append(Step(None, (), move.state, lanes=held, shown=shown))
             continue
@@ -47,6 +47,10 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
         event = event and evolve(event, sent=sent)
         steps.append(Step(name, arguments, move.state, event, types[move.action], held, shown))
     trace = Trace(kind, tuple(steps), declaration.state, lanes, undrawn=hints.undrawn)
+    if declaration.tabulation is not None:
+        from checker.checking.tabulated_lanes import add_tabulated_lanes
+
+        return add_tabulated_lanes(cast(Any, declaration.tabulation), trace)
     if view.lowering is None:
         return trace
     from checker.checking.process_lanes import add_process_lanes  # it imports asyncio, which is slow

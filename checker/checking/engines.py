@@ -83,6 +83,16 @@ def explore(task: Task) -> Explored:
     Random behaviours depend only on the seed and the engine. Raises SpecError and CallError, with
     `engine="native"` also for limitations of that engine.
     """
+    if task.declaration.tabulation is not None:
+        from checker.checking.tabulated_search import search_tables
+
+        return search_tables(task)
+    if task.options.engine == "tables":
+        raise CallError(
+            "call/engine",
+            f"--engine tables runs the coroutines of a model, and here `{task.declaration.name}` has none to run",
+            instead="Use --engine auto.",
+        )
     if task.options.engine == "auto" and sys.platform == "emscripten":
         task = evolve(task, options=evolve(task.options, engine="python"))  # a browser has no compiler
     options, so_far = task.options, unexplored(task)
@@ -167,7 +177,7 @@ def _search_natively_if_possible(task: Task) -> Explored:
     try:
         return _search_natively(task)
     except (SpecError, CallError) as error:
-        if not is_native_obstacle(error):
+        if not is_native_obstacle(error) or (task.may_tabulate and isinstance(error, SpecError)):
             raise
         why = _why_not_native(error)
         if isinstance(error, SpecError) and (announce := on_obstacles.get()) is not None:

@@ -15,6 +15,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.caveats import lint_warnings, warn_of_unreached
+from checker.checking.engines import is_native_obstacle
 from checker.checking.error_trace import attach_error_trace
 from checker.checking.exactness import check_exactness, explore_exactly
 from checker.checking.selection import (
@@ -33,10 +34,14 @@ from checker.checking.widening import search_with_widening
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
+from checker.explore.reference.clocks import CLOCK, service_types
 from checker.explore.reference.hangs import list_hidden_properties
 from checker.explore.search import DEADLOCK
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.frontend.declarations import Declaration, declare, redeclare
+from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes, redeclare
+from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.processes import is_lowering_obstacle
+from checker.lang.errors import Problem, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.result import Result
@@ -66,9 +71,30 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     start_meter = cache(options.start_meter)  # all attempts share one budget
     attempts = count()
 
+    obstacles: list[Problem] = []
+
     @restart_if_outgrown
     def attempt(start_meter: Callable[[], Meter]) -> Result:
-        declaration = redeclare(model) if isinstance(model, Declaration) else declare(model)
+        if isinstance(model, Declaration):
+            return check(redeclare(model), start_meter, may_tabulate=False)
+        declaration = declare_tabulated(model, tuple(obstacles)) if obstacles else declare_for(model, options)
+        is_lowered = lowering_of(declaration.model) is not None
+        is_free = (
+            is_lowered
+            and options.engine != "native"
+            and not (options.disk or options.ray or options.compact_bits)
+        )
+        try:
+            return check(
+                declaration, start_meter, may_tabulate=is_free and _loses_nothing(declaration, options)
+            )
+        except SpecError as error:
+            if not (is_free and (is_lowering_obstacle(error) or is_native_obstacle(error))):
+                raise
+            obstacles.extend(error.problems)
+        return check(declare_tabulated(model, tuple(obstacles)), start_meter, may_tabulate=False)
+
+    def check(declaration: Declaration, start_meter: Callable[[], Meter], *, may_tabulate: bool) -> Result:
         disk = options.disk
         if next(attempts) > 0 and disk is not None and disk.resume:
             from checker.native.partitions import checkpoint
@@ -78,9 +104,21 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
                 return _check(
                     declaration, evolve(options, disk=evolve(disk, resume=False)), start_meter, compare, note
                 )
-        return _check(declaration, options, start_meter, compare)
+        return _check(declaration, options, start_meter, compare, may_tabulate=may_tabulate)
 
     return search_with_widening(attempt, start_meter, options)
+
+
+def declare_for(model: Model[Any], options: CheckOptions) -> Declaration:
+    """Declare a model for the engine that the options name."""
+    is_requested = options.engine == "tables" and isinstance(model, Model) and has_processes(model)
+    return declare_tabulated(model) if is_requested else declare(model)
+
+
+def _loses_nothing(declaration: Declaration, options: CheckOptions) -> bool:
+    """True if running the coroutines checks as much as the slow search of the lowered actions would."""
+    has_claims = declaration.temporal or declaration.refinements or options.lemmas
+    return not has_claims and not service_types(declaration, CLOCK)
 
 
 def _check(
@@ -89,8 +127,12 @@ def _check(
     start_meter: Callable[[], Meter],
     compare: bool,
     *notes: Diagnostic,
+    may_tabulate: bool = False,
 ) -> Result:
-    warnings = (*lint_warnings(declaration), *list_order_warnings(declaration))
+    warnings = (
+        *lint_warnings(declaration),
+        *(() if declaration.tabulation else list_order_warnings(declaration)),
+    )
     chosen = select_checkable(declaration, options)
     meter = start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
@@ -113,7 +155,10 @@ def _check(
         meter=meter,
         deadlock=chosen.deadlock,
         refinements=refined.steps,
-        liveness=liveness_of(
+        may_tabulate=may_tabulate,
+        liveness=None
+        if declaration.tabulation
+        else liveness_of(
             declaration, temporal, symmetry=options.symmetry, cut_loops=options.cut_loops, hangs=hangs
         ),
     )

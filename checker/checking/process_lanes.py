@@ -40,7 +40,7 @@ def add_process_lanes(
     declaration: Declaration, view: ProcessView, behaviour: Sequence[Move], trace: Trace
 ) -> Trace:
     """Give a trace its lanes, and each step its label and notes."""
-    services = dict(pair for step in trace.steps for pair in _find_services(step.visible, (), ""))
+    services = dict(pair for step in trace.steps for pair in find_service_lanes(step.visible, (), ""))
     steps = []
     for step, replayed in zip(trace.steps, replay_trace(declaration, behaviour), strict=True):
         step = evolve(step, lanes=())  # the model's own summaries belong to other lanes
@@ -54,16 +54,17 @@ def add_process_lanes(
     return evolve(trace, steps=tuple(steps), lanes=lanes, has_processes=True)
 
 
-def _find_services(value: Any, path: Path, name: str) -> Iterator[tuple[Path, Lane]]:
+def find_service_lanes(value: Any, path: Path, name: str) -> Iterator[tuple[Path, Lane]]:
+    """Yield the path and the lane of each service in a frozen value."""
     if issubclass(python_class(type(value)), Service):
         yield path, Lane(name or "state")
     if attrs.has(type(value)):
         for field in attrs.fields(type(value)):
             inner = f"{name}.{field.name}" if name else field.name
-            yield from _find_services(getattr(value, field.name), (*path, field.name), inner)
+            yield from find_service_lanes(getattr(value, field.name), (*path, field.name), inner)
     elif isinstance(value, Map | tuple):
         for key, item in value.items() if isinstance(value, Map) else enumerate(value):
-            yield from _find_services(item, (*path, show(key)), f"{name}[{show(key)}]")
+            yield from find_service_lanes(item, (*path, show(key)), f"{name}[{show(key)}]")
 
 
 def _service_of(replayed: ReplayedCall, services: dict[Path, Lane]) -> Lane | None:

@@ -12,13 +12,13 @@ from attrs import evolve, frozen
 from checker.checking.caveats import lint_warnings
 from checker.checking.engines import explore
 from checker.checking.exactness import check_exactness
+from checker.checking.one_check import declare_for
 from checker.checking.selection import Selection, only_safety, select
 from checker.checking.task import Explored, Task
 from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
-from checker.frontend.declarations import declare
 from checker.lang.model import Model, identify
 from checker.result.result import Result
 from checker.temporal.refinement.check import RefinementCheck, refining
@@ -37,7 +37,7 @@ class RandomBehaviours:
     def of(cls, model: Model[Any], options: CheckOptions, meter: Meter | None = None) -> RandomBehaviours:
         """Prepare a simulation. Raises SpecError for an error in the spec and CallError for invalid arguments."""
         meter = meter or options.start_meter()
-        declaration = declare(model)
+        declaration = declare_for(model, options)
         warnings = lint_warnings(declaration)
         chosen = only_safety(
             select(declaration, options.properties, options.deadlock, lemmas=options.lemmas),

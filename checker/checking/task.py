@@ -40,6 +40,8 @@ class Task:
     liveness: Liveness | None = None
     guards: tuple[Property, ...] = ()
     """`sometimes` properties that are looked for, but get no witness."""
+    may_tabulate: bool = False
+    """If true, what keeps the spec from the native engine is raised, so that the caller can run the coroutines."""
 
     def checks(self, system: ReferenceSystem) -> Checks:
         """Return the properties of this task as predicates for a search."""

@@ -136,11 +136,12 @@ strict_bounds: Callable[[F], F] = click.option(
 
 engine: Callable[[F], F] = click.option(
     "--engine",
-    type=click.Choice(["auto", "python", "native"]),
+    type=click.Choice(["auto", "python", "native", "tables"]),
     default="auto",
     show_default=True,
     help="`python` runs the spec in CPython, `native` as compiled C. `auto` starts with `python` and changes to "
-    "`native` for larger models.",
+    "`native` for larger models. `tables` runs the coroutines of processes as they are; `auto` does that if they "
+    "cannot be lowered or compiled.",
 )
 
 workers: Callable[[F], F] = click.option(

@@ -8,6 +8,7 @@ import attrs
 from attrs import frozen
 
 from checker.display.show import show
+from checker.lang.plain import ABSENT as NO_ENTRY
 from checker.lang.plain import python_class
 from checker.lang.values import Bag, Map, order
 
@@ -44,11 +45,14 @@ def changes(before: Any, after: Any, path: str = "", *, bookkeeping: bool = True
     cls = type(before)
     if cls is not type(after):
         return [Change(path, before, after)]
-    if cls is Map and before.keys() == after.keys():
-        differences = []
-        for key in before:
-            differences += changes(before[key], after[key], f"{path}[{show(key)}]", bookkeeping=bookkeeping)
-        return differences
+    if cls is Map:  # in a model whose coroutines are run, a dict has only the keys that are present
+        keys = before if before.keys() == after.keys() else sorted(before.keys() | after.keys(), key=order)
+        pairs = ((key, before.get(key, NO_ENTRY), after.get(key, NO_ENTRY)) for key in keys)
+        return [
+            change
+            for key, old, new in pairs
+            for change in changes(old, new, f"{path}[{show(key)}]", bookkeeping=bookkeeping)
+        ]
     if cls is frozenset:
         return _diff_sets(path, before - after, after - before)
     if cls is Bag:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import Any, Self, cast
 
 from attrs import frozen
 
@@ -60,6 +60,11 @@ class Instance:
 
 class ProcessView:
     """The processes of one declaration. For a model without any, `instances` and `steps` are empty."""
+
+    def __new__(cls, declaration: Declaration) -> Self:
+        """A model whose coroutines are run brings its own view."""
+        tabulation = getattr(declaration, "tabulation", None)
+        return super().__new__(cls) if tabulation is None else cast(Self, tabulation.view)
 
     def __init__(self, declaration: Declaration) -> None:
         self._declaration = declaration

@@ -17,7 +17,7 @@ from checker.explore.budget import Budget, Meter, ProgressSink
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.lang.errors import CallError, suggestion
 
-Engine = Literal["auto", "python", "native"]
+Engine = Literal["auto", "python", "native", "tables"]
 Order = Literal["bfs", "dfs"]
 
 MAX_WORKERS = 1024

@@ -20,7 +20,7 @@ from checker.frontend.adapter import Adapter
 from checker.frontend.checks.class_bodies import check_body
 from checker.frontend.checks.fault_constants import check_fault_constants
 from checker.frontend.checks.node_protocols import check_types
-from checker.frontend.checks.review import review
+from checker.frontend.checks.review import review, review_for_running
 from checker.frontend.checks.stray_marks import check_stray_marks
 from checker.frontend.checks.unused import likely_mark
 from checker.frontend.classes import user_classes
@@ -44,10 +44,11 @@ from checker.frontend.network_lemmas import proof_fields_in
 from checker.frontend.outside_state import OutsideFinder
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
+from checker.frontend.processes import REQUESTED, is_lowering_obstacle
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.cluster import Cluster
-from checker.lang.errors import CallError, Errors, SpecError
+from checker.lang.errors import CallError, Errors, Problem, SpecError
 from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
 from checker.lang.guesses import CAP_LEVELS, Guesses, Observed, at_cap_level, cap_level, guesses_for
 from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
@@ -73,6 +74,8 @@ __all__ = [
     "Temporal",
     "constant_types",
     "declare",
+    "declare_lowered",
+    "declare_tabulated",
     "declared_class",
     "describe",
     "lift_caps",
@@ -85,7 +88,42 @@ Function = Callable[..., Any]
 
 
 def declare(model: object) -> Declaration:
-    """Read and check everything that a model declares.
+    """Read and check everything that a model declares. Processes that cannot be lowered are run.
+
+    Raises SpecError for a mistake in the spec, CallError for a constant outside its type.
+    """
+    try:
+        return declare_lowered(model)
+    except SpecError as error:
+        if not (isinstance(model, Model) and has_processes(model) and is_lowering_obstacle(error)):
+            raise
+        obstacles = error.problems
+    return declare_tabulated(model, obstacles)
+
+
+def has_processes(model: Model[Any]) -> bool:
+    """True if a model has a process."""
+    return any(role.kind == "process" for _, role in marked_methods(type(model), Errors()).values())
+
+
+def declare_tabulated(model: Model[Any], obstacles: tuple[Problem, ...] = (REQUESTED,)) -> Declaration:
+    """Like `declare`, but run the processes even if they could be lowered. `obstacles` say why."""
+    from checker.coroutines.declaration import tabulate  # most models never need this import
+
+    if (lowering := lowering_of(model)) is not None:
+        model = _with_class(model, lowering.original)
+    errors = Errors()
+    if is_frozen(type(model)):
+        check_fault_constants(model, errors)
+    reader = _Reader(model, errors, Guesses(), runs_processes=True)
+    written = reader.declaration()
+    with at_cap_level(0):
+        guesses = guesses_for(type(model), reader.values)
+    return tabulate(written, reader.marked or {}, guesses, obstacles)
+
+
+def declare_lowered(model: object) -> Declaration:
+    """Like `declare`, for a tool that analyses or compiles the actions: whatever cannot be lowered is an error.
 
     Raises SpecError for a mistake in the spec, CallError for a constant outside its type.
     """
@@ -111,6 +149,9 @@ def declare(model: object) -> Declaration:
 
 def redeclare(declaration: Declaration) -> Declaration:
     """Return a declaration with its types brought up to date after `Outgrown`, keeping a caller's changes to it."""
+    if (tabulation := declaration.tabulation) is not None and not tabulation.is_current():
+        with at_cap_level(max(tabulation.level, cap_level.get())):
+            return declare_tabulated(declaration.model, tabulation.obstacles)
     adapter = declaration.adapter
     if adapter is None or (adapter.is_current() and adapter.table.level >= cap_level.get()):
         return declaration
@@ -144,7 +185,7 @@ def redeclare(declaration: Declaration) -> Declaration:
 def lift_caps(declaration: Declaration) -> Declaration:
     """Return a declaration with room for every trace that a search can find, however far it has widened."""
     declaration = redeclare(declaration)
-    with at_cap_level(CAP_LEVELS[-1] if is_capped(declaration.state) else 0):
+    with at_cap_level(CAP_LEVELS[-1] if declaration.tabulation or is_capped(declaration.state) else 0):
         return redeclare(declaration)
 
 
@@ -154,7 +195,12 @@ def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:
     The steps of processes are left out, because which of them exist depends on the fault constants.
     """
     errors = Errors()
-    declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
+    try:
+        declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
+    except SpecError as error:
+        if not (has_processes(model) and is_lowering_obstacle(error)):
+            raise
+        declaration = _Reader(model, Errors(), Guesses(), runs_processes=True).declaration()
     generated = lowering.steps if (lowering := lowering_of(declaration.model)) else {}
     steps = [step for step in (*declaration.initial, *declaration.actions) if step.name not in generated]
     return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)
@@ -168,18 +214,19 @@ def declared_class(model: Model[Any]) -> type[Model[Any]]:
 def _lowered(model: Model[Any], errors: Errors) -> Model[Any]:
     """Return the generated model for one with processes; the model itself if it has none, or if they are faulty."""
     cls = type(model)
-    roles = {name: role.kind for name, (_, role) in marked_methods(cls, Errors()).items()}
-    if "process" in roles.values() and lowering_of(cls) is None:
+    if lowering_of(cls) is None and has_processes(model):
         from checker.frontend.lowering.assembly import lower  # most models never need this import
 
         with errors.collect():
             lowered = lower(cls)
             if is_frozen(cls):
                 check_fault_constants(model, errors)
-                return lowered(
-                    **{field.alias: getattr(model, field.name) for field in attrs.fields(cast(Any, cls))}
-                )
+                return _with_class(model, lowered)
     return model
+
+
+def _with_class(model: Model[Any], cls: type[Model[Any]]) -> Model[Any]:
+    return cls(**{field.alias: getattr(model, field.name) for field in attrs.fields(cast(Any, type(model)))})
 
 
 def _keep_default(self: Model[Any], s: Any) -> None:
@@ -187,10 +234,20 @@ def _keep_default(self: Model[Any], s: Any) -> None:
 
 
 class _Reader:
-    """Builds the declaration of one model from its decorated methods, and collects every mistake in `errors`."""
+    """Builds the declaration of one model from its decorated methods, and collects every mistake in `errors`.
 
-    def __init__(self, model: Model[Any], errors: Errors, guesses: Guesses | None = None):
-        self.model = model
+    If it `runs_processes`, the state needs no finite type, and the result has the user's own functions.
+    """
+
+    def __init__(
+        self,
+        model: Model[Any],
+        errors: Errors,
+        guesses: Guesses | None = None,
+        *,
+        runs_processes: bool = False,
+    ):
+        self.model, self.runs_processes = model, runs_processes
         self.cls = cls = type(model)
         self.errors = errors
         for owner in user_classes(cls):
@@ -258,6 +315,11 @@ class _Reader:
         )
         has_processes = any(role.kind == "process" for _, role in marked.values())
         read("at_end", partial(self._property, state) if has_processes else self._reject_at_end)
+        if self.runs_processes:
+            result = self._with_initial(result, marked)
+            notes = review_for_running(self.cls, state, marked, self.errors)
+            self.errors.raise_all()
+            return attrs.evolve(result, diagnostics=notes)
         if len(self.errors) == known_errors and not has_processes:  # a faulty method is not a missing one
             with self.errors.collect():
                 result = self._with_steps(result, marked)
@@ -284,17 +346,22 @@ class _Reader:
         return _adapt(result, adapter) if plain else attrs.evolve(result, adapter=adapter)
 
     def _with_steps(self, declaration: Declaration, marked: Marked) -> Declaration:
-        """Check that a model can start and move. Without an @initial method, it starts in the default state."""
-        state = declaration.state
+        """Check that a model can start and move."""
         if not declaration.initial or not declaration.actions:
-            check_stray_marks(self.cls, [state])  # the likely reason
+            check_stray_marks(self.cls, [declaration.state])  # the likely reason
+        declaration = self._with_initial(declaration, marked)
+        if not declaration.actions:
+            raise self._missing_method_error("action", marked, declaration.state, "it can never take a step")
+        return declaration
+
+    def _with_initial(self, declaration: Declaration, marked: Marked) -> Declaration:
+        """Without an @initial method, a model starts in the default state."""
+        state = declaration.state
         if not declaration.initial:
             if self._unmarked("initial", marked, state) or not self._has_default(state):
                 raise self._missing_method_error("initial", marked, state, "it has no initial state")
             default = Action("default_state", _keep_default, (), _first_line(_keep_default), draft=True)
             declaration = attrs.evolve(declaration, initial=(default,))
-        if not declaration.actions:
-            raise self._missing_method_error("action", marked, state, "it can never take a step")
         return declaration
 
     @staticmethod
@@ -341,7 +408,9 @@ class _Reader:
                 at=source.at_class(self.cls),
             )
         place = Place(f"the state of `{self.cls.__name__}`", lambda: source.at_class(self.cls))
-        state = self.types.resolve(hint, place, seen=Observed(), errors=self.errors)
+        state = self.types.resolve(
+            hint, place, seen=Observed(), errors=Errors() if self.runs_processes else self.errors
+        )
         if not isinstance(state, RecordType):  # the class itself is faulty; its methods can still be read
             cls = cast("type[Any]", get_origin(hint) or hint)
             return RecordType(cls, tuple((name, NOTHING) for name in field_names(cls)))

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
-from typing import Any, Literal
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, Literal, Protocol
 
 import attrs
 from attrs import frozen
@@ -17,7 +17,7 @@ from checker.lang.errors import Problem
 from checker.lang.freezing import thaw
 from checker.lang.model import Model
 from checker.lang.temporal import Formula, Strength
-from checker.lang.types import FiniteType, RecordType
+from checker.lang.types import Fault, FiniteType, RecordType
 
 PropertyKind = Literal["always", "step", "sometimes", "lemma"]
 
@@ -111,6 +111,27 @@ class Refinement:
         return attrs.evolve(self, name=f"{self.whole}{STEPS}", steps_only=True)
 
 
+class Tabulation(Protocol):
+    """The tables of a model whose coroutines are run: see `checker.coroutines.declaration`."""
+
+    obstacles: tuple[Problem, ...]
+    at_end: dict[str, Callable[..., Any]]
+    level: int
+    view: Any
+    successors: Callable[[Any], list[Any]]
+    fault: Callable[[Any], Fault | None]
+    thaw: Callable[[Any], Any]
+
+    def is_current(self) -> bool:
+        """True unless the model must be declared again."""
+
+    def explain(self, name: str, state: Any) -> tuple[list[str], bool]:
+        """Return the first lines that explain a false invariant, and whether its source can tell more."""
+
+    def match_arguments(self, state: Any, action: int, arguments: Sequence[Any]) -> tuple[Any, ...]:
+        """Return the arguments of the step that a saved one stands for."""
+
+
 @frozen
 class Declaration:
     """Everything that a model declares.
@@ -122,6 +143,8 @@ class Declaration:
     A model with plain or guessed types has an `adapter`. If it is `plain`, the functions here are wrappers
     that take and return frozen values, and `checker.lang.wrappers.as_written` gives the spec's own. Refinement
     mappings and the predicates inside formulas are not wrapped.
+
+    A model whose coroutines are run has a `tabulation` instead. Its functions look up tables, and cannot be analysed.
     """
 
     model: Model[Any]
@@ -141,6 +164,7 @@ class Declaration:
     diagnostics: tuple[Problem, ...] = ()
     first: Any = None
     adapter: Adapter | None = attrs.field(default=None, eq=False, repr=False)
+    tabulation: Tabulation | None = attrs.field(default=None, eq=False, repr=False)
 
     @property
     def plain(self) -> bool:
@@ -156,7 +180,7 @@ class Declaration:
 
     def thaw(self, state: Any) -> Any:
         """Return the Python value of a frozen state."""
-        return thaw(self.state, state)
+        return thaw(self.state, state) if self.tabulation is None else self.tabulation.thaw(state)
 
     def freeze(self, state: Any) -> Any:
         """Return the frozen form of a Python state. Raises Outgrown, or Misfit for a value of the wrong type."""

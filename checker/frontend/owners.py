@@ -90,6 +90,14 @@ def owner_of_module(module: object) -> Owner:
     return Owner.PYTHON if location is None else owner_of(location)
 
 
+def owner_of_class(cls: type[Any]) -> Owner:
+    """Return the owner of the module that defines a class. A module that has been unloaded was the user's."""
+    module = sys.modules.get(cls.__module__)
+    if cls.__module__.partition(".")[0] in sys.stdlib_module_names and not is_user_class(cls):
+        return Owner.PYTHON
+    return Owner.USER if location_of(module) is None else owner_of_module(module)
+
+
 def adopt(file: str) -> None:
     """Treat an installed file as spec code from now on."""
     _adopted.add(file)

@@ -12,13 +12,16 @@ from typing_extensions import TypeVar
 from checker.lang import views
 from checker.lang.bounds import (
     Between,
+    Cancellations,
     Capacity,
+    Crashes,
     Durable,
     MaxCount,
     MaxLen,
     Provided,
     Relaxed,
     Size,
+    Timeouts,
     Volatile,
 )
 from checker.lang.claims import tolerates
@@ -89,8 +92,10 @@ __all__ = [
     "Bag",
     "Between",
     "CancelTimer",
+    "Cancellations",
     "Capacity",
     "Cluster",
+    "Crashes",
     "Durable",
     "Formula",
     "Given",
@@ -116,6 +121,7 @@ __all__ = [
     "Start",
     "Step",
     "Timeout",
+    "Timeouts",
     "TypeVar",
     "Volatile",
     "World",

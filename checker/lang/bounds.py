@@ -79,6 +79,35 @@ class Relaxed:
     along: str = ""
 
 
+@frozen(init=False)
+class Faults:
+    """Marks a constant as the budget of a fault. The `targets` name processes, services or methods of services."""
+
+    targets: tuple[str, ...]
+    raises: type[Exception] = TimeoutError
+
+    def __init__(self, *targets: str) -> None:
+        self.__attrs_init__(targets)  # type: ignore[attr-defined]
+
+
+class Timeouts(Faults):
+    """Lets calls fail, before or after their effect: `lost: Annotated[int, Timeouts("store.set")] = 1`.
+
+    They raise `raises`. If that is `TimeoutError`, the code's own deadlines around such calls can expire too.
+    """
+
+    def __init__(self, *targets: str, raises: type[Exception] = TimeoutError) -> None:
+        self.__attrs_init__(targets, raises)  # type: ignore[attr-defined]
+
+
+class Crashes(Faults):
+    """Lets processes crash: `crashes: Annotated[int, Crashes("relay")] = 1`."""
+
+
+class Cancellations(Faults):
+    """Cancels the task of a process at any await: `cancels: Annotated[int, Cancellations("client")] = 1`."""
+
+
 @frozen
 class Provided:
     """Restricts a constant to the values that satisfy a condition over the model's constants.

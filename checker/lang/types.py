@@ -236,6 +236,19 @@ class UnionType:
         return " | ".join(str(option) for option in self.options) or "nothing"
 
 
+class AnyType(UnionType):
+    """The union of all types. Only a model whose coroutines are run has it, so nothing enumerates or compiles it."""
+
+    def fault(self, value: Any) -> Fault | None:
+        return None
+
+    def __str__(self) -> str:
+        return "Any"
+
+
+ANY = AnyType(())
+
+
 @frozen(cache_hash=True)
 class TupleType:
     """A tuple of fixed length with a type for each item."""

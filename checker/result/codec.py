@@ -25,6 +25,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import suppress
 from enum import Enum
+from math import isfinite
 from typing import Any
 
 import attrs
@@ -33,6 +34,7 @@ from checker.lang.errors import CallError, suggestion
 from checker.lang.freezing import describe
 from checker.lang.plain import ABSENT, Text, is_guessed, is_partial, is_plain, is_text, options_of
 from checker.lang.types import (
+    AnyType,
     BagType,
     BoolType,
     EnumType,
@@ -70,6 +72,8 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
         return encode(item, item_kind, itf=itf)
 
     match kind:
+        case AnyType():
+            return _encode_untyped(value)
         case BoolType():
             return value
         case IntType():
@@ -98,6 +102,26 @@ def encode(value: Any, kind: FiniteType, *, itf: bool = False) -> Any:
         case BagType(item=each):
             counted = sorted(value.items(), key=lambda pair: order(pair[0]))
             return {"#map": [[inner(item, each), copies] for item, copies in counted]}
+
+
+def _encode_untyped(value: Any) -> Any:
+    if type(value) is Map:
+        return {"#map": [[_encode_untyped(key), _encode_untyped(item)] for key, item in value.items()]}
+    if attrs.has(type(value)):
+        return {
+            field.name: _encode_untyped(getattr(value, field.name)) for field in attrs.fields(type(value))
+        }
+    if isinstance(value, frozenset):
+        return {"#set": [_encode_untyped(item) for item in sorted_members(value)]}
+    if isinstance(value, tuple):
+        items = [_encode_untyped(item) for item in value]
+        return {"#tup": items} if type(value) is tuple else items
+    if type(value) is int:
+        return encode(value, IntType(None, None))
+    is_text = isinstance(value, str) and not isinstance(value, Enum)
+    return (
+        str(value) if is_text else value if type(value) is float and isfinite(value) else encode_plain(value)
+    )
 
 
 def _name_of(member: Enum) -> str:
@@ -199,6 +223,8 @@ def _format_path(path: str, suffix: str) -> str:
 
 
 def _decode(data: Any, kind: FiniteType, path: str) -> Any:
+    if isinstance(kind, AnyType):  # such values are compared in their encoded form
+        return data
     is_tagged = isinstance(data, dict) and set(data) == {"tag", "value"}
     if is_tagged and not isinstance(kind, UnionType) and data["tag"] in tags(UnionType((kind,))):
         return _decode_tagged(data, kind, path)  # the writer had inferred a union here

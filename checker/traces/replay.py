@@ -17,11 +17,12 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import Arguments, State
-from checker.frontend.declarations import Declaration, lift_caps
+from checker.frontend.declarations import Declaration, declare_tabulated, lift_caps
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import CallError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_guessed
-from checker.result.codec import decode_recorded, require_in_bounds
+from checker.result.codec import decode_recorded, encode, require_in_bounds
 from checker.result.why.named_steps import (
     StepRefused,
     decode_arguments,
@@ -84,8 +85,18 @@ class Replay:
 @restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
+    is_tabulated = any("step" in step.get("arguments", ()) for step in recorded.steps[1:])
+    if is_tabulated and lowering_of(declaration.model) is not None and not _has_step_parameter(declaration):
+        declaration = declare_tabulated(declaration.model)
     declaration = lift_caps(declaration)
+    if declaration.tabulation is not None:
+        return _Replayer(declaration, recorded).run_tabulated()
     return _Replayer(declaration, migrate(declaration, recorded)).run()
+
+
+def _has_step_parameter(declaration: Declaration) -> bool:
+    """True if an action has the parameter by which the steps of tabulated processes are recognised."""
+    return any(parameter.name == "step" for action in declaration.actions for parameter in action.parameters)
 
 
 class _Replayer:
@@ -115,6 +126,23 @@ class _Replayer:
             if number == self.recorded.loop:
                 self.loop = len(self.behaviour) - 1
         return self._finish(self._check_lasso())
+
+    def run_tabulated(self) -> Replay:
+        """Follow the steps alone. Another version of the code may store other values, and still have the bug."""
+        first, *steps = self.recorded.steps
+        initial = list(self.system.initial())
+        fitting = [state for state in initial if encode(state, self.declaration.state) == first.get("state")]
+        if len(initial) > 1 and not fitting:
+            return self._finish(Divergence(0, "the recorded state is not an initial state"))
+        self.behaviour.append(Move((fitting or initial)[0]))
+        for number, step in enumerate(steps, start=1):
+            if step["action"] is None:
+                return self._finish(
+                    Divergence(number, "the step has no action, and its state has no processes")
+                )
+            if (divergence := self._replay_step(number, step, None)) is not None:
+                return self._finish(divergence)
+        return self._finish(None)
 
     def _widen_guesses(self, step: Mapping[str, Any]) -> None:
         """Raise Outgrown unless the types hold whatever the spec can do in a step. Only then can it be decoded."""
@@ -168,6 +196,8 @@ class _Replayer:
             index = find_action(self.declaration, str(name))
             action = self.declaration.actions[index]
             arguments = decode_arguments(action, step.get("arguments", {}), f"steps[{number}].arguments.")
+            if (tabulation := self.declaration.tabulation) is not None:
+                arguments = tabulation.match_arguments(self.behaviour[-1].state, index, arguments)
             return self._take(number, index, arguments, state)
         except StepRefused as refusal:
             available = describe_enabled_steps(self.system, self.behaviour[-1].state)

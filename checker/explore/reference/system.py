@@ -47,6 +47,7 @@ class ReferenceSystem:
             [parameter.name for parameter in action.parameters] for action in declaration.actions
         ]
         self.repeated = 0
+        self._tabulation = declaration.tabulation
         self._random = None if seed is None else Random(seed)
         self._enumerator = Enumerator(declaration, self._random)
         self._poll = poll
@@ -107,6 +108,10 @@ class ReferenceSystem:
 
     def successors(self, state: State) -> Iterator[Transition]:
         """Yield every transition from a state, one for each enabled choice of arguments."""
+        if self._tabulation is not None:
+            self._poll()
+            yield from self._tabulation.successors(state)
+            return
         for index, function, witnesses in self._plan:
             yield from self._run_action(index, function, witnesses, state)
 
@@ -178,6 +183,8 @@ class ReferenceSystem:
         """Return the first type or bound error in a state, or None. Fields shared with the valid state
         `before` are skipped. Raises Outgrown if the state only exceeds a guess.
         """
+        if self._tabulation is not None:
+            return self._tabulation.fault(state)
         for name, fault_of in self._fields:
             value = getattr(state, name)
             if before is not None and getattr(before, name) is value:
@@ -240,6 +247,8 @@ class ReferenceSystem:
         if self.action_names[action] in self.processes.steps:
             return self.processes.describe(self.action_names[action], arguments)
         names = self.parameter_names[action]
+        if self._tabulation is not None:  # the arguments are texts
+            return f"{self.action_names[action]}({', '.join(filter(None, arguments))})"
         return call(self.action_names[action], list(zip(names, arguments, strict=True)))
 
     def not_in_type(

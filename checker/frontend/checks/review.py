@@ -56,3 +56,15 @@ def review(
             *(note for file in files for note in find_shadowed(file)),
         )
     return _diagnostics[cls]
+
+
+def review_for_running(
+    cls: type[Model[Any]], state: RecordType, marked: Marked, errors: Errors
+) -> tuple[Problem, ...]:
+    """Like `review`, for a model whose processes are run. The sandbox sees what its code really calls and stores."""
+    notes: list[Problem] = []
+    with errors.collect():
+        notes += check_stray_marks(cls, [state])
+    with errors.collect():
+        check_names(cls, marked)
+    return (*notes, *find_unused(cls, python_class(state.cls), marked))

@@ -35,6 +35,7 @@ from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.lowering.steps import Line, indent, lines
 from checker.frontend.lowering.unused import add_checks
 from checker.frontend.marks import marked_methods
+from checker.frontend.processes import list_needs_to_run, read_identity
 from checker.lang import source
 from checker.lang.errors import Errors, Location, SpecError
 from checker.lang.extensions import method_hints
@@ -126,6 +127,9 @@ class _Assembly:
         require_unused(methods, reachable.functions)
 
     def build(self) -> type[Model[Any]]:
+        if needs := list(list_needs_to_run(self.cls)):
+            self.errors.raise_all()
+            Errors(needs).raise_all()
         self._check_lemma_methods()
         for name, (function, role) in self.marked.items():
             if role.kind == "process":
@@ -142,7 +146,7 @@ class _Assembly:
 
     def _add_process(self, name: str, function: FunctionType, role: Role) -> None:
         at = source.at_function(function) or self.at
-        identity, hint = self._identity(name, function, at)
+        identity, hint = read_identity(self.cls, name, function)
         fields = {*field_hints(self.state), *self.module.fields}
         stems = {field.rsplit(suffix, 1)[0] for field in fields for suffix in ("_late", "_shared", "_tasks")}
         field = unique(name, stems, dir(self.state))
@@ -171,21 +175,6 @@ class _Assembly:
         writer = ProcessWriter(self.module, name, role, self.code(hint, "Identity"), builder, analysis)
         writer.write()
         self.writers.append(writer)
-
-    def _identity(self, name: str, function: FunctionType, at: Location) -> tuple[str | None, Any]:
-        """Return the name and the type of the parameter that distinguishes the instances of a process."""
-        parameters, hints = list(signature(function).parameters.values()), method_hints(self.cls, function)
-        extra = parameters[2:]
-        is_valid = len(parameters) in (2, 3) and all(p.name in hints and p.default is p.empty for p in extra)
-        if not is_valid or not inspect.iscoroutinefunction(function):
-            raise SpecError(
-                "process/signature",
-                f"`{name}` does not have the signature of a process",
-                why="A process takes the state and, if there are several instances, an identity of a finite type.",
-                instead=f"Write async def {name}(self, s: State), or async def {name}(self, s: State, me: Client).",
-                at=at,
-            )
-        return (extra[0].name, hints[extra[0].name]) if extra else (None, None)
 
     # -- the rest of the model --
 

@@ -56,7 +56,10 @@ def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[
             lines += view.list_failures(
                 state, None if last.action is None else declaration.actions[last.action].name
             )
-    outcome = walk(function, (declaration.model, state))
+    has_source = True
+    if declaration.tabulation is not None:
+        lines, has_source = declaration.tabulation.explain(prop.name, state)
+    outcome = walk(function, (declaration.model, state)) if has_source else None
     lines += (
         format_reason(outcome.reason)
         if outcome and outcome.reason
@@ -203,6 +206,8 @@ def _format_step(declaration: Declaration, move: Move) -> str:
     action = declaration.actions[move.action]
     if action.name in (view := ProcessView(declaration)).steps:
         return view.describe(action.name, move.arguments)
+    if declaration.tabulation is not None:  # the arguments are texts
+        return " ".join(filter(None, [action.name, *move.arguments]))
     arguments = dict(zip((parameter.name for parameter in action.parameters), move.arguments, strict=True))
     try:
         lanes = declaration.drawing.lanes(move.state)

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.display.show import call
+from checker.display.show import call, show
 from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, State, System
@@ -86,7 +86,8 @@ def explain_refused(
     action = system.declaration.actions[index]
     if (step := system.processes.steps.get(action.name)) is not None:
         own = [one for one in system.processes.instances if one.process == step.process]
-        own = [one for one in own if all(matches(0, me) for me in one.identity)]
+        name = show if system.declaration.tabulation else lambda me: me
+        own = [one for one in own if all(matches(0, name(me)) for me in one.identity)]
         return Disabled(tuple(system.processes.whereabouts(state, own)) if own else ("no such process",))
     candidates = system.available(index, state)
     for position, parameter in enumerate(action.parameters):

@@ -1,0 +1,69 @@
+"""Lays out the trace of a model whose coroutines are run: a lane for each process, each service, and the actions."""
+
+from __future__ import annotations
+
+import linecache
+from itertools import pairwise
+
+from attrs import evolve
+
+from checker.checking.process_lanes import ACTIONS, find_service_lanes
+from checker.coroutines.declaration import Tabulation
+from checker.coroutines.moves import REPLY
+from checker.coroutines.rows import Status
+from checker.coroutines.view import summarise
+from checker.display.process_view import format_place
+from checker.lang.errors import Location
+from checker.result.trace import Event, Lane, Step, Trace
+
+
+def add_tabulated_lanes(tabulation: Tabulation, trace: Trace) -> Trace:
+    """Give a trace its lanes, and each step its label and notes."""
+    view = tabulation.view
+    services = [lane for step in trace.steps for _, lane in find_service_lanes(step.visible, (), "")]
+    steps = [evolve(trace.steps[0], lanes=())]
+    steps += [_narrate(tabulation, before, evolve(step, lanes=())) for before, step in pairwise(trace.steps)]
+    called = [lane for step in steps if step.event for lane in (step.event.at, step.event.sender) if lane]
+    lanes = [
+        *(Lane(each.name) for each in view.instances),
+        *services,
+        *(each for each in called if each != ACTIONS),
+    ]
+    lanes += [ACTIONS] * bool(tabulation.tables.actions)
+    return evolve(trace, steps=tuple(steps), lanes=tuple(dict.fromkeys(lanes)), has_processes=True)
+
+
+def _narrate(tabulation: Tabulation, before: Step, step: Step) -> Step:
+    view, arguments = tabulation.view, tuple(value for _, value in step.arguments)
+    if step.action not in view.steps:
+        return evolve(step, event=Event(ACTIONS, " ".join(filter(None, [step.action, *arguments]))))
+    instance = view.instance_of(view.steps[step.action], arguments)
+    action = tabulation.tables.action_names.index(step.action)
+    label = tabulation.match_arguments(before.state, action, arguments)[-1]
+    first, own = label.parts[0], Lane(instance.name)
+    event = Event(own, str(label))
+    if first.call is not None and first.reply is not None:
+        service = Lane(first.call.lane)
+        event = (
+            Event(own, str(label), service) if first.template == REPLY else Event(service, str(label), own)
+        )
+    at = first.at
+    line = at and f"{format_place(at)}  {linecache.getline(at.file, at.line).strip()}"
+    old, new = (view.status_of(instance, each.state) for each in (before, step))
+    outcome = _describe_outcome(instance.name, old, new, at, is_effect=event.sender == own)
+    return evolve(step, event=event, of_process=True, source=line or "", outcome=outcome)
+
+
+def _describe_outcome(name: str, old: Status, new: Status, start: Location | None, *, is_effect: bool) -> str:
+    if new is old and is_effect:
+        return "awaits the reply" if start else ""
+    if not new.has_started:
+        return "restarts"
+    if new.failure or (not new.is_running and (old.is_running or not old.has_started or not new.tasks)):
+        return f"{name} {summarise(new)}"
+    moved = [task for task in new.tasks if task not in old.tasks] or [t for t in new.tasks if t[0] == start]
+    places = (
+        (f"line {at.line}" if start and at.file == start.file else format_place(at)) + values
+        for at, values in moved
+    )
+    return f"now at {'; a task at '.join(places)}" if moved else ""

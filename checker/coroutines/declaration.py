@@ -1,0 +1,200 @@
+"""Turns what a model declares into a declaration whose processes are run, and which every tool can take."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial, wraps
+from typing import Any, NoReturn
+from weakref import WeakKeyDictionary
+
+from attrs import evolve
+
+from checker.coroutines.faults import read_budgets
+from checker.coroutines.run import Instance
+from checker.coroutines.shared_state import Layout
+from checker.coroutines.step import Context, Facts
+from checker.coroutines.tables import Configuration, Tables
+from checker.coroutines.view import TabulatedView
+from checker.display.show import show
+from checker.frontend.declared import Action, Declaration, Property, Temporal
+from checker.frontend.marks import Marked
+from checker.frontend.parameters import Parameter
+from checker.frontend.processes import read_identity
+from checker.lang.errors import Problem
+from checker.lang.guesses import Guesses, Outgrown, cap_level
+from checker.lang.types import ANY, IntType, RecordType
+from checker.lang.values import Sort, order
+from checker.lang.wrappers import mark_adapted
+
+MAX_REPEATS = (4, 16, 64, 256)
+"""For each level of the caps, how often a loop may pass one position with heaps that differ."""
+
+CHANGES_PER_REPEAT = 8
+"""The cap on the changes that lead to a value of a field is this multiple of the cap on loops."""
+
+FAILURES, END = "no_process_fails", "processes_end"
+
+_facts: WeakKeyDictionary[Guesses, Facts] = WeakKeyDictionary()
+"""By the table of guesses of a model's class and constants."""
+
+
+class Tabulation:
+    """The link from a declaration to its tables. `obstacles` say why the processes were not lowered.
+
+    `at_end` has the user's function for each such property, as a predicate.
+    """
+
+    def __init__(self, tables: Tables, obstacles: tuple[Problem, ...], guesses: Guesses) -> None:
+        self.tables, self.obstacles, self.view = tables, obstacles, TabulatedView(tables)
+        self.successors, self.fault, self.thaw = tables.successors, tables.fault, tables.thaw
+        self.at_end: dict[str, Callable[..., Any]] = {}
+        self.level, self._guesses = cap_level.get(), guesses
+
+    def is_current(self) -> bool:
+        """True unless a fact has been learnt, or the caps have been raised, since the tables were made."""
+        return _facts[self._guesses] is self.tables.context.facts and self.level >= cap_level.get()
+
+    def explain(self, name: str, state: Configuration) -> tuple[list[str], bool]:
+        """Return the first lines that explain a false invariant, and whether its source can be interpreted for more."""
+        if name == FAILURES:
+            return self.view.list_failures(state, None), False
+        return ["all processes have ended"] * (name in self.at_end), self.tables.context.facts.sharing is None
+
+    def match_arguments(self, state: Configuration, action: int, arguments: Sequence[Any]) -> tuple[Any, ...]:
+        """Return the arguments of the step that a saved one stands for. Another version of the code may call with other
+        values, so one step with the same calls will do.
+        """
+        candidates = [own for index, own, _ in self.successors(state) if index == action]
+        if tuple(arguments) in candidates:
+            return candidates[candidates.index(tuple(arguments))]
+        similar = [
+            own
+            for own in candidates
+            if own[:-1] == tuple(arguments[:-1])
+            and hasattr(own[-1], "parts")
+            and own[-1].resembles(str(arguments[-1]))
+        ]
+        return similar[0] if len(similar) == 1 else tuple(arguments)
+
+
+def tabulate(
+    written: Declaration, marked: Marked, guesses: Guesses, obstacles: tuple[Problem, ...]
+) -> Declaration:
+    """Return the declaration for the engines. `written` has the user's own functions, and no processes."""
+    model, facts = written.model, _facts.setdefault(guesses, Facts())
+
+    def learn(**changes: Any) -> NoReturn:
+        _facts[guesses] = evolve(facts, **changes)
+        guesses.version += 1
+        raise Outgrown(guesses)
+
+    repeats = MAX_REPEATS[cap_level.get()]
+    layout = Layout(written.state, facts.live, CHANGES_PER_REPEAT * repeats)
+    instances = _list_instances(model, marked)
+    budgets = read_budgets(
+        model, written.state, [name for name, (_, r) in marked.items() if r.kind == "process"]
+    )
+    context = Context(model, layout, facts, learn, obstacles)
+    tables = Tables(context, instances, budgets, written.initial, written.actions, repeats)
+    tabulation = Tabulation(tables, obstacles, guesses)
+
+    def adapt(prop: Property, function: Callable[..., Any] | None = None) -> Property:
+        make = tables.make_step_predicate if prop.kind == "step" else tables.make_predicate
+        holds = wraps(prop.function)(function or make(prop.function))
+        return evolve(
+            prop, function=mark_adapted(holds, prop.function, lambda states: [*map(tables.thaw, states)])
+        )
+
+    properties = [*map(adapt, written.properties)]
+    for name, (function, role) in marked.items():
+        if role.kind == "at_end":
+            tabulation.at_end[name] = holds = tables.make_predicate(function)
+            doc = (function.__doc__ or "").strip().partition("\n")[0]
+            test = lambda model, state, holds=holds: not tables.has_ended(state) or holds(model, state)  # noqa: E731
+            properties.append(adapt(Property(name, "always", function, doc), test))
+    process = next(function for function, role in marked.values() if role.kind == "process")
+
+    def built_in(name: str, kind: Any, doc: str, test: Callable[[Configuration], bool]) -> Property:
+        function = wraps(process, ("__module__",), ())(
+            lambda _, state: test(state)
+        )  # reports link to the process
+        return Property(name, kind, function, doc)
+
+    doc = "No process ends with an uncaught exception or a false assertion."
+    properties.append(built_in(FAILURES, "always", doc, lambda state: not tables.has_failed(state)))
+    if tabulation.at_end:
+        doc = "All processes can end without a fault."
+        properties.append(
+            built_in(END, "sometimes", doc, lambda s: can_count_as_end(tables, s) and tables.has_ended(s))
+        )
+    has_stopped = built_in("all_ended", "always", "", lambda s: tables.has_failed(s) or tables.has_ended(s))
+    start = Parameter("number", IntType(0, None), function=lambda _: range(len(tables.initial())))
+    return evolve(
+        written,
+        state=RecordType(tables.state_class, tuple((name, ANY) for name in layout.names)),
+        initial=(Action("start", lambda _, number: tables.initial()[number], (start,), ""),),
+        actions=tuple(_list_actions(tables, marked)),
+        properties=tuple(properties),
+        lemmas=tuple(map(adapt, written.lemmas)),
+        final=(has_stopped, *map(adapt, written.final)),
+        boundary=tuple(map(adapt, written.boundary)),
+        refinements=(),
+        fairness=(),
+        temporal=(*written.temporal, *(Temporal(r.name, r.function, (), r.doc) for r in written.refinements)),
+        tabulation=tabulation,
+    )
+
+
+def can_count_as_end(tables: Tables, state: Configuration) -> bool:
+    """True if no fault has led to a state, apart from timeouts in code that sets deadlines of its own."""
+    return all(not spent or number in tables.mover.expired for number, spent in enumerate(state[1]))
+
+
+def _list_instances(model: Any, marked: Marked) -> list[Instance]:
+    pairs = []
+    for name, (function, role) in marked.items():
+        if role.kind == "process":
+            parameter, hint = read_identity(type(model), name, function)
+            identities = [(me,) for me in sorted(model.every(hint), key=order)] if parameter else [()]
+            pairs += [(name, identity, role) for identity in identities]
+    counts = Counter(identity for _, identity, _ in pairs)
+
+    def title(name: str, identity: tuple[Any, ...]) -> str:
+        is_clear = bool(identity) and isinstance(identity[0], Sort) and counts[identity] == 1
+        return show(identity[0]) if is_clear else f"{name}({show(identity[0])})" if identity else name
+
+    return [Instance(name, me, title(name, me), role.restart, role.daemon) for name, me, role in pairs]
+
+
+def _list_actions(tables: Tables, marked: Marked) -> Iterator[Action]:
+    """Yield actions that look up the tables. The last parameter tells the steps or the choices of one action apart."""
+
+    def list_steps(index: int, state: Configuration) -> dict[tuple[str, ...], Configuration]:
+        return {arguments: after for action, arguments, after in tables.successors(state) if action == index}
+
+    def list_values(index: int, model: Any, state: Configuration, *earlier: str) -> list[str]:
+        steps = list_steps(index, state)
+        return [*dict.fromkeys(each[len(earlier)] for each in steps if each[: len(earlier)] == earlier)]
+
+    for index, name in enumerate(tables.action_names):
+        if index < len(tables.actions):
+            action = tables.actions[index]
+            names = [*(parameter.name for parameter in action.parameters), "choice"]
+        else:
+            function = marked[name if name in marked else name.removesuffix("_fault")][0]
+            action = Action(name, function, (), "", fault=name not in marked)
+            names = [*filter(None, read_identity(type(tables.context.model), name, function)[:1]), "step"]
+
+        def take(
+            model: Any, state: Configuration, *arguments: str, index: int = index
+        ) -> Configuration | None:
+            return list_steps(index, state).get(arguments)
+
+        parameters = tuple(
+            Parameter(each, ANY, function=partial(list_values, index), arguments=("", *names[:position]))
+            for position, each in enumerate(names)
+        )
+        yield evolve(
+            action, function=wraps(action.function, updated=())(take), parameters=parameters, draft=False
+        )

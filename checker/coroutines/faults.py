@@ -1,0 +1,88 @@
+"""The budgets of faults that a model declares, and what each is aimed at."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Any
+
+from attrs import frozen
+
+from checker.lang import source
+from checker.lang.bounds import Crashes, Faults, Timeouts
+from checker.lang.errors import Errors, SpecError, suggestion
+from checker.lang.hints import field_hints
+from checker.lang.plain import python_class
+from checker.lang.processes import Service
+from checker.lang.type_parts import direct_parts
+from checker.lang.types import FiniteType, RecordType
+
+DEFAULTS: dict[str, Faults] = {"timeouts": Timeouts(), "crashes": Crashes()}
+"""The constants that are budgets without a marker."""
+
+
+@frozen
+class Budget:
+    """At most `limit` faults of one type. With `processes` or `calls`, only those are hit, and with both, both must fit."""
+
+    name: str
+    mark: Faults
+    limit: int
+    processes: frozenset[str]
+    calls: frozenset[str]
+
+    def is_aimed_at(self, process: str, calls: Collection[tuple[str, str]]) -> bool:
+        """True if the fault can hit a process that waits for these calls, each given by its service and its method."""
+        return (not self.processes or process in self.processes) and (
+            not self.calls or any(self.calls & {service, f"{service}.{method}"} for service, method in calls)
+        )
+
+
+def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> tuple[Budget, ...]:
+    """Return the budgets of a model. Raises SpecError for a target that names nothing."""
+    cls, errors, budgets = type(model), Errors(), []
+    services = dict(_list_services(state, ""))
+    methods = [
+        f"{path}.{name}"
+        for path, service in services.items()
+        for name in dir(service)
+        if hasattr(getattr(service, name), "__quorate_local__")
+    ]
+    external = tuple(f"{path}." for path, service in services.items() if service.__quorate_external__)
+    for name, hint in field_hints(cls).items():
+        marks = [mark for mark in getattr(hint, "__metadata__", ()) if isinstance(mark, Faults)]
+        for mark in marks or ([DEFAULTS[name]] if name in DEFAULTS else []):
+            known = [*processes, *services, *methods]
+            unknown = [
+                each for each in mark.targets if each not in known and not str(each).startswith(external)
+            ]
+            if unknown or type(getattr(model, name)) is not int:
+                errors.add(
+                    SpecError(
+                        "process/fault",
+                        f"`{name}` is aimed at `{unknown[0]}`, which is no process, service or method of a service"
+                        if unknown
+                        else f"`{name}` is a budget of faults, but not an int",
+                        why="No fault would ever be injected.",
+                        instead=suggestion(str(unknown[0]), known)
+                        if unknown
+                        else "Give the number of faults.",
+                        at=source.at_field(cls, name),
+                    )
+                )
+            aimed = frozenset(mark.targets)
+            budgets.append(
+                Budget(name, mark, getattr(model, name), aimed & {*processes}, aimed - {*processes})
+            )
+    errors.raise_all()
+    return tuple(budgets)
+
+
+def _list_services(kind: FiniteType, path: str) -> Iterator[tuple[str, type[Service]]]:
+    if not isinstance(kind, RecordType):
+        for part in direct_parts(kind):
+            yield from _list_services(part, path)
+        return
+    if issubclass(cls := python_class(kind.cls), Service):
+        yield path, cls
+    for name, part in kind.fields:
+        yield from _list_services(part, f"{path}.{name}" if path else name)

@@ -1,0 +1,60 @@
+"""Finds the local variables that a suspended frame can never read again, so that they do not tell heaps apart."""
+
+from __future__ import annotations
+
+import dis
+from functools import lru_cache
+from types import CodeType
+
+_REFLECTION = frozenset({"locals", "vars", "eval", "exec", "f_locals", "super"})
+"""Names by which code can read a local that it does not mention."""
+
+_NO_FALL_THROUGH = (
+    "RETURN_VALUE",
+    "RETURN_CONST",
+    "RAISE_VARARGS",
+    "RERAISE",
+    "JUMP_FORWARD",
+    "JUMP_BACKWARD",
+)
+_JUMPS = frozenset({*dis.hasjrel, *dis.hasjabs})
+
+
+@lru_cache(maxsize=1 << 14)
+def list_live_locals(code: CodeType, offset: int) -> tuple[str, ...]:
+    """Return the plain locals that may be read after the instruction at `offset`. Cells are not included."""
+    names = tuple(name for name in code.co_varnames if name not in code.co_cellvars)
+    if not _REFLECTION.isdisjoint(code.co_names):
+        return names
+    live = _solve(code)
+    start = max((at for at in live if at <= offset), default=0)
+    return tuple(name for name in names if name in live[start])
+
+
+@lru_cache(maxsize=1 << 12)
+def _solve(code: CodeType) -> dict[int, frozenset[str]]:
+    """Return the locals that are live before each instruction. Any instruction but a plain store counts as a read."""
+    bytecode = dis.Bytecode(code)
+    instructions, entries = list(bytecode), vars(bytecode)["exception_entries"]
+    live: dict[int, frozenset[str]] = {each.offset: frozenset() for each in instructions}
+    rules = []
+    for each, following in zip(instructions, [*instructions[1:], None], strict=True):
+        names = each.argval if type(each.argval) is tuple else (each.argval,)
+        mentioned = frozenset(names if each.opcode in dis.haslocal else ())
+        is_store = each.opname in ("STORE_FAST", "STORE_FAST_STORE_FAST")
+        successors = [each.argval] if each.opcode in _JUMPS else []
+        if following is not None and not each.opname.startswith(_NO_FALL_THROUGH):
+            successors.append(following.offset)
+        handlers = [entry.target for entry in entries if entry.start <= each.offset < entry.end]
+        rules.append((each.offset, mentioned, is_store, successors, handlers))
+    has_changed = True
+    while has_changed:
+        has_changed = False
+        for at, mentioned, is_store, successors, handlers in reversed(rules):
+            after = frozenset[str]().union(*(live[target] for target in successors))
+            before = (after - mentioned if is_store else after | mentioned).union(
+                *map(live.__getitem__, handlers)
+            )
+            has_changed |= before != live[at]
+            live[at] = before
+    return live

@@ -1,0 +1,242 @@
+"""An event loop without a selector or a clock. Callbacks run in asyncio's order, and the search supplies all events."""
+
+from __future__ import annotations
+
+import asyncio
+import contextvars
+import sys
+from collections import deque
+from collections.abc import Callable
+from enum import Enum
+from types import FrameType, FunctionType, MethodType
+from typing import Any, NamedTuple, NoReturn
+
+from attrs import define, field
+
+from checker.coroutines.sandbox import UPTIME, Host, find_user_frame, locate, refuse_io, refuse_thread
+from checker.frontend.owners import Owner, owner_of
+from checker.lang.errors import Location
+
+
+class WaitKind(Enum):
+    """What a process can wait for. A `DEADLINE` is one of asyncio's timeouts, and a `TIMER` any other callback."""
+
+    START = "start"
+    CALL = "call"
+    UNTIL = "until"
+    SLEEP = "sleep"
+    TIMER = "timer"
+    DEADLINE = "deadline"
+
+
+class Callback(NamedTuple):
+    """A scheduled call. asyncio's own handle does not expose its parts."""
+
+    handle: asyncio.Handle
+    function: Callable[..., object]
+    arguments: tuple[Any, ...]
+    context: contextvars.Context
+
+    @property
+    def task(self) -> asyncio.Task[Any] | None:
+        """The task that the callback advances, if any."""
+        owner = None if type(self.function) is MethodType else getattr(self.function, "__self__", None)
+        return owner if isinstance(owner, asyncio.Task) else None
+
+    @property
+    def is_internal(self) -> bool:
+        """True for asyncio's bookkeeping, which runs none of the program's code."""
+        function = getattr(self.function, "__func__", self.function)
+        return type(function) is FunctionType and owner_of(function.__code__.co_filename) is Owner.PYTHON
+
+
+@define(eq=False)
+class Member:
+    """One incarnation of a process. `remaining` callbacks of `ready` belong to the current iteration of the loop."""
+
+    index: int
+    incarnation: int = 0
+    main: asyncio.Task[Any] | None = None
+    ready: deque[Callback] = field(factory=deque)
+    remaining: int = 0
+    tasks: dict[int, asyncio.Task[Any]] = field(factory=dict)
+    draws: int = 0
+    was_cancelled: bool = False
+    has_crashed: bool = False
+
+    def __quorate_parts__(self) -> tuple[int, bool]:
+        return self.index, self.has_crashed
+
+
+member: contextvars.ContextVar[Member] = contextvars.ContextVar("member")
+
+
+@define(eq=False)
+class Wait:
+    """Something outside a process that can wake it. `subject` is a request, a condition, or the time of a timer."""
+
+    kind: WaitKind
+    member: Member
+    at: Location | None = None
+    future: asyncio.Future[Any] | None = None
+    timer: Callback | None = None
+    subject: Any = None
+    label: str = ""
+    delay: float = 0
+
+    @property
+    def is_over(self) -> bool:
+        """True if it has happened or was cancelled."""
+        is_cancelled = self.timer is not None and self.timer.handle.cancelled()
+        return self.member.has_crashed or is_cancelled or (self.future is not None and self.future.done())
+
+
+class _Numbered:
+    """Hashes by the order of creation, so that a set of tasks has the same order in every rerun."""
+
+    __slots__ = ()
+    _number: int
+
+    def __hash__(self) -> int:
+        return self._number
+
+
+class Future(_Numbered, asyncio.Future[Any]):
+    """A future with a repeatable hash."""
+
+    __slots__ = ("_number",)
+
+
+class Task(_Numbered, asyncio.Task[Any]):
+    """A task with a repeatable hash and name, which knows where it was created."""
+
+    __slots__ = ("_number", "_origin")
+    _origin: Location | None
+
+
+class Loop(asyncio.AbstractEventLoop):
+    """The loop of one machine. Each process has its own queue of callbacks. `now` returns the time without reading it."""
+
+    def __init__(self, host: Host, now: Callable[[], float]) -> None:
+        self.waits: list[Wait] = []
+        self.current = Member(-1)
+        self.tasks: dict[int, asyncio.Task[Any]] = {}
+        self.inherit: Callable[[contextvars.Context], None] = lambda context: None
+        self._host, self._now, self._created = host, now, 0
+        self._factory: Any = None
+
+    def locate_caller(self) -> Location | None:
+        """Return the user's line that is running, or else the one that has created the current task."""
+        frame = find_user_frame(sys._getframe(1))
+        return locate(frame) or getattr(asyncio.current_task(self), "_origin", None)
+
+    def _number(self, cls: type[Any]) -> Any:
+        created = cls.__new__(cls)
+        created._number = self._created = self._created + 1
+        return created
+
+    def _adopt(self, context: contextvars.Context | None) -> contextvars.Context:
+        context = contextvars.copy_context() if context is None else context
+        if member not in context:  # the code has made an empty one
+            context.run(member.set, self.current)
+            self.inherit(context)
+        return context
+
+    def create_future(self) -> asyncio.Future[Any]:
+        """Create a future."""
+        future: Future = self._number(Future)
+        future.__init__(loop=self)  # type: ignore[misc]
+        return future
+
+    def create_task(self, coro: Any, *, name: str | None = None, context: Any = None, **options: Any) -> Any:
+        """Create a task."""
+        if self._factory is not None:
+            return self._factory(self, coro, context=self._adopt(context))
+        task: Task = self._number(Task)
+        task._origin = self.locate_caller()
+        name = name or f"Task-{task._number}"
+        task.__init__(coro, loop=self, name=name, context=self._adopt(context), **options)  # type: ignore[misc]
+        self.tasks[id(task)] = self.current.tasks[id(task)] = task
+        return task
+
+    def call_soon(self, callback: Any, *arguments: Any, context: Any = None) -> asyncio.Handle:  # type: ignore[override]
+        """Queue a callback for the process that owns its context."""
+        context = self._adopt(context)
+        entry = Callback(asyncio.Handle(callback, arguments, self, context), callback, arguments, context)
+        context[member].ready.append(entry)
+        if (task := entry.task) is not None:
+            self.tasks[id(task)] = context[member].tasks[id(task)] = task
+        return entry.handle
+
+    call_soon_threadsafe = call_soon
+
+    def call_later(self, delay: float, callback: Any, *arguments: Any, context: Any = None) -> Any:  # type: ignore[override]
+        """Set a timer."""
+        return self._set_timer(UPTIME + self._now() + delay, callback, arguments, context, sys._getframe(1))
+
+    def call_at(self, when: float, callback: Any, *arguments: Any, context: Any = None) -> Any:  # type: ignore[override]
+        """Set a timer."""
+        return self._set_timer(when, callback, arguments, context, sys._getframe(1))
+
+    def _set_timer(self, when: float, callback: Any, arguments: Any, context: Any, caller: FrameType) -> Any:
+        context = self._adopt(context)
+        kind = WaitKind.DEADLINE if _is_asyncio(caller) else WaitKind.TIMER
+        if caller.f_code is asyncio.sleep.__code__:
+            kind = WaitKind.SLEEP
+        timer = Callback(
+            asyncio.TimerHandle(when, callback, arguments, self, context), callback, arguments, context
+        )
+        delay = when - UPTIME - self._now()
+        self.waits.append(
+            Wait(kind, context[member], self.locate_caller(), None, timer, when - UPTIME, "", delay)
+        )
+        return timer.handle
+
+    def time(self) -> float:
+        """Return the monotonic time. asyncio reads it for every timeout, which does not make the time observable."""
+        is_observed = not _is_asyncio(sys._getframe(1))
+        return UPTIME + (self._host.read_clock("loop.time", is_wall=False) if is_observed else self._now())
+
+    def get_debug(self) -> bool:
+        """The loop has no debug mode."""
+        return False
+
+    def is_running(self) -> bool:
+        """Code only sees the loop while it runs."""
+        return True
+
+    def is_closed(self) -> bool:
+        """The loop is never closed."""
+        return False
+
+    def get_task_factory(self) -> Any:
+        """Return the task factory."""
+        return self._factory
+
+    def set_task_factory(self, factory: Any) -> None:
+        """Set the task factory."""
+        self._factory = factory
+
+    def _ignore(self, *_: Any, **__: Any) -> None:
+        """No signal arrives, and the run itself finds the exceptions that nothing retrieves."""
+
+    call_exception_handler = set_exception_handler = get_exception_handler = set_debug = _ignore
+    add_signal_handler = _timer_handle_cancelled = _ignore
+    remove_signal_handler = _ignore  # type: ignore[assignment]
+
+    def run_in_executor(self, *_: Any, **__: Any) -> NoReturn:  # type: ignore[override]
+        """Refuse."""
+        self._host.abort(refuse_thread())
+
+
+def _is_asyncio(frame: FrameType) -> bool:
+    return bool(frame.f_globals.get("__name__", "").startswith("asyncio."))
+
+
+def _refusing(name: str) -> Callable[..., NoReturn]:
+    return lambda self, *_, **__: self._host.abort(refuse_io(f"does real I/O (loop.{name})"))
+
+
+for _name, _method in vars(asyncio.AbstractEventLoop).items():
+    if type(_method) is FunctionType and not _name.startswith("_") and _name not in vars(Loop):
+        setattr(Loop, _name, _refusing(_name))

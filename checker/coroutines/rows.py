@@ -1,0 +1,301 @@
+"""The table of one machine: for a heap and an event, the next heaps. A missing row is computed by a rerun."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from itertools import count
+from types import CodeType
+from typing import Any, NamedTuple
+
+from attrs import define, field
+
+from checker.coroutines.loop import WaitKind
+from checker.coroutines.run import Event, Instance, Progress, Request, Run, describe_stack
+from checker.coroutines.shared_state import Memo, Value, View
+from checker.coroutines.snapshots import Path, Unstorable
+from checker.coroutines.step import Blocked, Context, Script, list_scripts
+from checker.diagnostics import Diagnostic, WarningCode
+from checker.display.process_view import format_place
+from checker.frontend.owners import Owner, owner_of
+from checker.lang import source
+from checker.lang.errors import Location, SpecError
+from checker.lang.processes import Service
+from checker.lang.types import Fault, Guess
+
+ALWAYS_TWICE, SAMPLE = 100, 16
+"""So many rows are computed twice and compared, and after that one in `SAMPLE`."""
+
+Writes = tuple[tuple[int, Value], ...]
+
+SHARING_ADVICE = (
+    "The processes were checked as tasks of one interpreter, which share it. If each has a machine of its own, create "
+    "it inside the process."
+)
+
+
+class Waiting(NamedTuple):
+    """What a heap waits for."""
+
+    kind: WaitKind
+    member: int
+    at: Location | None = None
+    label: str = ""
+    is_due: bool = False
+
+
+class Status(NamedTuple):
+    """One process in a heap. `tasks` has the line and the locals of each task, and `position` their instructions.
+
+    It `is_endless` if a task is inside a loop that has no exit.
+    """
+
+    has_started: bool = False
+    is_running: bool = False
+    has_crashed: bool = False
+    is_ready: bool = False
+    is_mid_iteration: bool = False
+    tasks: tuple[tuple[Location, str], ...] = ()
+    position: tuple[Any, ...] = ()
+    is_endless: bool = False
+    failure: str = ""
+
+    @property
+    def has_returned(self) -> bool:
+        """True if the process's own coroutine is over. It may have left tasks behind."""
+        return self.has_crashed or (self.has_started and not self.is_running)
+
+
+class Origin(NamedTuple):
+    """The step that first led to a heap."""
+
+    parent: Heap
+    event: Event
+    view: View
+    choices: tuple[int, ...]
+    callbacks: int
+    writes: Writes
+
+
+@define(eq=False)
+class Heap:
+    """A local state of a machine. `held` are the paths of the shared objects that it refers to.
+
+    It can change the fields in `exposed` without going through the state. `fault` is the bound that it exceeds.
+    """
+
+    machine: Machine
+    origin: Origin | None
+    waits: tuple[Waiting, ...]
+    statuses: dict[int, Status]
+    seeds: Mapping[str, Any]
+    held: frozenset[Path] = frozenset()
+    exposed: tuple[int, ...] = ()
+    fault: Fault | None = None
+    has_failed: bool = False
+    rows: dict[Event, Memo[tuple[Row, ...]]] = field(factory=dict, repr=False)
+
+    def history(self) -> list[Origin]:
+        """Return the steps that lead here."""
+        steps, heap = [], self
+        while heap.origin is not None:
+            steps.append(heap.origin)
+            heap = heap.origin.parent
+        return steps[::-1]
+
+
+class Row(NamedTuple):
+    """One outcome of an event. For each wait of `heap`, `waits` has its earlier index, a new request, or None.
+
+    `abandoned` are the requests that the step has both made and cancelled.
+    """
+
+    heap: Heap
+    waits: tuple[int | Request | None, ...]
+    abandoned: tuple[Request, ...]
+    writes: Writes
+    replaced: frozenset[Path]
+    touched: bool
+    progress: Progress
+    notes: tuple[str, ...]
+
+
+class Machine:
+    """The processes that share one heap. A position may recur `max_repeats` times in the history of a heap."""
+
+    def __init__(self, context: Context, instances: Mapping[int, Instance], max_repeats: int) -> None:
+        self.context, self.instances, self.max_repeats = context, instances, max_repeats
+        self.reruns = 0
+        self._heaps: dict[Any, Heap] = {}
+        self._constants: dict[int, Any] = {}
+        self._computed = count(1)
+
+    def start(self, seeds: Mapping[str, Any]) -> Heap:
+        """Return the heap before any process has started. `seeds` are the initial values of the live fields."""
+        waits = tuple(Waiting(WaitKind.START, index) for index in self.instances)
+        exposed = tuple(self.context.layout.indices[name] for name in seeds)
+        heap = Heap(self, None, waits, dict.fromkeys(self.instances, Status()), seeds, exposed=exposed)
+        return heap if seeds else self._heaps.setdefault(None, heap)
+
+    def list_rows(self, heap: Heap, event: Event, view: View) -> tuple[Row, ...]:
+        """Return the outcomes of an event."""
+        memo = heap.rows.get(event) or heap.rows.setdefault(event, Memo())
+        if (rows := memo.get(view)) is not None:
+            return rows
+        reads: set[int] = set()
+        found: dict[Any, Row] = {}
+        for script in list_scripts():
+            row, order_site = self._compute(heap, event, view, script, reads)
+            if (number := next(self._computed)) <= ALWAYS_TWICE or not number % SAMPLE:
+                again, _ = self._compute(heap, event, view, Script(script.given), reads)
+                if (row and row[:4]) != (again and again[:4]):
+                    raise self._nondeterministic(heap, event)
+            if row is not None and found.setdefault(row[:4], row) is row and order_site is not None:
+                self.context.warn_of_order(order_site)
+        return memo.put(view, frozenset(reads), tuple(found.values()))
+
+    @contextmanager
+    def rerun(self, heap: Heap) -> Iterator[Run]:
+        """Bring new coroutines to a heap."""
+        self.reruns += 1
+        self.context.poll()
+        run = Run(self.context, self.instances, heap.seeds)
+        with run.opened():
+            self.context.watch_model()
+            history = heap.history()
+            for origin, after in zip(history, [*(each.parent for each in history[1:]), heap], strict=False):
+                before = origin.parent
+                try:
+                    run.take(
+                        origin.event, origin.view, Script(origin.choices), before.exposed, origin.callbacks
+                    )
+                except Blocked:
+                    raise self._nondeterministic(before, origin.event) from None
+                kinds = [(wait.kind, wait.member.index) for wait in run.loop.waits]
+                if (
+                    run.failure
+                    or run.commit()[0] != origin.writes
+                    or kinds != [wait[:2] for wait in after.waits]
+                ):
+                    raise self._nondeterministic(before, origin.event)
+            yield run
+
+    def _compute(
+        self, heap: Heap, event: Event, view: View, script: Script, reads: set[int]
+    ) -> tuple[Row | None, Location | None]:
+        with self.rerun(heap) as run:
+            before = {wait: index for index, wait in enumerate(run.loop.waits)}
+            try:
+                progress = run.take(event, view, script, heap.exposed, None)
+                writes, replaced = run.final_writes or run.commit()
+            except Blocked:
+                return None, None
+            except Unstorable as error:
+                self.context.make_live(*error.args)
+            finally:
+                reads |= run.state.reads
+            run.require_awaited()
+            origin = Origin(heap, event, view, tuple(script.given), progress.callbacks, writes)
+            after = self._intern(run, origin)
+            waits = [
+                before.get(wait, wait.subject if wait.kind is WaitKind.CALL else None)
+                for wait in run.loop.waits
+            ]
+            abandoned = tuple(wait.subject for wait in run.abandoned)
+            kept = tuple(waits) * (not after.has_failed)
+            row = Row(after, kept, abandoned, writes, replaced, run.state.touched, progress, tuple(run.notes))
+            return row, run.order_site
+
+    def _intern(self, run: Run, origin: Origin) -> Heap:
+        context, mover = self.context, origin.event.member
+        changes = context.statics.list_changes()
+        for _, cell, _ in changes:
+            if cell.is_users and context.facts.sharing is None:
+                text = f"a process changes {cell.title}, which is not in the state. {SHARING_ADVICE}"
+                context.learn(sharing=Diagnostic(WarningCode.MODEL_LIMIT, text))
+            if not cell.is_users:
+                context.private.setdefault(cell.name)
+        key: Any
+        key, serialiser = run.serialise(self._constants, changes)
+        if run.failure is not None:
+            what, at = run.failure
+            failure = what + (f" ({format_place(at)})" if at else "")
+            context.reject_mistake(what, at)
+            statuses = origin.parent.statuses | {mover: Status(has_started=True, failure=failure)}
+            failed = Heap(self, origin, (), statuses, origin.parent.seeds, has_failed=True)
+            return self._heaps.setdefault(
+                (origin.parent if context.facts.sharing else None, mover, failure), failed
+            )
+        if serialiser.opaque is not None:
+            key = (
+                key,
+                origin[:2],
+                origin.choices,
+                tuple(origin.view[index] for index in sorted(run.state.reads)),
+            )
+        if (heap := self._heaps.get(key)) is not None:
+            return heap
+        held = {path: value for path, value in serialiser.held.items() if path}
+        names = {
+            path[0] for path, value in held.items() if not isinstance(value, Service)
+        } | context.layout.live
+        waits = (Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w)) for w in run.loop.waits)
+        statuses = {index: _describe(run, index) for index in self.instances}
+        exposed = {context.layout.indices[name] for name in names}
+        exposed -= context.layout.wiring
+        heap = Heap(
+            self, origin, tuple(waits), statuses, origin.parent.seeds, frozenset(held), tuple(sorted(exposed))
+        )
+        heap.fault = self._find_fault(heap, mover)
+        return self._heaps.setdefault(key, heap)
+
+    def _find_fault(self, heap: Heap, mover: int) -> Fault | None:
+        """Bound a loop whose heap never repeats, because it counts, draws ids or reads the clock."""
+        status = heap.statuses[mover]
+        own = (origin.parent.statuses[mover] for origin in heap.history() if origin.event.member == mover)
+        if sum(earlier.position == status.position for earlier in own) < self.max_repeats:
+            return None
+        places = ", ".join(dict.fromkeys(format_place(at) for at, _ in status.tasks))
+        title = f"the loop at {places}" if places else f"a loop of `{self.instances[mover].process}`"
+        return Fault(title, None, "", f"at most {self.max_repeats} iterations", guess=Guess.CAPPED)
+
+    def _nondeterministic(self, heap: Heap, event: Event) -> SpecError:
+        instance = self.instances[event.member]
+        at = heap.waits[event.wait].at if event.wait >= 0 else None
+        return SpecError(
+            "process/nondeterministic",
+            f"`{instance.name}` did something else when the step that starts here was run again",
+            why="The checker reruns a process, and needs it to do the same each time. The usual causes are a generator "
+            "of random numbers without a seed, the order of a set of objects, a global generator, and an extension module.",
+            instead="Use the functions of `random`, sort the set, or create the object inside the process.",
+            at=at or source.at_function(getattr(type(self.context.model), instance.process)),
+        )
+
+
+def _describe(run: Run, index: int) -> Status:
+    own, stacks = run.members[index], run.list_stacks(index)
+    is_running = own.main is not None and not own.main.done() and not own.has_crashed
+    position = tuple(tuple((frame.f_code, frame.f_lasti) for frame in stack) for stack in stacks)
+    is_ready = bool(own.ready) and not own.has_crashed
+    return Status(
+        own.main is not None,
+        is_running,
+        own.has_crashed,
+        is_ready,
+        is_ready and own.remaining > 0,
+        tuple(filter(None, map(describe_stack, stacks))),
+        (len(own.ready), position),
+        any(_is_in_endless_loop(frame.f_code, frame.f_lineno) for stack in stacks[:1] for frame in stack),
+    )
+
+
+def _is_in_endless_loop(code: CodeType, line: int) -> bool:
+    node = source.code_node(code) if owner_of(code.co_filename) in (Owner.USER, Owner.LIBRARY) else None
+    return any(
+        isinstance(loop, ast.While)
+        and isinstance(loop.test, ast.Constant)
+        and loop.lineno <= line <= (loop.end_lineno or 0)
+        and not any(isinstance(inner, ast.Break | ast.Return | ast.Raise) for inner in ast.walk(loop))
+        for loop in (ast.walk(node) if node else ())
+    )

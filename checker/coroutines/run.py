@@ -1,0 +1,464 @@
+"""One execution of the real coroutines of a machine, event by event.
+
+An event takes effect between two iterations of the loop, where asyncio polls its sockets and timers. The process then
+runs until it is idle, or until another process could observe or change what it does next.
+"""
+
+from __future__ import annotations
+
+import ast
+import asyncio
+import contextvars
+import copy
+import gc
+import linecache
+import sys
+import warnings
+import weakref
+from collections.abc import AsyncGenerator, Callable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from enum import Enum
+from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
+from typing import Any, NamedTuple
+
+from attrs import frozen
+
+from checker.coroutines.heap import Serialiser
+from checker.coroutines.liveness import list_live_locals
+from checker.coroutines.loop import Callback, Loop, Member, Wait, WaitKind, member
+from checker.coroutines.sandbox import locate, refuse
+from checker.coroutines.shared_state import View
+from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
+from checker.coroutines.step import Abort, Blocked, Context, Script, Step, is_statement
+from checker.display.process_view import format_locals, format_place
+from checker.frontend.owners import Owner, is_spec_file, owner_of
+from checker.lang import source
+from checker.lang.errors import Location, SpecError
+from checker.lang.processes import Service, scheduler
+
+MAX_ITERATIONS = 16
+"""A step ends after this many iterations of the loop, so that spinning on `sleep(0)` is a cycle of states."""
+
+MAX_CLEANUP_ROUNDS = 50
+"""Maximum number of times that the tasks are cancelled when a run is closed. Their `finally` blocks may await."""
+
+MAX_SHOWN_LOCALS = 100
+"""Maximum length of the locals in a trace, in characters."""
+
+
+@frozen
+class Instance:
+    """One running copy of a process. `identity` is empty, or holds its `me`."""
+
+    process: str
+    identity: tuple[Any, ...]
+    name: str
+    restart: bool
+    daemon: bool
+
+
+class Request(NamedTuple):
+    """A call of a service. `arguments` is the snapshot of the positional and the keyword arguments."""
+
+    path: Path
+    method: Callable[..., Any]
+    arguments: Snapshot
+
+
+class Reply(NamedTuple):
+    """The snapshot of a call's result, or of its exception."""
+
+    is_error: bool
+    value: Snapshot
+
+
+class EventKind(Enum):
+    """What can happen to a process. `RESUME` only lets it run on."""
+
+    WAKE = "wake"
+    RESUME = "resume"
+    CANCEL = "cancel"
+    CRASH = "crash"
+
+
+class Event(NamedTuple):
+    """An event for the process with the index `member`, after which at most `limit` iterations of its loop run.
+
+    `wait` is an index into the machine's waits. The `payload` is a reply, or the next incarnation after a crash.
+    """
+
+    kind: EventKind
+    member: int
+    wait: int = -1
+    payload: Any = None
+    limit: int = MAX_ITERATIONS
+
+
+class Progress(NamedTuple):
+    """How far a step has run: its callbacks, its iterations, and the last one of these that may run the program's code.
+
+    `boundaries` has, before each iteration, the number of earlier ones and the kinds of waits, each with `is_due`.
+    """
+
+    callbacks: int = 0
+    iterations: int = 0
+    last_busy: int = 0
+    boundaries: tuple[tuple[int, frozenset[tuple[WaitKind, bool]]], ...] = ()
+
+
+class Run(Step):
+    """The processes of one machine on a real event loop. `seeds` has the initial value of each live field."""
+
+    def __init__(self, context: Context, instances: Mapping[int, Instance], seeds: Mapping[str, Any]) -> None:
+        super().__init__(context)
+        self.instances, self.state.wiring = instances, context.layout.wiring
+        self.loop = Loop(self, self.now)
+        self.loop.inherit = lambda context: context.run(scheduler.set, self) and None
+        self.members = {index: Member(index) for index in instances}
+        self.loop.waits += [Wait(WaitKind.START, each) for each in self.members.values()]
+        self.abandoned: list[Wait] = []
+        """The calls that the last step has both made and cancelled."""
+        self.final_writes: Any = None
+        self._seeds = seeds
+        self._crashed: list[Member] = []
+        self._generators: list[Any] = []
+        self._is_closing = False
+        self._warnings: list[warnings.WarningMessage] = []
+
+    def __quorate_parts__(self) -> tuple[()]:
+        return ()
+
+    @contextmanager
+    def opened(self) -> Iterator[None]:
+        """Make the loop the running one inside the sandbox, and unwind every coroutine afterwards."""
+        with ExitStack() as stack:
+            stack.enter_context(self.confined())
+            stack.enter_context(self.state.observing_services())
+            self._warnings = stack.enter_context(warnings.catch_warnings(record=True))
+            warnings.simplefilter("always", RuntimeWarning)
+            stack.callback(asyncio._set_running_loop, asyncio._get_running_loop())
+            stack.callback(sys.set_asyncgen_hooks, *sys.get_asyncgen_hooks())
+            stack.callback(self._close)
+            asyncio._set_running_loop(self.loop)
+            sys.set_asyncgen_hooks(self._adopt_generator, self._finalise_generator)
+            for name, seed in copy.deepcopy(dict(self._seeds)).items():
+                object.__setattr__(self.state.root, name, seed)
+            yield
+
+    # -- events --
+
+    def take(
+        self, event: Event, view: View, script: Script, held: Sequence[int], count: int | None
+    ) -> Progress:
+        """Take a step. `held` are the fields that the heap refers into. `count` repeats an earlier step exactly."""
+        self.begin(view, script)
+        before = list(self.loop.waits)
+        self.loop.current = self.members[event.member]
+        for index in held:
+            self.state.read(index)
+        self.state.touched = False
+        is_exposed = bool(held) or self.context.facts.sharing is not None
+
+        def proceed() -> Progress:
+            self._apply(event)
+            return self._run(event.limit, len(before), is_exposed, count)
+
+        try:
+            return self._call_confined(proceed, is_new=count is None)
+        except Abort:
+            return Progress()  # an assertion has failed
+        finally:
+            new = self.loop.waits[len(before) :]
+            self.abandoned = [wait for wait in new if wait.kind is WaitKind.CALL and wait.is_over]
+            self.loop.waits = [wait for wait in self.loop.waits if not wait.is_over]
+
+    def _apply(self, event: Event) -> None:
+        own = self.loop.current
+        if event.kind is EventKind.CANCEL:
+            assert own.main is not None
+            own.was_cancelled = True
+            own.main.cancel()
+        elif event.kind is EventKind.CRASH:
+            own.has_crashed = True
+            self._crashed.append(own)
+            if len(self.members) == 1:
+                self.context.statics.undo_changes()
+            if self.instances[own.index].restart:
+                self.loop.current = self.members[own.index] = Member(own.index, event.payload)
+                self.loop.waits.append(Wait(WaitKind.START, self.loop.current))
+        elif event.kind is EventKind.WAKE:
+            self._wake(self.loop.waits[event.wait], event.payload)
+
+    def _wake(self, wait: Wait, reply: Reply | None) -> None:
+        if wait.timer is not None:
+            self.advance(wait.subject)
+            self._invoke(wait.timer)
+            wait.timer.handle.cancel()
+        elif wait.future is None:
+            instance, context = self.instances[wait.member.index], contextvars.Context()
+            wait.future = self.loop.create_future()
+            wait.future.cancel()
+            process = getattr(self.context.model, instance.process)
+            wait.member.main = self.loop.create_task(
+                process(self.state.root, *instance.identity), context=context
+            )
+        elif reply is not None:
+            wait.future.set_result((reply.is_error, thaw(reply.value, self.state.iteration)))
+        elif wait.subject():
+            wait.future.set_result(None)
+        else:
+            self.abort(Blocked())
+
+    def _run(self, limit: int, known_waits: int, is_exposed: bool, count: int | None) -> Progress:
+        own = self.loop.current
+        ran = iterations = last_busy = 0
+        boundaries = []
+        # An `until` and the code after it are atomic, so what the event itself has read does not end the step.
+        was_read, self.state.touched, has_called = self.state.touched, False, False
+        while own.ready and not own.has_crashed and ran != count and self.failure is None:
+            if not own.remaining:
+                has_called = any(wait.kind is WaitKind.CALL for wait in self.loop.waits[known_waits:])
+            entry = own.ready[0]
+            is_busy = not entry.is_internal and not entry.handle.cancelled()
+            is_over = not own.remaining and iterations == limit
+            if count is None and (is_over or (is_busy and (self.state.touched or has_called))):
+                last_busy = iterations + 1
+                break
+            if not own.remaining and count is None:
+                waits = (wait for wait in self.loop.waits if wait.member is own and not wait.is_over)
+                boundaries.append((iterations, frozenset((wait.kind, self.is_due(wait)) for wait in waits)))
+            if not own.remaining or not ran:
+                own.remaining, iterations = own.remaining or len(own.ready), iterations + 1
+            own.ready.popleft()
+            own.remaining, ran = own.remaining - 1, ran + 1
+            if is_busy:
+                last_busy = iterations
+                self.state.touched |= is_exposed or was_read
+            self._invoke(entry)
+        self.state.touched |= was_read
+        return Progress(ran, iterations, last_busy, tuple(boundaries))
+
+    def _invoke(self, entry: Callback) -> None:
+        if entry.handle.cancelled():
+            return
+        try:
+            entry.context.run(entry.function, *entry.arguments)
+        except (Exception, SystemExit) as error:
+            self._fail(error, " in a callback")
+        if self.aborted is not None:
+            raise Abort
+        task: Any = entry.task
+        if task is not None and task.done():
+            error = task._exception  # unlike `exception()`, this does not count as retrieving it
+            if error is not None and not isinstance(error, Exception | BaseExceptionGroup | SystemExit):
+                raise error  # Quorate's own, such as the end of the time limit
+            own = self.loop.current
+            if task is own.main and error is not None:
+                self._fail(error, "")
+            elif task is own.main and task.cancelled() and not own.was_cancelled:
+                self.failure = "uncaught CancelledError", None
+
+    def _fail(self, error: BaseException, where: str) -> None:
+        while isinstance(error, BaseExceptionGroup):
+            error = error.exceptions[0]
+        if self.failure is None and not self._is_closing:
+            text = f"uncaught {type(error).__name__}{where}" + (f": {error}" if str(error) else "")
+            self.failure = text, source.at_raise(error, is_spec_file)
+
+    def notice_exception(self, frame: FrameType, error: BaseException) -> None:
+        """End the process at a false `assert`, whatever catches it, and report a swallowed mistake."""
+        super().notice_exception(frame, error)
+        if type(error) is AssertionError and is_statement(frame.f_code, frame.f_lineno, ast.Assert):
+            line = linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip()
+            self.failure = self.failure or (line, locate(frame))
+            self.final_writes = self.final_writes or self.commit()  # its `finally` blocks are about to run
+            raise Abort
+        is_mistake = (
+            type(error) in (AttributeError, TypeError) and type(error).__name__ not in frame.f_code.co_names
+        )
+        if is_mistake and (at := locate(frame)) is not None and not self._is_closing:
+            self.context.warn(
+                f"{format_place(at)} raises {type(error).__name__}, which looks like a mistake: {error}. If a handler "
+                "swallows it, the code after that line is not checked.",
+                at,
+            )
+
+    def _next_seed(self) -> bytes:
+        own = self.loop.current
+        own.draws += 1
+        return b"%d %d %d" % (own.index, own.incarnation, own.draws)
+
+    # -- the scheduler --
+
+    async def call(  # type: ignore[override]
+        self,
+        service: Service,
+        method: Callable[..., Any],
+        arguments: tuple[Any, ...],
+        keywords: Mapping[str, Any],
+        effect: object,
+    ) -> Any:
+        """Send a request, and wait for its reply."""
+        future = self._send(service, method, arguments, keywords)
+        del service, arguments, keywords, effect
+        is_error, result = await future
+        if is_error:
+            raise result
+        return result
+
+    def _send(self, service: Service, method: Callable[..., Any], *arguments: Any) -> asyncio.Future[Any]:
+        if (path := self.state.locate(service)) is None:
+            why = "Only a service in the state has a value that the search can store."
+            what = f"this calls a `{type(service).__name__}` that is not part of the state"
+            self.abort(refuse(what, why, "Make it a field of the state, and pass that.", "process/service"))
+        try:
+            request = Request(path, method, freeze(arguments))
+        except Unstorable as error:
+            what, why = f"this passes a `{error.args[0].__name__}` to a service", "Arguments are copied."
+            self.abort(refuse(what, why, "Pass plain data.", "process/service"))
+        return self._add_wait(WaitKind.CALL, request)
+
+    async def wait(self, condition: Callable[[], object], label: str) -> None:
+        """Wait until the search lets the process continue."""
+        if not callable(condition):
+            why = "The checker must evaluate it again in every state."
+            self.abort(refuse("`until` needs a function", why, "Write until(lambda: ...).", "process/until"))
+        await self._add_wait(WaitKind.UNTIL, condition, label)
+
+    def _add_wait(self, kind: WaitKind, subject: Any, label: str = "") -> asyncio.Future[Any]:
+        future = self.loop.create_future()
+        self.loop.waits.append(
+            Wait(kind, member.get(), self.loop.locate_caller(), future, None, subject, label)
+        )
+        return future
+
+    # -- asynchronous generators --
+
+    def _adopt_generator(self, generator: AsyncGenerator[Any, Any]) -> None:
+        self._generators.append(weakref.ref(generator))
+
+    def _finalise_generator(self, generator: AsyncGenerator[Any, Any]) -> None:
+        if asyncio._get_running_loop() is self.loop:
+            self.loop.call_soon(self.loop.create_task, generator.aclose())
+
+    # -- the result of a step --
+
+    def serialise(self, constants: dict[int, Any], changes: Sequence[Any]) -> tuple[bytes, Serialiser]:
+        """Return the key of the heap, and fail if an exception is lost: nothing can retrieve it any more."""
+        statics, layout = self.context.statics, self.context.layout
+        places = {key: place for places in self.state.places.values() for key, place in places.items()}
+        places[id(self.state.root)] = (), None
+        serialiser = Serialiser(statics.objects, places, constants)
+        roots: list[Any] = [object.__getattribute__(self.state.root, name) for name in sorted(layout.live)]
+        for own in self.members.values():
+            roots.append(own)
+            if not own.has_crashed:
+                ready = [entry if not entry.handle.cancelled() else None for entry in own.ready]
+                is_running = own.main is not None and not own.main.done()
+                roots += [own.incarnation, own.draws, own.remaining, ready, own.was_cancelled and is_running]
+                roots += [own.main is None, own.main if is_running else None]
+                roots.append([task for task in own.tasks.values() if not task.done()])
+        for wait in self.loop.waits:
+            subject = wait.subject if wait.timer is None or self.context.facts.reads_clock else None
+            roots += [wait.kind, wait.member, wait.future, wait.timer, wait.label, self.is_due(wait)]
+            roots.append(subject if wait.kind is not WaitKind.CALL else None)
+        roots += [each for reference in self._generators if (each := reference()) and each.ag_frame]
+        key = serialiser.serialise([*roots, *((number, contents) for number, _, contents in changes)])
+        for own in self.members.values():
+            is_idle = not own.ready and not any(wait.member is own for wait in self.loop.waits)
+            has_ended = is_idle and own.main is not None and own.main.done() and len(self.members) == 1
+            for task in () if own.has_crashed else list(own.tasks.values()):
+                is_lost = (
+                    task.done() and task is not own.main and (has_ended or id(task) not in serialiser.visited)
+                )
+                if is_lost and task._log_traceback:  # type: ignore[attr-defined]
+                    self._fail(task._exception, " in a task that nothing awaits")  # type: ignore[attr-defined]
+        return key, serialiser
+
+    def is_due(self, wait: Wait) -> bool:
+        """True for a deadline that passes without a fault: nothing that its process waits for comes sooner."""
+        others = (other for other in self.loop.waits if other.member is wait.member and not other.is_over)
+        return wait.kind is WaitKind.DEADLINE and (
+            wait.delay <= 0 or all(other.timer is not None and other.delay >= wait.delay for other in others)
+        )
+
+    def require_awaited(self) -> None:
+        """Raise SpecError if the step has dropped a coroutine that it never awaited."""
+        for warning in self._warnings:
+            if "was never awaited" in str(warning.message) and owner_of(warning.filename) is Owner.USER:
+                raise SpecError(
+                    "process/not-awaited",
+                    str(warning.message).partition("\n")[0],
+                    why="Calling an `async def` only creates a coroutine, which does nothing until it is awaited.",
+                    instead="Write `await` before the call, or pass it to asyncio.create_task.",
+                    at=Location(warning.filename, warning.lineno),
+                )
+
+    def list_stacks(self, index: int) -> list[list[FrameType]]:
+        """Return the frames of each unfinished task of a process, outermost first."""
+        own = self.members[index]
+        tasks = () if own.has_crashed else own.tasks.values()
+        return [list(_frames(task.get_coro())) for task in tasks if not task.done()]
+
+    def _close(self) -> None:
+        """Unwind all tasks, which would otherwise run the user's `finally` blocks whenever they are collected."""
+        self._is_closing, self.failure = True, None
+        self.begin(self.state.view, Script())
+        for _ in range(MAX_CLEANUP_ROUNDS):
+            pending = [task for task in self.loop.tasks.values() if not task.done()]
+            generators = [each for reference in self._generators if (each := reference()) and each.ag_frame]
+            if not pending and not generators:
+                break
+            for task in pending:
+                task.cancel()
+            for generator in generators if not pending else ():
+                self.loop.create_task(generator.aclose())
+            for own in (*self.members.values(), *self._crashed):
+                for _ in range(len(own.ready) + 2 * len(pending)):
+                    if own.ready:
+                        entry = own.ready.popleft()
+                        with suppress(Exception, Abort, SystemExit):
+                            entry.handle.cancelled() or entry.context.run(entry.function, *entry.arguments)
+        for task in self.loop.tasks.values():
+            if not task.done():
+                with suppress(Exception, Abort):  # it ignores the cancellation
+                    task.get_coro().close()  # type: ignore[union-attr]
+            asyncio._unregister_task(task)
+
+
+def _frames(awaited: Any) -> Iterator[FrameType]:
+    while awaited is not None:
+        if isinstance(awaited, CoroutineType):
+            frame, awaited = awaited.cr_frame, awaited.cr_await
+        elif isinstance(awaited, AsyncGeneratorType):
+            frame, awaited = awaited.ag_frame, awaited.ag_await
+        elif isinstance(awaited, GeneratorType):
+            frame, awaited = awaited.gi_frame, awaited.gi_yieldfrom
+        else:  # the result of `asend` or `__await__` has no attribute for what it wraps
+            parts = gc.get_referents(awaited)
+            frame, awaited = (
+                None,
+                next((p for p in parts if isinstance(p, AsyncGeneratorType | CoroutineType)), None),
+            )
+        if frame is not None:
+            yield frame
+
+
+def describe_stack(frames: Sequence[FrameType]) -> tuple[Location, str] | None:
+    """Return the user's line at which a task waits, and the plain values among its live locals."""
+    for owners in ((Owner.USER,), (Owner.LIBRARY,)):
+        frame = next((each for each in reversed(frames) if owner_of(each.f_code.co_filename) in owners), None)
+        if frame is not None and (at := locate(frame)) is not None:
+            values, shown = frame.f_locals, []
+            for name in list_live_locals(frame.f_code, frame.f_lasti):
+                value = values.get(name)
+                is_plain = type(value) in (int, float, bool, str, bytes, list, tuple) or isinstance(
+                    value, Enum
+                )
+                if is_plain and name in values:
+                    with suppress(Exception):
+                        shown.append((name, to_display(Freezer().freeze(value))))
+            while len(format_locals(shown)) > MAX_SHOWN_LOCALS:
+                shown.pop()
+            return at, format_locals(shown)
+    return None

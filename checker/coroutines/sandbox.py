@@ -1,0 +1,424 @@
+"""Confines the user's code while it runs: clocks, randomness and ids are replaced, and I/O and threads are errors.
+
+The replacements are installed only for the duration of a call. In another thread, and for Quorate's own code, each of
+them defers to the original.
+"""
+
+from __future__ import annotations
+
+import builtins
+import datetime
+import functools
+import gc
+import hashlib
+import io
+import itertools
+import logging
+import os
+import random
+import sys
+import threading
+import time
+import uuid
+from collections.abc import Callable, Iterator, MutableSequence, Sequence
+from contextlib import contextmanager
+from types import BuiltinFunctionType, FrameType
+from typing import Any, NoReturn, Protocol, TypeVar
+
+from checker.frontend.owners import Owner, file_of, owner_of
+from checker.lang import source
+from checker.lang.errors import Location, SpecError
+
+T = TypeVar("T")
+
+EPOCH, UPTIME = 1_700_000_000, 1000
+"""What the wall clock and the monotonic clock show at first, in seconds."""
+
+MAX_OPTIONS = 8
+"""A random choice among more options than this is sampled."""
+
+_FRACTIONS = (0.001, 0.5, 0.999)
+
+
+class Host(Protocol):
+    """Answers for the outside world during one step."""
+
+    def read_clock(self, name: str, *, is_wall: bool) -> float:
+        """Return the seconds since the start."""
+
+    def block(self, seconds: float) -> None:
+        """Let time pass without ending the step."""
+
+    def draw(self, name: str) -> bytes:
+        """Return a seed that no other draw in the behaviour gets."""
+
+    def pick(self, name: str, options: Sequence[T], *, is_sample: bool) -> T:
+        """Return any of the options."""
+
+    def abort(self, error: BaseException) -> NoReturn:
+        """End the step with an error that the user's code cannot catch."""
+
+
+class _Active(threading.local):
+    host: Host | None = None
+
+
+_active = _Active()
+_lock = threading.RLock()
+"""The replacements and the watched globals belong to the whole interpreter."""
+
+
+def _host_of_caller() -> Host | None:
+    host = _active.host
+    if host is None:
+        return None
+    frame = sys._getframe(2)
+    return None if owner_of(frame.f_code.co_filename) is Owner.QUORATE else host
+
+
+def find_user_frame(frame: FrameType | None, *, or_package: bool = False) -> FrameType | None:
+    """Return the innermost frame of the user's code on the stack of a step."""
+    owners = (Owner.USER, Owner.INSTALLED) if or_package else (Owner.USER,)
+    while frame is not None and frame.f_code.co_name != "_call_confined":
+        file = frame.f_code.co_filename
+        if owner_of(file) in owners and file == file_of(frame):
+            return frame
+        frame = frame.f_back
+    return None
+
+
+def locate(frame: FrameType | None) -> Location | None:
+    """Return the location of the instruction that a frame is at."""
+    return frame and source.at_instruction(frame.f_code, frame.f_lasti, frame.f_lineno)
+
+
+def refuse(what: str, why: str, instead: str, code: str = "process/outside") -> SpecError:
+    """Return an error at the user's line, with the line of the package that it has called, if any."""
+    user, inner = (find_user_frame(sys._getframe(), or_package=flag) for flag in (False, True))
+    notes = [f"It happens in {locate(inner)}."] if user and inner is not user else []
+    return SpecError(code, what, why=why, instead=instead, at=locate(user or inner), notes=notes)
+
+
+def refuse_io(what: str) -> SpecError:
+    """Return the error for real I/O."""
+    return refuse(
+        f"this {what}",
+        "The checker runs the code many times, and cannot undo or reorder what happens outside it.",
+        "Pass in a `Service` that stands for the other system. For Redis, use `RedisServer`.",
+    )
+
+
+def refuse_thread() -> SpecError:
+    """Return the error for work in another thread."""
+    return refuse(
+        "this runs code in another thread",
+        "The checker controls only the event loop, so it would miss the races of threads.",
+        "Call the function directly, or make it a method of a `Service`.",
+    )
+
+
+# -- the replacements --
+
+
+def _replacing(original: Callable[..., Any], fake: Callable[..., Any]) -> Callable[..., Any]:
+    """Return a function that calls `fake` with the host inside the sandbox, and `original` outside it."""
+
+    def replacement(*arguments: Any, **keywords: Any) -> Any:
+        host = _host_of_caller()
+        return original(*arguments, **keywords) if host is None else fake(host, *arguments, **keywords)
+
+    return _Unbound(replacement, original)
+
+
+class _Unbound:
+    """Like a built-in function, it does not become a method when a class stores it."""
+
+    def __init__(self, call: Callable[..., Any], original: Callable[..., Any]) -> None:
+        self._call = call
+        self.__name__ = self.__qualname__ = original.__name__
+
+    @property
+    def __call__(self) -> Callable[..., Any]:  # a property adds no frame between the caller and the function
+        return self._call
+
+    def __quorate_parts__(self) -> tuple[str]:
+        return (self.__name__,)
+
+
+def _read_wall(host: Host, name: str) -> float:
+    return EPOCH + host.read_clock(name, is_wall=True)
+
+
+def _clock(name: str) -> Callable[..., Any]:
+    def read(host: Host) -> float:
+        title = f"time.{name}"
+        seconds = (
+            _read_wall(host, title)
+            if name.startswith("time")
+            else UPTIME + host.read_clock(title, is_wall=False)
+        )
+        return round(seconds * 1e6) * 1000 if name.endswith("_ns") else seconds
+
+    return read
+
+
+def _with_default_time(name: str, position: int) -> Callable[..., Any]:
+    original, convert = getattr(time, name), time.localtime if position else float
+
+    def call(host: Host, *arguments: Any) -> Any:
+        if len(arguments) > position and arguments[position] is not None:
+            return original(*arguments)
+        return original(*arguments[:position], convert(_read_wall(host, f"time.{name}")))
+
+    return call
+
+
+def _draw_bytes(host: Host, size: int, name: str = "os.urandom") -> bytes:
+    return hashlib.shake_128(host.draw(name)).digest(size)
+
+
+def _draw_uuid(name: str, host: Host, *_: Any, **__: Any) -> uuid.UUID:
+    return uuid.UUID(bytes=_draw_bytes(host, 16, f"uuid.{name}"), version=4)
+
+
+def _draw_fraction(host: Host) -> float:
+    """Return a low, a middle or a high value, each with a tail that makes it unique, as a token must be."""
+    tail = int.from_bytes(_draw_bytes(host, 4, "random.random")) / 2**43
+    return round(host.pick("random.random", _FRACTIONS, is_sample=True) + tail, 15)
+
+
+def _pick_index(host: Host, name: str, count: int) -> int:
+    if count <= MAX_OPTIONS:
+        return host.pick(name, range(count), is_sample=False)
+    if count > 1000:  # probably an id, and the ends would collide
+        return int.from_bytes(_draw_bytes(host, count.bit_length() // 8 + 8, name)) % count
+    return host.pick(name, (0, count // 2, count - 1), is_sample=True)
+
+
+def _choice(host: Host, seq: Sequence[T]) -> T:
+    if not len(seq):
+        raise IndexError("Cannot choose from an empty sequence")
+    if isinstance(seq, str) and len(seq) > MAX_OPTIONS:  # a character of a token
+        return seq[int.from_bytes(_draw_bytes(host, 8, "random.choice")) % len(seq)]  # type: ignore[return-value]
+    return seq[_pick_index(host, "random.choice", len(seq))]
+
+
+def _randrange(host: Host, start: int, stop: int | None = None, step: int = 1) -> int:
+    start, stop = (0, start) if stop is None else (start, stop)
+    if (count := -((start - stop) // step)) <= 0:
+        raise ValueError("empty range for randrange()")
+    return start + step * _pick_index(host, "random.randrange", count)
+
+
+def _sample(host: Host, population: Sequence[T], k: int) -> list[T]:
+    if len(population) > MAX_OPTIONS or not 0 <= k <= len(population):
+        return random.Random(host.draw("random.sample")).sample(population, k)
+    pool = list(population)
+    return [pool.pop(_pick_index(host, "random.sample", len(pool))) for _ in range(k)]
+
+
+def _shuffle(host: Host, x: MutableSequence[T]) -> None:
+    x[:] = _sample(host, x, len(x))
+
+
+def _choices(host: Host, population: Sequence[T], *weights: Any, k: int = 1, **more: Any) -> list[T]:
+    if weights or more or k > 3:
+        return random.Random(host.draw("random.choices")).choices(population, *weights, k=k, **more)
+    return [_choice(host, population) for _ in range(k)]
+
+
+def _seeded(name: str) -> Callable[..., Any]:
+    def call(host: Host, *arguments: Any, **keywords: Any) -> Any:
+        return getattr(random.Random(host.draw(f"random.{name}")), name)(*arguments, **keywords)
+
+    return call
+
+
+_RANDOM: dict[str, Callable[..., Any]] = {
+    "random": _draw_fraction,
+    "uniform": lambda host, a, b: a + (b - a) * host.pick("random.uniform", _FRACTIONS, is_sample=True),
+    "randrange": _randrange,
+    "randint": lambda host, a, b: _randrange(host, a, b + 1),
+    "choice": _choice,
+    "choices": _choices,
+    "sample": _sample,
+    "shuffle": _shuffle,
+    "seed": lambda host, *_, **__: None,
+}
+
+
+class _Date(type):
+    """Makes a stand-in for `datetime` or `date` behave like the original in everything but reading the clock."""
+
+    original: type[Any]
+
+    def __instancecheck__(cls, instance: object) -> bool:
+        return (
+            isinstance(instance, cls.original)
+            if "original" in vars(cls)
+            else super().__instancecheck__(instance)
+        )
+
+    def __subclasscheck__(cls, other: type) -> bool:
+        return (
+            issubclass(other, cls.original) if "original" in vars(cls) else super().__subclasscheck__(other)
+        )
+
+
+def _stand_in(original: Any, readers: dict[str, Callable[..., Any]]) -> type[Any]:
+    def create(cls: Any, *arguments: Any, **keywords: Any) -> Any:
+        return original.__new__(original if "original" in vars(cls) else cls, *arguments, **keywords)
+
+    methods = {name: _replacing(getattr(original, name), read) for name, read in readers.items()}
+    return _Date(original.__name__, (original,), {"original": original, "__new__": create, **methods})
+
+
+def _now(host: Host, tz: Any = None) -> datetime.datetime:
+    return _DATETIME.fromtimestamp(_read_wall(host, "datetime.now"), tz)
+
+
+_DATETIME, _IMPORT = datetime.datetime, builtins.__import__
+
+
+def _import(*arguments: Any, **keywords: Any) -> Any:
+    """Import outside the sandbox: a module is executed only once, and may read files."""
+    host, hooks = _active.host, (sys.gettrace(), sys.getprofile())
+    name = arguments[0] if arguments else ""
+    if host is None or (name in sys.modules and not any(arguments[3:4])):
+        return _IMPORT(*arguments, **keywords)
+    _active.host = None
+    sys.settrace(None)
+    sys.setprofile(None)
+    try:
+        return _IMPORT(*arguments, **keywords)
+    finally:
+        _active.host = host
+        sys.setprofile(hooks[1])
+        sys.settrace(hooks[0])
+
+
+def _list_patches() -> Iterator[tuple[Any, str, Any]]:
+    def patch(module: Any, name: str, fake: Callable[..., Any]) -> tuple[Any, str, Any]:
+        return module, name, _replacing(getattr(module, name), fake)
+
+    for name in map("".join, itertools.product(("time", "monotonic", "perf_counter"), ("", "_ns"))):
+        yield patch(time, name, _clock(name))
+    for name, position in (("gmtime", 0), ("localtime", 0), ("ctime", 0), ("strftime", 1)):
+        yield patch(time, name, _with_default_time(name, position))
+    yield patch(time, "sleep", lambda host, seconds: host.block(seconds))
+    yield patch(os, "urandom", _draw_bytes)
+    for name in ("uuid1", "uuid4", "uuid6", "uuid7"):
+        if hasattr(uuid, name):
+            yield patch(uuid, name, functools.partial(_draw_uuid, name))
+    for name in random.__all__:
+        if hasattr(getattr(random, name), "__self__") and not name.endswith("state"):
+            yield patch(random, name, _RANDOM.get(name) or _seeded(name))
+    readers = {
+        "now": _now,
+        "today": _now,
+        "utcnow": lambda host: _now(host, datetime.UTC).replace(tzinfo=None),
+    }
+    yield datetime, "datetime", _stand_in(datetime.datetime, readers)  # type: ignore[arg-type]
+    yield datetime, "date", _stand_in(datetime.date, {"today": lambda host: _now(host).date()})
+    yield builtins, "__import__", _import
+    yield from ((sys, name, _Sink()) for name in ("stdout", "stderr"))
+
+
+class _Sink(io.TextIOBase):
+    def write(self, text: str) -> int:
+        return len(text)
+
+
+_PATCHES = list(_list_patches())
+_FAKES = {id(getattr(module, name)): fake for module, name, fake in _PATCHES if module not in (sys, builtins)}
+_ORIGINALS = [getattr(module, name) for module, name, _ in _PATCHES]  # their ids must stay unique
+
+
+def substitute(value: Any) -> Any:
+    """Return the replacement for a function that code has imported by name, or else the value."""
+    if type(value) is BuiltinFunctionType and (fake := _FAKES.get(id(value.__self__))) is not None:
+        return vars(fake).get(value.__name__, value)  # as in `default_factory=datetime.now`
+    return _FAKES.get(id(value), value)
+
+
+# -- what cannot be replaced --
+
+_FORBIDDEN = {
+    **dict.fromkeys(("connect", "bind", "sendto", "sendmsg", "getaddrinfo", "gethostbyname"), "socket"),
+    **dict.fromkeys(
+        ("system", "exec", "fork", "posix_spawn", "kill", "remove", "rename", "mkdir", "rmdir"), "os"
+    ),
+    "Popen": "subprocess",
+}
+_EVENTS = {f"{module}.{name}" for name, module in _FORBIDDEN.items()} | {"sqlite3.connect", "builtins.input"}
+_THREAD_EVENTS = ("_thread.start_new_thread", "_thread.start_joinable_thread")
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    if (host := _active.host) is None:
+        return
+    if event in _THREAD_EVENTS:
+        host.abort(refuse_thread())
+    if event != "open" and event not in _EVENTS:
+        return
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None and owner_of(frame.f_code.co_filename) is Owner.PYTHON:
+        if frame.f_globals.get("__name__", "").startswith(("importlib", "linecache", "zoneinfo")):
+            return
+        frame = frame.f_back
+    if frame is not None and owner_of(frame.f_code.co_filename) is not Owner.QUORATE:
+        host.abort(
+            refuse_io(f"opens the file {arguments[0]!r}" if event == "open" else f"does real I/O ({event})")
+        )
+
+
+_UNREPLACED = {
+    *(value for value in _ORIGINALS if type(value) is BuiltinFunctionType and value.__module__ != "builtins"),
+    *(time.process_time, time.thread_time, time.clock_gettime, _DATETIME.now, _DATETIME.utcnow),
+} - {time.gmtime, time.localtime, time.ctime, time.strftime}
+
+
+def find_escapes(frame: FrameType, event: str, function: Any) -> None:
+    """A profile function that catches the calls which have evaded the replacements."""
+    if (
+        event == "c_call"
+        and (function is id or function in _UNREPLACED)
+        and (host := _active.host) is not None
+    ):
+        owner = owner_of(frame.f_code.co_filename)
+        if owner is Owner.USER or (owner is Owner.INSTALLED and function is not id):
+            error = refuse(
+                f"`{function.__name__}` gives another result on every run, and the checker cannot replace it here",
+                "The checker reruns a process, and needs it to do the same each time.",
+                "Use time.monotonic() or uuid.uuid4(), and call it by that name.",
+                "process/nondeterministic",
+            )
+            host.abort(error)
+
+
+@functools.cache
+def _install_audit_hook() -> None:
+    sys.addaudithook(_audit)  # it can never be removed
+
+
+@contextmanager
+def confine(host: Host) -> Iterator[None]:
+    """Let `host` answer for the outside world in this block. The collector is off, so no finaliser runs at random."""
+    _install_audit_hook()
+    with _lock:
+        saved = [(module, name, getattr(module, name)) for module, name, _ in _PATCHES]
+        before, level, collects = _active.host, logging.root.manager.disable, gc.isenabled()
+        try:
+            gc.disable()
+            logging.disable(sys.maxsize)
+            for module, name, fake in _PATCHES:
+                setattr(module, name, fake)
+            _active.host = host
+            yield
+        finally:
+            _active.host = before
+            for module, name, value in saved:
+                setattr(module, name, value)
+            logging.disable(level)
+            if collects:
+                gc.enable()

@@ -1,0 +1,317 @@
+"""Stores any plain Python value as a hashable snapshot, without a declared type.
+
+A snapshot is an int, a str, bytes, None, a member of a sort, or a tuple `(form, class, contents)`. It keeps the order
+of dicts, since code can observe that.
+"""
+
+from __future__ import annotations
+
+import datetime
+import decimal
+import fractions
+import gc
+import pathlib
+import re
+import uuid
+from collections import Counter, OrderedDict, defaultdict, deque
+from collections.abc import Callable, Iterable
+from enum import Enum, IntEnum
+from functools import cache
+from types import (
+    BuiltinFunctionType,
+    CellType,
+    FunctionType,
+    MemberDescriptorType,
+    ModuleType,
+    SimpleNamespace,
+)
+from typing import Any
+
+import attrs
+
+from checker.display.show import FrozenList
+from checker.frontend.owners import Owner, owner_of_class
+from checker.lang.plain import build, field_names, record_class
+from checker.lang.thawed import Iteration, ThawedFrozenSet, ThawedSet, class_of, members_of
+from checker.lang.values import Bag, Map, Sort
+
+Snapshot = Any
+Path = tuple[Any, ...]
+"""The field names, indices and snapshots of keys that lead to a value."""
+
+_PLAIN = frozenset({int, str, bytes, type(None)})
+
+IMMUTABLE = (
+    *(int, float, complex, str, bytes, range, type, Enum, ModuleType, BuiltinFunctionType, re.Pattern),
+    *(datetime.date, datetime.time, datetime.timedelta, datetime.tzinfo),
+    *(decimal.Decimal, fractions.Fraction, pathlib.PurePath, uuid.UUID),
+)
+
+_HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8
+
+
+class Form(IntEnum):
+    """How the contents of a snapshot are stored."""
+
+    ATOM = 0
+    LIST = 1
+    TUPLE = 2
+    SET = 3
+    DICT = 4
+    OBJECT = 5
+    FUNCTION = 6
+
+
+class Unstorable(Exception):
+    """A value holds something that cannot be copied, such as a task or a lock. The argument is its class."""
+
+
+@cache
+def slots_of(cls: type[Any]) -> tuple[str, ...]:
+    """Return the names of the slots that classes written in Python have declared."""
+    owners = (base for base in cls.__mro__ if "__slots__" in vars(base))
+    return tuple(n for base in owners for n, slot in vars(base).items() if type(slot) is MemberDescriptorType)
+
+
+def attributes_of(value: Any) -> dict[str, Any]:
+    """Return the attributes of an instance, without running any of its code."""
+    cls = type(value)
+    found = {}
+    for name in slots_of(cls):
+        try:
+            found[name] = object.__getattribute__(value, name)
+        except AttributeError:
+            continue
+    try:
+        return found | object.__getattribute__(value, "__dict__") if cls.__dictoffset__ else found
+    except (AttributeError, TypeError):  # a future has a dict, but no attribute for it
+        return found | next((part for part in gc.get_referents(value)[::-1] if type(part) is dict), {})
+
+
+def native_base(cls: type[Any]) -> type[Any]:
+    """Return the first class in the MRO that is implemented in C. Its state is not in any attribute."""
+    return next(
+        base
+        for base in cls.__mro__
+        if base.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) != _HEAP_TYPE
+        or isinstance(vars(base).get("__new__"), BuiltinFunctionType)
+    )
+
+
+@cache
+def _form_of(cls: type[Any]) -> Form | None:
+    if issubclass(cls, IMMUTABLE) or cls is Bag:
+        return Form.ATOM
+    if cls in (list, deque, bytearray):
+        return Form.LIST
+    if cls in (dict, defaultdict, OrderedDict, Counter, Map):
+        return Form.DICT
+    if cls in (set, frozenset):
+        return Form.SET
+    if issubclass(cls, tuple):
+        return Form.TUPLE
+    if cls is FunctionType:
+        return Form.FUNCTION
+    if issubclass(cls, BaseException) or cls is SimpleNamespace:
+        return Form.OBJECT
+    return Form.OBJECT if native_base(cls) is object and owner_of_class(cls) is not Owner.PYTHON else None
+
+
+@cache
+def _is_frozen(cls: type[Any]) -> bool:
+    is_frozen_dataclass = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+    is_frozen_attrs = attrs.has(cls) and cls.__hash__ is not None
+    return is_frozen_dataclass or is_frozen_attrs or issubclass(cls, BaseException | frozenset | Map)
+
+
+class Freezer:
+    """Takes snapshots. `places` has the path of each mutable object by id, and `shared` those that occur twice.
+
+    A `lenient` one stores a placeholder for whatever is unstorable, which is only good for display.
+    """
+
+    def __init__(self, *, lenient: bool = False) -> None:
+        self.places: dict[int, tuple[Path, Any]] = {}
+        self.shared: list[Path] = []
+        self._lenient = lenient
+
+    def freeze(self, value: Any, path: Path = ()) -> Snapshot:
+        """Return the snapshot of a value. Raises Unstorable."""
+        if type(value) in _PLAIN or isinstance(value, Sort):
+            return value
+        cls = class_of(value)
+        form = _form_of(cls)
+        if form is Form.ATOM:
+            return form, cls, value
+        if form is not Form.TUPLE and form is not Form.FUNCTION and not _is_frozen(cls):
+            first = self.places.setdefault(id(value), (path, value))[0]
+            if first is not path:
+                self.shared.append(path)
+                form = None if path[: len(first)] == first else form  # it contains itself
+        if form is None:
+            if self._lenient:
+                return Form.ATOM, Placeholder, Placeholder(f"<{cls.__name__}>")
+            raise Unstorable(cls)
+        return form, cls, self._freeze_contents(form, value, path)
+
+    def _freeze_contents(self, form: Form, value: Any, path: Path) -> Any:
+        freeze = self.freeze
+        if form is Form.OBJECT:
+            fields = attributes_of(value)
+            fields.pop("_attrs_cached_hash", None)
+            if isinstance(value, BaseException):
+                fields["args"] = value.args
+            return tuple([(name, freeze(item, (*path, name))) for name, item in fields.items()])
+        if form is Form.DICT:
+            keys = [(freeze(key, (*path, None)), item) for key, item in value.items()]
+            pairs = tuple([(key, freeze(item, (*path, key))) for key, item in keys])
+            return pairs, freeze(getattr(value, "default_factory", None))
+        if form is Form.SET:
+            return frozenset([freeze(item, (*path, None)) for item in members_of(value)])
+        if form is Form.FUNCTION:
+            if "<locals>" not in value.__code__.co_qualname:
+                return (value,)
+            cells = tuple(cell.cell_contents for cell in value.__closure__ or ())
+            return (
+                value.__code__,
+                _ById(value.__globals__),
+                freeze((value.__defaults__, cells), (*path, None)),
+            )
+        items = tuple([freeze(item, (*path, index)) for index, item in enumerate(value)])
+        return (items, getattr(value, "maxlen", None)) if form is Form.LIST else items
+
+
+class Placeholder(str):
+    """Stands for a value that a trace cannot show."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return str(self)
+
+
+@attrs.frozen
+class _ById:
+    value: Any = attrs.field(eq=id)
+
+
+def freeze(value: Any) -> Snapshot:
+    """Return the snapshot of a value. Raises Unstorable."""
+    return Freezer().freeze(value)
+
+
+def thaw(snapshot: Snapshot, iteration: Iteration, old: Any = None) -> Any:
+    """Return a value with this snapshot. The mutable objects of `old` are reused at the same paths.
+
+    `iteration` gives the sets their order.
+    """
+    if type(snapshot) is not tuple:
+        return snapshot
+    form, cls, contents = snapshot
+    if form is Form.ATOM:
+        return contents
+    old = old if class_of(old) is cls else None
+    if form is Form.OBJECT:
+        return _thaw_object(cls, contents, iteration, old)
+    if form is Form.DICT:
+        return _thaw_dict(cls, contents, iteration, old)
+    if form is Form.SET:
+        members = [thaw(item, iteration) for item in contents]
+        if cls is set and type(old) is ThawedSet:
+            old.clear()
+            old.update(members)
+            return old
+        if cls is set and old is not None:  # a process has created it, and may still hold it
+            old.intersection_update(members)
+            old.update(members)
+            return old
+        value = (ThawedSet if cls is set else ThawedFrozenSet)(members)
+        value.iteration = iteration
+        return value
+    if form is Form.FUNCTION:
+        if len(contents) == 1:
+            return contents[0]
+        defaults, cells = thaw(contents[2], iteration)
+        return FunctionType(contents[0], contents[1].value, None, defaults, tuple(map(CellType, cells)))
+    before = dict(enumerate(old or ()))
+    parts = contents if form is Form.TUPLE else contents[0]
+    items = [thaw(item, iteration, before.get(index)) for index, item in enumerate(parts)]
+    if form is Form.TUPLE:
+        return tuple.__new__(cls, items)
+    if old is None:
+        return deque(items, contents[1]) if cls is deque else cls(items)
+    if cls is not deque or list(old) != items:  # changing a deque breaks its iterators
+        old.clear()
+        old.extend(items)
+    return old
+
+
+def _thaw_object(cls: type[Any], fields: Any, iteration: Iteration, old: Any) -> Any:
+    before = {} if old is None else attributes_of(old)
+    value = native_base(cls).__new__(cls) if old is None or _is_frozen(cls) else old
+    for name, item in fields:
+        object.__setattr__(value, name, thaw(item, iteration, before.pop(name, None)))
+    for name in before if value is old else ():
+        object.__delattr__(value, name)
+    if "_attrs_cached_hash" in slots_of(cls):
+        object.__setattr__(value, "_attrs_cached_hash", None)
+    return value
+
+
+def _thaw_dict(cls: type[Any], contents: Any, iteration: Iteration, old: Any) -> Any:
+    before = {} if old is None else dict(old.items())
+    pairs = {
+        (key := thaw(frozen, iteration)): thaw(item, iteration, before.get(key))
+        for frozen, item in contents[0]
+    }
+    if cls is Map:
+        return Map(pairs)
+    value = cls() if old is None else old
+    if list(before) != list(pairs):
+        value.clear()
+    for key, item in pairs.items():
+        value[key] = item
+    if cls is defaultdict:
+        value.default_factory = thaw(contents[1], iteration)
+    return value
+
+
+def follow(value: Any, path: Iterable[Any]) -> Any:
+    """Return the part of a value at a path."""
+    for key in path:
+        is_container = isinstance(value, dict | Map | list | tuple | deque)
+        value = value[thaw(key, Iteration())] if is_container else object.__getattribute__(value, key)
+    return value
+
+
+def to_display(snapshot: Snapshot) -> Any:
+    """Return the frozen value that reports and pictures take: records, maps, frozensets and tuples."""
+    if type(snapshot) is not tuple:
+        return snapshot
+    form, cls, contents = snapshot
+    convert: Callable[[Any], Any] = to_display
+    match form:
+        case Form.ATOM:
+            return contents
+        case Form.LIST:
+            return FrozenList(map(convert, contents[0]))
+        case Form.TUPLE:
+            return tuple(map(convert, contents))
+        case Form.SET:
+            return frozenset(map(convert, contents))
+        case Form.DICT:
+            return Map({convert(key): convert(item) for key, item in contents[0]})
+        case Form.FUNCTION:
+            return Placeholder("<function>")
+    fields = {name: convert(item) for name, item in contents}
+    if issubclass(cls, BaseException):
+        return Placeholder(f"{cls.__name__}({', '.join(map(repr, fields['args']))})")
+    if cls is not SimpleNamespace and not attrs.has(cls) and fields.keys() == set(field_names(cls)):
+        return build(record_class(cls), fields)
+    if attrs.has(cls):  # its constructor would convert and validate the fields again
+        value = _thaw_object(cls, (), Iteration(), None)
+        for name, item in fields.items():
+            object.__setattr__(value, name, item)
+        if cls.__hash__ is not None:
+            return value
+    return Map({Placeholder(name): item for name, item in fields.items()})

@@ -1,0 +1,364 @@
+"""Watches the objects that outlive a run, such as globals and class attributes, and undoes changes to them.
+
+Code reaches such an object through a name. So whenever a function runs for the first time, and before its first
+instruction, everything that its names lead to is put under watch.
+"""
+
+from __future__ import annotations
+
+import functools
+import gc
+import itertools
+import random
+import threading
+import types
+from ast import literal_eval
+from collections import deque
+from collections.abc import Callable, Iterable
+from enum import Enum
+from operator import is_
+from typing import Any
+
+from attrs import define
+
+from checker.coroutines.snapshots import IMMUTABLE, attributes_of, native_base
+from checker.frontend.owners import Owner, file_of, owner_of, owner_of_class, owner_of_module
+from checker.lang.model import Model, constants_of
+from checker.lang.values import Sort
+
+_MISSING: Any = object()
+_CACHE: type[Any] = type(functools.cache(int))
+_FOREIGN = (Owner.PYTHON, Owner.QUORATE)
+
+_STATEFUL_MODULES = (
+    "asyncio",
+    "collections",
+    "queue",
+    "types",
+    "weakref",
+    "_weakrefset",
+    "threading",
+    "_thread",
+)
+"""The parts of the standard library whose instances can hold a program's state. Others are loggers and the like."""
+
+
+@define(eq=False)
+class Cell:
+    """A mutable place. A run starts with `saved` in it, which differs from `original` where a fake stands in.
+
+    It `is_users` if the user's code, and not only a package, keeps it.
+    """
+
+    name: str
+    is_users: bool
+    read: Callable[[], list[Any]]
+    write: Callable[[list[Any]], object]
+    original: list[Any]
+    saved: list[Any]
+    is_same: Callable[[Any, Any], bool] = is_
+    is_cache: bool = False
+
+    @property
+    def title(self) -> str:
+        """The name, for a sentence."""
+        return self.name if " " in self.name else f"`{self.name}`"
+
+
+class Counter:
+    """Stands in for a global `itertools.count`, which cannot be set back."""
+
+    def __init__(self, original: Any) -> None:
+        self.value, self.step, *_ = *literal_eval(f"[{repr(original)[len('count(') : -1]}]"), 1
+
+    def __iter__(self) -> Counter:
+        return self
+
+    def __next__(self) -> Any:
+        self.value += self.step
+        return self.value - self.step
+
+
+class Statics:
+    """The watched objects of one model. `substitute` returns the fake for a value, or the value itself."""
+
+    def __init__(self, substitute: Callable[[Any], Any]) -> None:
+        self.objects: dict[int, Any] = {}
+        self.codes: set[types.CodeType] = set()
+        self.user_names: dict[str, types.CodeType] = {}
+        self._substitute = substitute
+        self._cells: list[Cell] = []
+        self._faked: list[Cell] = []
+        self._names: set[str] = set()
+        self._slots: set[tuple[int, str]] = set()
+        self._deferred: dict[str, list[Callable[[], None]]] = {}
+        self._counters: dict[int, tuple[Any, Counter]] = {}
+        self._pending: list[tuple[Any, str, bool]] = []
+
+    # -- runs --
+
+    def install(self) -> None:
+        """Put the fakes in place."""
+        for cell in self._faked:
+            cell.write(cell.saved)
+
+    def list_changes(self) -> list[tuple[int, Cell, list[Any]]]:
+        """Return the number, the cell and the contents of each cell that has changed."""
+        changes = []
+        for number, cell in enumerate(self._cells):
+            contents = cell.read()
+            if len(contents) != len(cell.saved) or not all(map(cell.is_same, contents, cell.saved)):
+                changes.append((number, cell, contents))
+        return changes
+
+    def undo_changes(self) -> None:
+        """Restore every cell, as at the start of a run."""
+        for _, cell, _ in self.list_changes():
+            cell.write(cell.saved)
+
+    def uninstall(self) -> None:
+        """Remove the fakes."""
+        for cell in self._faked:
+            cell.write(cell.original)
+
+    # -- discovery --
+
+    def watch_frame(self, frame: types.FrameType) -> None:
+        """Watch what the function of a frame can name."""
+        code = frame.f_code
+        self.codes.add(code)
+        owner = owner_of(file_of(frame))
+        if owner is Owner.QUORATE:
+            return
+        if owner is Owner.USER:
+            self.user_names |= dict.fromkeys(code.co_names, code)
+        for name in code.co_names:
+            if owner is not Owner.PYTHON or self._substitute(value := frame.f_globals.get(name)) is not value:
+                self._watch_slot(frame.f_globals, name, owner is not Owner.INSTALLED)
+            if name not in self._names:
+                self._names.add(name)
+                for resume in self._deferred.pop(name, ()):
+                    resume()
+        self._drain()
+
+    def watch(self, value: Any, name: str) -> None:
+        """Watch one of the user's objects, and whatever it refers to."""
+        self._pending.append((value, name, True))
+        self._drain()
+
+    def _drain(self) -> None:
+        while self._pending:
+            value, name, is_users = self._pending.pop()
+            is_atom = isinstance(value, (*IMMUTABLE, Sort)) and not isinstance(value, type | types.ModuleType)
+            if isinstance(value, types.BuiltinFunctionType):
+                self._follow([getattr(value, "__self__", None)], name, is_users)
+            elif not is_atom and value is not None and id(value) not in self.objects:
+                if type(value) is not tuple:  # equal tuples need not be identical
+                    self.objects[id(value)] = value
+                self._visit(value, name, is_users)
+
+    def _follow(self, values: Iterable[Any], name: str, is_users: bool) -> None:
+        self._pending += [(value, name, is_users) for value in values]
+
+    def _defer(self, name: str, resume: Callable[[], None]) -> None:
+        if name in self._names or name.startswith("__"):
+            resume()
+        else:
+            self._deferred.setdefault(name, []).append(resume)
+
+    def _add(
+        self, name: str, is_users: bool, read: Callable[[], list[Any]], write: Callable[[list[Any]], object]
+    ) -> Cell:
+        original = read()
+        cell = Cell(name, is_users, read, write, original, list(map(self._replace, original)))
+        self._cells.append(cell)
+        if not all(map(is_, original, cell.saved)):
+            self._faked.append(cell)
+            write(cell.saved)
+        return cell
+
+    def _add_and_follow(
+        self, name: str, is_users: bool, read: Callable[[], list[Any]], write: Callable[[list[Any]], object]
+    ) -> None:
+        self._follow(self._add(name, is_users, read, write).saved, name, is_users)
+
+    def _replace(self, value: Any) -> Any:
+        counter = value.__self__ if type(value) is types.MethodWrapperType else value
+        if type(counter) is not itertools.count:
+            return self._substitute(value)
+        fake = self._counters.setdefault(id(counter), (counter, Counter(counter)))[1]
+        return fake if counter is value else getattr(fake, value.__name__)
+
+    def _watch_slot(self, names: dict[str, Any], name: str, is_users: bool) -> None:
+        if (id(names), name) in self._slots:
+            return
+        self._slots.add((id(names), name))
+
+        def write(contents: list[Any]) -> None:
+            names.pop(name, None) if contents[0] is _MISSING else names.update({name: contents[0]})
+
+        title = name if is_users else f"{names.get('__name__')}.{name}"
+        self._add_and_follow(title, is_users, lambda: [names.get(name, _MISSING)], write)
+
+    def _visit(self, value: Any, name: str, is_users: bool) -> None:
+        cls = type(value)
+        if issubclass(cls, types.ModuleType):
+            owner = owner_of_module(value)
+            for attribute in list(vars(value)) if owner not in _FOREIGN else ():
+                if not attribute.startswith("__"):
+                    watch = functools.partial(
+                        self._watch_slot, vars(value), attribute, owner is not Owner.INSTALLED
+                    )
+                    self._defer(attribute, watch)
+        elif issubclass(cls, type):
+            if owner_of_class(value) not in _FOREIGN and not issubclass(value, Enum | Sort):
+                self._visit_class(value)
+        elif cls is types.FunctionType:
+            self._visit_function(value, name, is_users)
+        elif issubclass(cls, Model):
+            self._follow([cls], cls.__name__, True)
+            self._pending += [(item, f"self.{key}", True) for key, item in constants_of(value).items()]
+        elif cls is _CACHE:
+            if (
+                owner_of(getattr(getattr(value.__wrapped__, "__code__", None), "co_filename", ""))
+                not in _FOREIGN
+            ):
+                self._visit_cache(value, name, is_users)
+        elif cls in (types.MethodType, types.MethodWrapperType, staticmethod, classmethod, property):
+            self._follow([part for part in gc.get_referents(value) if type(part) is not dict], name, is_users)
+        elif cls is functools.partial:
+            self._follow([value.func, value.args, value.keywords], name, is_users)
+        else:
+            self._visit_instance(value, name, is_users)
+
+    def _visit_class(self, cls: type[Any]) -> None:
+        is_users = owner_of_class(cls) is not Owner.INSTALLED
+        known: list[Any] = [[], []]
+
+        def read() -> list[Any]:
+            values = vars(cls).values()
+            if len(values) != len(known[0]) or not all(map(is_, values, known[0])):
+                # Python itself caches things in dunder attributes.
+                pairs = (pair for pair in vars(cls).items() if not pair[0].endswith("__"))
+                known[:] = list(values), list(itertools.chain.from_iterable(pairs))
+            return known[1]  # type: ignore[no-any-return]
+
+        def write(contents: list[Any]) -> None:
+            wanted, current = _pair_up(contents), _pair_up(read())
+            for name in current.keys() - wanted.keys():
+                type.__delattr__(cls, name)
+            for name, item in wanted.items():
+                if current.get(name, _MISSING) is not item:
+                    type.__setattr__(cls, name, item)
+
+        self._add(f"an attribute of {cls.__name__}", is_users, read, write)
+        self._follow(cls.__bases__, cls.__name__, is_users)
+        for name, item in list(vars(cls).items()):
+            follow = functools.partial(self._follow, [item], f"{cls.__name__}.{name}", is_users)
+            if type(item) is types.FunctionType:
+                self._defer(name, follow)
+            elif not name.endswith("__"):
+                follow()
+
+    def _visit_function(self, function: types.FunctionType, name: str, is_users: bool) -> None:
+        owner = owner_of(function.__code__.co_filename)
+        if owner in _FOREIGN and not hasattr(function, "__wrapped__"):
+            return
+        if owner is Owner.USER or vars(function):  # a package's decorator keeps statistics there
+            attributes = vars(function)
+            self._add_dict(f"an attribute of {name}", is_users and owner is Owner.USER, attributes)
+            self._follow([item for key, item in attributes.items() if "quorate" not in key], name, is_users)
+        defaults = function.__defaults__ or ()
+        if any(self._replace(item) is not item for item in defaults):
+            write = functools.partial(_set_defaults, function)
+            self._add(name, is_users, lambda: list(function.__defaults__ or ()), write)
+        self._follow([function.__defaults__, function.__kwdefaults__], f"a default of {name}", is_users)
+        for variable, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
+            if variable != "__class__":
+                self._follow([cell], variable, is_users)
+
+    def _visit_cache(self, cache: Any, name: str, is_users: bool) -> None:
+        def read() -> list[Any]:
+            parts = gc.get_referents(cache) if cache.cache_info().currsize else []
+            return [part for part in parts if part is not vars(cache)]
+
+        cache.cache_clear()
+        self._add(f"the cache of {name}", is_users, read, lambda _: cache.cache_clear()).is_cache = True
+        self._follow([cache.__wrapped__], name, is_users)
+
+    def _visit_instance(self, value: Any, name: str, is_users: bool) -> None:
+        cls = type(value)
+        if cls is types.CellType:
+            self._add_and_follow(
+                name, is_users, lambda: gc.get_referents(value), functools.partial(_fill, value)
+            )
+        elif issubclass(cls, threading.local):
+            self._follow(self._add_dict(name, is_users, value.__dict__).saved, name, is_users)
+            return
+        elif issubclass(cls, dict):
+            self._follow(self._add_dict(name, is_users, value).saved, name, is_users)
+        elif issubclass(cls, list | deque | set | bytearray):
+            base = native_base(cls)
+            fill = base.update if base is set else base.extend
+            read = functools.partial(base.__iter__, value)
+            self._add_and_follow(
+                name, is_users, lambda: list(read()), lambda c: (base.clear(value), fill(value, c))
+            )
+        elif issubclass(cls, tuple | frozenset):
+            self._follow(value, name, is_users)
+        elif issubclass(cls, random.Random) and cls.getstate is random.Random.getstate:
+            cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
+            cell.is_same = tuple.__eq__
+        is_foreign = owner_of_class(cls) in _FOREIGN and cls is not Counter
+        if is_foreign and not cls.__module__.startswith(_STATEFUL_MODULES):
+            return
+        self._follow([cls], cls.__name__, is_users)
+        if cls.__dictoffset__ or hasattr(cls, "__slots__"):
+            cell = self._add(
+                name, is_users, lambda: _flatten(value), functools.partial(_set_attributes, value)
+            )
+            is_packages = owner_of_class(cls) is Owner.INSTALLED
+            for part in cell.saved:  # what a package keeps for each thread is not meant to be shared
+                self._follow(
+                    [part], name, is_users and not (is_packages and isinstance(part, threading.local))
+                )
+
+    def _add_dict(self, name: str, is_users: bool, table: dict[Any, Any]) -> Cell:
+        base: Any = native_base(type(table))
+
+        def write(contents: list[Any]) -> None:
+            base.clear(table)
+            for key, item in _pair_up(contents).items():
+                base.__setitem__(table, key, item)
+
+        return self._add(
+            name, is_users, lambda: list(itertools.chain.from_iterable(base.items(table))), write
+        )
+
+
+def _pair_up(contents: list[Any]) -> dict[Any, Any]:
+    return dict(zip(contents[::2], contents[1::2], strict=True))
+
+
+def _flatten(value: Any) -> list[Any]:
+    pairs = (pair for pair in attributes_of(value).items() if pair[0] != "_attrs_cached_hash")
+    return list(itertools.chain.from_iterable(pairs))
+
+
+def _set_attributes(value: Any, contents: list[Any]) -> None:
+    wanted = _pair_up(contents)
+    for name in _pair_up(_flatten(value)).keys() - wanted.keys():
+        object.__delattr__(value, name)
+    for name, item in wanted.items():
+        object.__setattr__(value, name, item)
+
+
+def _set_defaults(function: types.FunctionType, contents: list[Any]) -> None:
+    function.__defaults__ = tuple(contents)
+
+
+def _fill(cell: types.CellType, contents: list[Any]) -> None:
+    if contents:
+        cell.cell_contents = contents[0]
+    else:
+        del cell.cell_contents

@@ -1,0 +1,386 @@
+"""One execution of the user's code in one view: its choices, its clock, and what it reports.
+
+`Step` serves a property, an action or the method of a service. `run.Run` adds an event loop for processes.
+"""
+
+from __future__ import annotations
+
+import ast
+import sys
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from functools import lru_cache
+from types import CodeType, FrameType
+from typing import Any, NoReturn, TypeVar
+
+from attrs import define, field
+
+from checker.coroutines import sandbox
+from checker.coroutines.sandbox import find_user_frame, locate, refuse
+from checker.coroutines.shared_state import Layout, RealState, Time, Value, View
+from checker.coroutines.snapshots import Path
+from checker.coroutines.statics import Statics
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.display.process_view import format_place
+from checker.display.show import show
+from checker.frontend.owners import Owner, owner_of
+from checker.lang import source
+from checker.lang.errors import Location, Problem, SpecError
+from checker.lang.processes import Service, serving
+from checker.lang.thawed import Iteration
+from checker.lang.values import order
+
+T = TypeVar("T")
+
+PAUSE_DAYS = 30
+"""The length of the one long pause that a behaviour may have."""
+
+MAX_CHOICES = 40
+"""Maximum number of choices in one step."""
+
+
+class Abort(BaseException):
+    """Unwinds the user's code. The reason is in `Step.aborted`, where no handler can lose it."""
+
+
+class Blocked(BaseException):
+    """A step cannot be taken: a condition is false, or a choice has no options."""
+
+
+@define
+class Facts:
+    """What running a model has shown about how it must be tabulated. Learning a fact restarts the command.
+
+    `sharing` says why all processes run on one heap, and `live` are the fields that are part of it.
+    """
+
+    reads_clock: bool = False
+    sharing: Diagnostic | None = None
+    live: frozenset[str] = frozenset()
+
+
+@define
+class Context:
+    """What all executions of one model have in common. `learn` changes the facts, and raises `Outgrown`."""
+
+    model: Any
+    layout: Layout
+    facts: Facts
+    learn: Callable[..., NoReturn]
+    obstacles: tuple[Problem, ...]
+    poll: Callable[[], None] = lambda: None
+    statics: Statics = field(factory=lambda: Statics(sandbox.substitute))
+    replaced: dict[str, str] = field(factory=dict)
+    """How each replaced function was treated: "clock", "fresh", "sampled" or "exhausted"."""
+    warnings: dict[str, Diagnostic] = field(factory=dict)
+    private: dict[str, None] = field(factory=dict)
+    """The globals of packages that a process has changed."""
+    labels: set[str] = field(factory=set)
+    tested_labels: dict[str, None] = field(factory=dict)
+
+    def warn(
+        self, text: str, at: Location | None = None, code: WarningCode = WarningCode.MODEL_LIMIT
+    ) -> None:
+        """Record a limit of the check."""
+        self.warnings.setdefault(text, Diagnostic(code, text, at))
+
+    def warn_of_order(self, at: Location) -> None:
+        """Report that the order of a set has mattered, and that some orders were not tried."""
+        self.warn(
+            f"{format_place(at)} depends on the order of a set: only two orders were explored. Use sorted(...), "
+            "any_order(...) or choose(...).",
+            at,
+            WarningCode.ORDER_DEPENDENT_CHOICE,
+        )
+
+    def watch_model(self) -> None:
+        """Watch the model's constants and its class, which the code reaches through `self`."""
+        self.statics.watch(self.model, "self")
+        self.statics.watch(self.layout.cls, "s")
+
+    def make_live(self, cls: type[Any], name: str) -> NoReturn:
+        """Restart with a field in the heap, because it holds an instance of a class that cannot be stored."""
+        if self.layout.indices[name] in self.layout.wiring:
+            what = f"the service `s.{name}` holds a `{cls.__name__}`"
+            raise SpecError(
+                "process/service",
+                what,
+                why="Its fields must be plain data.",
+                at=source.at_field(self.layout.cls, name),
+            )
+        text = (
+            f"`s.{name}` holds a `{cls.__name__}`, which only one interpreter can share. The processes were checked "
+            "as its tasks. If each has a machine of its own, create the object inside the process."
+        )
+        self.learn(
+            live=self.facts.live | {name}, sharing=self.facts.sharing or Diagnostic(NoteCode.ONE_HEAP, text)
+        )
+
+    def require_unmoved(
+        self, replaced: frozenset[Path], held: Iterable[frozenset[Path]], *, is_process: bool
+    ) -> None:
+        """Handle a step that replaces or moves an object of the state, while another machine refers to it."""
+        for path in (path for paths in held for path in paths & replaced):
+            if is_process and self.facts.sharing is None:
+                text = f"the processes were checked as tasks of one interpreter, because they share an object of `s.{path[0]}`."
+                self.learn(sharing=Diagnostic(NoteCode.ONE_HEAP, text))
+            raise SpecError(
+                "state/replaced",
+                f"an action or a service replaces or moves an object of `s.{path[0]}` that a process refers to",
+                why="The process would go on with the old object, which the state no longer has.",
+                instead="Change the object in place, or let the process keep a copy or a key.",
+                at=source.at_field(self.layout.cls, path[0]),
+            )
+
+    def reject_mistake(self, failure: str, at: Location | None) -> None:
+        """Raise the lowering's own error if it has foreseen an uncaught exception, since that is a mistake in the spec."""
+        for problem in (
+            self.obstacles
+            if at and failure.startswith(("uncaught AttributeError", "uncaught TypeError"))
+            else ()
+        ):
+            is_here = at and problem.at and (problem.at.file, problem.at.line) == (at.file, at.line)
+            if is_here and problem.code in ("process/name", "process/arguments", "process/await"):
+                raise SpecError(
+                    problem.code, problem.what, why=problem.why, instead=problem.instead, at=problem.at
+                )
+
+
+class Script:
+    """The choices of one execution. `advance` moves on to the next combination."""
+
+    def __init__(self, given: Sequence[int] = ()) -> None:
+        self.given = list(given)
+        self.counts: list[int] = []
+
+    def pick(self, count: int) -> int:
+        """Return the next choice."""
+        if len(self.counts) == len(self.given):
+            self.given.append(0)
+        self.counts.append(count)
+        return self.given[len(self.counts) - 1] % count
+
+    def advance(self) -> Script | None:
+        """Return the next script in depth-first order, or None after the last."""
+        for position in reversed(range(len(self.counts))):
+            if self.given[position] + 1 < self.counts[position]:
+                return Script([*self.given[:position], self.given[position] + 1])
+        return None
+
+
+def list_scripts() -> Iterator[Script]:
+    """Yield every combination of choices. Each script must have been used before the next is requested."""
+    script: Script | None = Script()
+    while script is not None:
+        yield script
+        script = script.advance()
+
+
+class Step:
+    """The host and the scheduler of the user's code. `notes` describe the choices of the current step."""
+
+    def __init__(self, context: Context, is_at: Callable[[object, str | None], bool] | None = None) -> None:
+        self.context = context
+        self.state = RealState(context.layout, Iteration(self._arrange), is_at or self._refuse_labels)
+        self.aborted: BaseException | None = None
+        self.failure: tuple[str, Location | None] | None = None
+        self.script = Script()
+        self.notes: list[str] = []
+        self.may_choose = True
+        self.order_site: Location | None = None
+        """Where the step has iterated in reverse over a set with further orders."""
+        self._time: Time | None = None
+        self._reverses: bool | None = None
+        self._may_pause = False
+
+    def begin(self, view: View, script: Script) -> None:
+        """Start a step."""
+        self.state.begin(view)
+        self.script, self.notes, self._time, self._reverses, self._may_pause = script, [], None, None, True
+        self.order_site = None
+
+    def commit(self) -> tuple[tuple[tuple[int, Value], ...], frozenset[Path]]:
+        """Return the new values of the fields and the clock, and the paths whose objects were replaced."""
+        writes, replaced, shared = self.state.commit()
+        for path in shared:
+            self.context.warn(
+                f"`s.{path[0]}` holds an object that is also in another place. Each place gets a copy, so a later "
+                "change through one is not seen in the other. Store a copy, such as list(x)."
+            )
+        layout = self.context.layout
+        if self._time is not None and self._time != (before := self.state.view[layout.clock]).snapshot:
+            writes += ((layout.clock, layout.intern(layout.clock, self._time, before)),)
+        return writes, replaced
+
+    @contextmanager
+    def confined(self) -> Iterator[None]:
+        """Enter the sandbox. Changes to globals are undone at the end."""
+        statics = self.context.statics
+        with ExitStack() as stack:
+            stack.enter_context(sandbox.confine(self))
+            stack.callback(statics.uninstall)
+            stack.callback(statics.undo_changes)
+            statics.install()
+            yield
+
+    def _call_confined(self, function: Callable[[], T], *, is_new: bool = True) -> T:
+        """Call the user's code. If it `is_new`, watch what it names. Stack walks end at this frame."""
+        hooks = sys.gettrace(), sys.getprofile()
+        try:
+            if is_new:
+                sys.settrace(self._trace_call)
+                sys.setprofile(sandbox.find_escapes)
+            return function()
+        finally:
+            if is_new:
+                sys.setprofile(hooks[1])
+                sys.settrace(hooks[0])
+            if self.aborted is not None:
+                raise self.aborted from None
+
+    def execute(self, function: Callable[[], T], *, is_traced: bool = True) -> T:
+        """Call a property, an action or the method of a service. Raises Blocked."""
+        return self._call_confined(function, is_new=is_traced)
+
+    def _trace_call(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if frame.f_code not in self.context.statics.codes:
+            self.context.statics.watch_frame(frame)
+        if owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY):
+            frame.f_trace_lines = False
+            return self._trace_exception
+        return None
+
+    def _trace_exception(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "exception" and argument[2] is not None and argument[2].tb_next is None:
+            self.notice_exception(frame, argument[1])
+        return self._trace_exception
+
+    def notice_exception(self, frame: FrameType, error: BaseException) -> None:
+        """Inspect an exception that the user's own line has raised, before any handler sees it."""
+        if type(error) is NameError and not is_statement(frame.f_code, frame.f_lineno, ast.Raise):
+            self.abort(refuse(str(error), "", "Check the spelling, and the imports.", "process/name"))
+
+    # -- the host --
+
+    def abort(self, error: BaseException) -> NoReturn:
+        """End the step."""
+        self.aborted = self.aborted or error
+        raise Abort
+
+    def learn(self, **facts: Any) -> NoReturn:
+        """End the step, and restart the command with more facts."""
+        try:
+            self.context.learn(**facts)
+        except BaseException as outgrown:
+            self.abort(outgrown)
+
+    @property
+    def time(self) -> Time:
+        """The clock. Using it makes the step depend on it."""
+        self.state.read(self.context.layout.clock)
+        return self._time or self.state.view[self.context.layout.clock].snapshot  # type: ignore[no-any-return]
+
+    def now(self) -> float:
+        """Return the time for a timer. It stands still unless the code can observe it."""
+        return self.time.now / 1e6 if self.context.facts.reads_clock else 0
+
+    def advance(self, seconds: float) -> None:
+        """Move the clock forward to a time."""
+        if self.context.facts.reads_clock and seconds < 1e12:
+            self._time = self.time._replace(now=max(self.time.now, int(-(-seconds * 1e6 // 1))))
+
+    def block(self, seconds: float) -> None:
+        """Replace `time.sleep`."""
+        self.context.replaced["time.sleep"] = "clock"
+        self.advance(self.now() + seconds)
+
+    def read_clock(self, name: str, *, is_wall: bool) -> float:
+        """Read the clock. Before the first reading of a step, a long pause may have happened, once in a behaviour."""
+        if not self.context.facts.reads_clock:
+            self.learn(reads_clock=True)
+        self.context.replaced[name] = "clock"
+        time, may_pause, self._may_pause = self.time, self._may_pause and self.may_choose, False
+        if may_pause and time.was_read and not time.has_paused and self.script.pick(2):
+            time = time._replace(now=time.now + PAUSE_DAYS * 86_400 * 10**6, has_paused=True)
+            self.notes.append(f"after a pause of {PAUSE_DAYS} days")
+        self._time = time = time._replace(was_read=True, ticks=time.ticks + is_wall * self.may_choose)
+        return (time.now + 1000 * time.ticks * is_wall) / 1e6
+
+    def draw(self, name: str) -> bytes:
+        """Return a fresh seed."""
+        self._require_choice(name)
+        self.context.replaced.setdefault(name, "fresh" if name.startswith(("uuid", "os")) else "sampled")
+        return self._next_seed()
+
+    def _next_seed(self) -> bytes:
+        self._time = self.time._replace(draws=self.time.draws + 1)
+        return b"shared %d" % self._time.draws
+
+    def pick(self, name: str, options: Sequence[T], *, is_sample: bool) -> T:
+        """Return any of the results of a random function."""
+        if is_sample or name not in self.context.replaced:
+            self.context.replaced[name] = "sampled" if is_sample else "exhausted"
+        option = self._pick(name, options)
+        self.notes += [f"{name} picks {show(option)}"] * (len(options) > 1)
+        return option
+
+    def _pick(self, name: str, options: Sequence[T]) -> T:
+        self._require_choice(name)
+        if len(self.script.counts) >= MAX_CHOICES:
+            why = "The checker explores every combination of them."
+            what = f"one step makes more than {MAX_CHOICES} choices"
+            self.abort(refuse(what, why, "Await in every iteration of the loop.", "process/choose"))
+        return options[self.script.pick(len(options)) if len(options) > 1 else 0]
+
+    def _require_choice(self, name: str) -> None:
+        if not self.may_choose:
+            why = "A property and an initial state must be the same each time."
+            self.abort(refuse(f"this calls `{name}`", why, "Call it in a process.", "process/choose"))
+
+    def _arrange(self, members: list[Any]) -> list[Any]:
+        """Give the sets of the state their order in this step: ascending, or descending."""
+        frame = find_user_frame(sys._getframe(1), or_package=True)
+        if not self.may_choose or frame is None:
+            return members
+        if self._reverses is None:
+            self._reverses = bool(self.script.pick(2))
+            self.notes += ["iterating over a set in reverse"] * self._reverses
+        if self._reverses and len(members) > 2:
+            self.order_site = locate(frame)
+        return members[::-1] if self._reverses else members
+
+    def _refuse_labels(self, who: object, label: str | None) -> bool:
+        why = "Only a property or an action can see where the processes wait."
+        self.abort(refuse("this tests a label", why, "Use a flag in the state.", "process/label"))
+
+    # -- the scheduler --
+
+    def choose(self, options: Collection[Any], default: Any) -> Any:
+        """Return any of the options."""
+        listed = sorted(options, key=order) if isinstance(options, set | frozenset) else list(options)
+        if not listed:
+            self.abort(Blocked())
+        option = self._pick("choose", listed)
+        self.notes += [f"choosing {show(option)}"] * (len(listed) > 1)
+        return option
+
+    async def wait(self, condition: Callable[[], object], label: str) -> None:
+        """Block the method of a service, unless the condition is true."""
+        if not condition():
+            self.abort(Blocked())
+
+    async def call(self, service: Service, *_: Any) -> Any:
+        """Refuse, because only a process can wait for a reply."""
+        caller = "a method of a service" if serving.get() else "an action or a property"
+        why = "It is atomic, so it cannot wait for another machine."
+        self.abort(
+            refuse(f"{caller} calls a service", why, "Let a process make the call.", "process/service")
+        )
+
+
+@lru_cache(maxsize=4096)
+def is_statement(code: CodeType, line: int, kind: type[ast.stmt]) -> bool:
+    """True if a line belongs to a simple statement of some type."""
+    tree = source.module_tree(code.co_filename)
+    nodes = source.statements(tree.body) if tree else ()
+    return any(isinstance(node, kind) and node.lineno <= line <= (node.end_lineno or 0) for node in nodes)
