@@ -64,7 +64,16 @@ from specs.services.key_value_store import KeyValueStore as KeyValueStore
 from specs.services.key_value_store import ResponseError as ResponseError
 from specs.services.message_queue import Delivery as Delivery
 from specs.services.message_queue import MessageQueue as MessageQueue
+from specs.services.object_store import ConditionalRequestConflict as ConditionalRequestConflict
+from specs.services.object_store import ETag as ETag
+from specs.services.object_store import NoSuchKey as NoSuchKey
+from specs.services.object_store import ObjectStore as ObjectStore
+from specs.services.object_store import PreconditionFailed as PreconditionFailed
+from specs.services.object_store import StoredObject as StoredObject
 from specs.services.table import Conflict as Conflict
+from specs.services.table import LockingTable as LockingTable
+from specs.services.table import LockingTransaction as LockingTransaction
+from specs.services.table import LockNotAvailable as LockNotAvailable
 from specs.services.table import Table as Table
 from specs.services.table import Transaction as Transaction
 from specs.store.operations import Condition as Condition

@@ -1,1 +1,1 @@
-"""Ready-made services for processes: a key-value store, a message queue, a transactional table and a clock."""
+"""Ready-made services for processes: a key-value store, a message queue, tables, an object store and a clock."""

@@ -13,7 +13,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Any, NamedTuple
 
-from checker.lang import Service, choose
+from checker.lang import Service, choose, until
 from checker.lang.processes import snapshot
 
 NO_SESSION = -1
@@ -356,3 +356,236 @@ class Transaction:
         except Conflict:
             self.aborted = True
             raise
+
+
+class LockNotAvailable(Exception):
+    """Another transaction holds the lock that a statement with `nowait` needs. The transaction is aborted."""
+
+
+class Request(Enum):
+    """Why a statement needs a row lock, and what it does if another transaction holds it."""
+
+    WRITE = "write"
+    FOR_UPDATE = "for update"
+    NOWAIT = "nowait"
+    SKIP_LOCKED = "skip locked"
+
+
+class Grant(Enum):
+    """The result of a request for a row lock."""
+
+    LOCKED = "locked"
+    NO_ROW = "no row"  # missing or skipped
+    WAIT = "wait"
+    REFUSED = "refused"
+    STALE = "stale"  # replaced or deleted since the snapshot
+
+
+class LockingTable(Table):
+    """A Table with PostgreSQL's row locks, which a write or `get_for_update` holds until its transaction ends.
+
+    It is a class of its own because a method of a service can wait only at its start. If the writes of Table
+    waited, the methods of its subclasses could not call them.
+
+    The server does not notice a crash or a lost commit. A model with faults needs an action that calls `terminate`.
+    """
+
+    locks: dict[Any, int] = {}  # the session that holds each
+    waits: dict[int, Any] = {}  # the key that each blocked session requests
+
+    __quorate_bookkeeping__ = (*Table.__quorate_bookkeeping__, "locks", "waits")  # type: ignore[assignment]
+
+    async def put(self, key: Any, row: Any) -> None:
+        """Wait until a row is not locked, and insert or replace it."""
+        await until(lambda: key not in self.locks)
+        self._write(key, row)
+
+    async def insert(self, key: Any, row: Any) -> bool:
+        """Insert a row unless the key has one, after any open insert has ended. Return True if it was inserted."""
+        await until(lambda: key not in self.locks or key in self.rows)
+        return await super().compare_and_set(key, None, row)
+
+    async def delete(self, key: Any) -> None:
+        """Remove a row, if there is one, when it is not locked."""
+        await until(lambda: key not in self.locks or key not in self.rows)
+        self._write(key, None)
+
+    async def compare_and_set(self, key: Any, expected: Any, row: Any) -> bool:
+        """Write a row if it equals `expected`, when it is not locked. Return True if it was written."""
+        await until(lambda: key not in self.locks or self.rows.get(key) != expected)
+        return await super().compare_and_set(key, expected, row)
+
+    async def commit(self, reads: dict[Any, Any], writes: dict[Any, Any]) -> None:
+        """Write several rows at once, when none is locked. Raises Conflict if a row differs from `reads`."""
+        await until(lambda: not any(key in self.locks for key in writes))
+        await super().commit(reads, writes)
+
+    def transaction(self) -> LockingTransaction:
+        """Begin a transaction: `async with table.transaction() as tx`."""
+        return LockingTransaction(self)
+
+    def terminate(self, key: Any) -> None:
+        """For an action: abort the transaction that has locked a row, as if its connection were lost."""
+        if key in self.locks:
+            self.tx_abort(self.locks[key])
+
+    # -- the server's side of a LockingTransaction --
+
+    async def tx_get(self, tx: int, key: Any) -> Any:
+        """Return a row of a session's snapshot, even if it is locked. Raises Conflict."""
+        if self._aborts(tx, {key}, set()):
+            self.tx_abort(tx, is_reading=True)
+            raise Conflict
+        self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, {key}, set())
+        return self.session_rows[tx].get(key)
+
+    async def tx_lock(self, tx: int, key: Any, request: Request) -> tuple[Grant, Any]:
+        """Lock a row, and return it to a locking read. Raises Conflict.
+
+        A call that waits has no effect, so it could not add an edge to the wait-for graph. The first call adds
+        the edge and returns WAIT; the client repeats it, and that call waits.
+        """
+        await until(
+            lambda: (
+                self.waits.get(tx) != key
+                or self.locks.get(key, tx) == tx
+                or _is_deadlocked(dict(self.locks), dict(self.waits), key)
+            )
+        )
+        is_write = request is Request.WRITE
+        read, written = (set(), {key}) if is_write else ({key}, set())
+        grant = self._decide(tx, key, request)
+        verdicts = self._list_verdicts(tx, read, written)
+        is_victim = grant is Grant.WAIT and self.waits.get(tx) == key
+        self.waits.pop(tx, None)
+        if grant is Grant.STALE or is_victim:
+            verdicts = [Verdict.ABORT]
+        elif grant is Grant.WAIT and is_write and Verdict.ABORT in verdicts:
+            verdicts = [Verdict.PROCEED, Verdict.ABORT]  # the server may notice only after the wait
+        elif is_write and key in self.open_sessions[tx].overwritten and verdicts[0] is Verdict.PROCEED:
+            verdicts = [Verdict.PROCEED, Verdict.ABORT]  # the row may have been deleted during a wait
+        if choose(verdicts, default=verdicts[0]) is Verdict.ABORT:
+            self.tx_abort(tx, is_reading=not is_write)
+            raise Conflict
+        if grant is Grant.REFUSED:
+            self.tx_abort(tx, is_reading=True)
+            return grant, None
+        if not (is_write and grant is Grant.WAIT):
+            self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, read, written)
+        if grant is Grant.WAIT:
+            self.waits[tx] = key
+        if grant is Grant.LOCKED:
+            self.locks[key] = tx
+        return grant, self.session_rows[tx].get(key) if grant is Grant.LOCKED and not is_write else None
+
+    async def tx_commit(self, tx: int, writes: dict[Any, Any], aborted: bool = False) -> None:
+        """Apply the writes of a session, unless a statement has aborted it, and close it. Raises Conflict."""
+        if aborted:
+            self.tx_close(tx)
+            return
+        if self._aborts(tx, set(), set()):
+            self.tx_close(tx)
+            raise Conflict
+        written = self.open_sessions[tx].written
+        self.open_sessions = _after_commit(dict(self.open_sessions), tx)
+        self.tx_close(tx)
+        await super().commit({}, {key: row for key, row in writes.items() if key in written})
+
+    def tx_abort(self, tx: int, is_reading: bool = False) -> None:
+        """Release the locks of a session, and fail its later statements. Its id stays in use."""
+        self.locks = {key: holder for key, holder in self.locks.items() if holder != tx}
+        self.waits.pop(tx, None)
+        self.session_rows.pop(tx, None)
+        if tx in self.open_sessions:
+            self.open_sessions = _after_abort(dict(self.open_sessions), tx, is_reading)
+
+    def tx_close(self, tx: int) -> None:
+        """Forget a session, and release its locks."""
+        self.tx_abort(tx)
+        self.open_sessions.pop(tx, None)
+
+    def _list_verdicts(self, tx: int, read: set[Any], written: set[Any]) -> list[Verdict]:
+        sessions, view = dict(self.open_sessions), self.session_rows.get(tx)
+        return _list_verdicts(sessions, tx, read, written, view, dict(self.rows), self.false_conflicts)
+
+    def _decide(self, tx: int, key: Any, request: Request) -> Grant:
+        if tx not in self.session_rows:
+            return Grant.STALE
+        if self.locks.get(key) == tx:
+            return Grant.LOCKED
+        if request is not Request.WRITE:
+            if key not in self.session_rows[tx]:
+                return Grant.NO_ROW
+            if key in self.open_sessions[tx].overwritten or self.rows.get(key) != self.session_rows[tx][key]:
+                return Grant.STALE
+        if key not in self.locks:
+            return Grant.LOCKED
+        if request is Request.SKIP_LOCKED:
+            return Grant.NO_ROW
+        return Grant.REFUSED if request is Request.NOWAIT else Grant.WAIT
+
+
+def _after_abort(sessions: dict[int, Session], tx: int, is_reading: bool) -> dict[int, Session]:
+    """Clear a session. Its reads, even the one that failed, can still cause a false conflict."""
+    has_read = is_reading or len(sessions[tx].read) > 0
+    return {
+        number: Session() if number == tx else other._replace(met_reader=other.met_reader or has_read)
+        for number, other in sessions.items()
+    }
+
+
+def _is_deadlocked(locks: dict[Any, int], waits: dict[int, Any], key: Any) -> bool:
+    """True if a row is on a cycle of the wait-for graph. Its waiters form a queue, so any can be the victim."""
+    awaited = key
+    for _ in range(len(waits)):
+        if awaited not in locks or locks[awaited] not in waits:
+            return False
+        awaited = waits[locks[awaited]]
+        if awaited == key:
+            return True
+    return False
+
+
+class LockingTransaction(Transaction):
+    """A Transaction whose writes wait for row locks. An error in a statement releases its locks at once."""
+
+    table: LockingTable
+
+    async def __aenter__(self) -> LockingTransaction:
+        await super().__aenter__()
+        return self
+
+    async def __aexit__(self, error_type: object, error: object, traceback: object) -> None:
+        if isinstance(error, TimeoutError) or (error_type and not isinstance(error, Exception)):
+            self.table.tx_abort(self.id)  # a late statement must not reach another session with this id
+        else:
+            await super().__aexit__(error_type, error, traceback)
+
+    async def get_for_update(self, key: Any, nowait: bool = False, skip_locked: bool = False) -> Any:
+        """Lock a row and return a copy of it, as SELECT ... FOR UPDATE does. A missing row is None, and not locked.
+
+        If another transaction holds the lock: wait, or with `nowait` raise LockNotAvailable, or with `skip_locked`
+        return None. Raises Conflict if the row has changed since the snapshot, or to end a deadlock.
+        """
+        if nowait and skip_locked:
+            raise ValueError("pass only one of nowait and skip_locked")
+        request = Request.NOWAIT if nowait else Request.SKIP_LOCKED if skip_locked else Request.FOR_UPDATE
+        row = await self._lock(key, request)
+        return snapshot(self.writes[key]) if key in self.writes else row
+
+    async def put(self, key: Any, row: Any) -> None:
+        """Wait for the lock of a row, and insert or replace it. Other transactions see it after the commit."""
+        self.writes[key] = snapshot(row)
+        await self._lock(key, Request.WRITE)
+
+    async def _lock(self, key: Any, request: Request) -> Any:
+        return await self._execute(lambda tx, key: self._acquire(tx, key, request), key)
+
+    async def _acquire(self, tx: int, key: Any, request: Request) -> Any:
+        while True:
+            grant, row = await self.table.tx_lock(tx, key, request)
+            if grant is Grant.REFUSED:
+                self.aborted = True
+                raise LockNotAvailable
+            if grant is not Grant.WAIT:
+                return row

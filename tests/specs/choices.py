@@ -24,6 +24,12 @@ class Script:
         yield
         return (yield from effect())
 
+    @types.coroutine
+    def wait(self, condition, label):
+        """Suspend the caller while the condition is false, and pass the condition to the code that resumes it."""
+        while not condition():
+            yield condition
+
 
 def outcomes(function, *arguments):
     """Yield the result of a function for each sequence of its calls of `choose`."""

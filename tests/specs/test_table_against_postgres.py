@@ -1,6 +1,10 @@
-"""`Table` allows every history of a real PostgreSQL server at SERIALIZABLE, and only serializable ones."""
+"""`Table` allows every history of a real PostgreSQL server at SERIALIZABLE, and only serializable ones.
+
+`LockingTable` also waits in the same statements.
+"""
 
 import asyncio
+import contextvars
 import graphlib
 import itertools
 import math
@@ -8,7 +12,7 @@ import random
 from dataclasses import dataclass
 
 import pytest
-from quorate import Conflict, Table, choose
+from quorate import Conflict, LockingTable, LockNotAvailable, Table, choose
 
 from tests.specs.choices import finish, outcomes
 from tests.specs.servers import postgres_server
@@ -26,6 +30,9 @@ SQL = {
     "scan": "SELECT json_object_agg(k, v) FROM t",
     "put": "INSERT INTO t VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v",
     "delete": "DELETE FROM t WHERE k = %s",
+    "lock": "SELECT v FROM t WHERE k = %s FOR UPDATE",
+    "nowait": "SELECT v FROM t WHERE k = %s FOR UPDATE NOWAIT",
+    "skip": "SELECT v FROM t WHERE k = %s FOR UPDATE SKIP LOCKED",
     "commit": "COMMIT",
     "rollback": "ROLLBACK",
 }
@@ -42,6 +49,32 @@ SCHEDULES = {
     "deadlock": "1 put a 1, 2 put b 2, 1 put b 1, 2 put a 2, 1 rollback, 2 rollback",
     "different rows": "1 get a, 2 get b, 1 put a 1, 2 put b 1, 1 commit, 2 commit",
 }
+
+LOCK_OPTIONS = {"lock": {}, "nowait": {"nowait": True}, "skip": {"skip_locked": True}}
+
+LOCK_SCHEDULES = {
+    "holder only locks": "1 lock a, 2 lock a, 1 commit, 2 put a 2, 2 commit",
+    "holder writes": "1 lock a, 2 lock a, 1 put a 1, 1 commit, 2 commit",
+    "holder deletes": "1 delete a, 2 lock a, 1 commit, 2 commit",
+    "holder rolls back": "1 put a 1, 2 lock a, 1 rollback, 2 commit",
+    "writers wait": "1 lock a, 2 put a 2, 1 lock b, 0 delete b, 1 commit, 2 commit",
+    "writer waits for a writer": "1 put a 1, 2 put a 2, 1 commit, 2 commit",
+    "autocommit waits": "1 lock a, 0 put a 2, 1 put a 1, 1 commit",
+    "readers do not wait": "1 lock a, 1 put a 1, 2 get a, 0 get a, 0 scan, 2 commit, 1 commit",
+    "own locks": "1 lock a, 1 nowait a, 1 put c 1, 1 skip c, 1 delete a, 1 lock a, 1 commit",
+    "nowait": "1 lock a, 2 put b 2, 2 nowait a, 1 nowait b, 2 get b, 2 commit, 1 commit",
+    "skip locked": "1 skip a, 2 skip a, 2 skip b, 1 commit, 2 skip a, 2 commit",
+    "missing rows": "1 lock c, 2 put c 2, 1 nowait c, 0 delete c, 2 commit, 1 lock c, 1 commit",
+    "stale and locked": "1 get b, 0 put a 0, 2 lock a, 1 skip a, 1 commit, 2 commit",
+    "an error releases": "1 lock b, 2 lock b, 0 put a 1, 1 lock a, 2 commit, 1 rollback",
+}
+"""Each has one possible history."""
+
+DEADLOCKS = {
+    "1 lock a, 2 lock b, 1 lock b, 2 lock a, 1 commit, 2 commit": 2,
+    "1 lock a, 2 lock b, 3 put c 3, 1 put b 1, 2 put c 2, 3 lock a, 1 rollback, 2 rollback, 3 rollback": 3,
+}
+"""The number of transactions on the cycle, by schedule."""
 
 
 @dataclass
@@ -61,13 +94,15 @@ def parse(schedule):
     ]
 
 
-def draw_schedule(seed):
+def draw_schedule(seed, locks=False):
     rng, programs = random.Random(seed), []
     for client in range(4):
         program = []
         for key in rng.choices("abc", k=rng.randint(1, 3)):
             options = [f"get {key}", f"put {key} {rng.randrange(4)}", f"delete {key}", "scan"]
             program += rng.choices(options, [5 if seed % 3 else 1, 4, 1, client == AUTOCOMMIT])
+            if locks and client != AUTOCOMMIT and rng.random() < 0.5:
+                program[-1] = f"{rng.choice(['lock', *LOCK_OPTIONS])} {key}"
         if client != AUTOCOMMIT:
             program += rng.choices(["commit", "rollback"], [9, 1])
         programs.append(program)
@@ -89,6 +124,8 @@ async def record(connections, schedule):
                 cursor = await clients[statement.client].execute(SQL[statement.method], statement.arguments)
                 row = await cursor.fetchone() if cursor.description else None
                 statement.result = row and row[0]
+            except psycopg.errors.LockNotAvailable:
+                statement.result = LockNotAvailable
             except psycopg.Error as error:
                 if error.sqlstate not in ("40001", "40P01", "25P02"):  # not serializable, deadlock, aborted
                     raise
@@ -134,11 +171,15 @@ def connect(table):
             clients[statement.client] = await table.transaction().__aenter__()
         client = clients[statement.client]
         try:
-            if statement.method in ("commit", "rollback"):
-                return await client.__aexit__(None if statement.method == "commit" else Exception, None, None)
+            if statement.method == "commit":
+                return await client.__aexit__(None, None, None)
+            if statement.method == "rollback":
+                return await client.__aexit__(Exception, Exception(), None)
+            if statement.method in LOCK_OPTIONS:
+                return await client.get_for_update(*statement.arguments, **LOCK_OPTIONS[statement.method])
             result = await getattr(client, statement.method)(*statement.arguments)
-        except Conflict:
-            return Conflict
+        except (Conflict, LockNotAvailable) as error:
+            return type(error)
         return None if result == {} else result
 
     return execute
@@ -216,7 +257,9 @@ def is_serial(transactions, final):
                 rows[key] = row
             case "delete", key:
                 rows.pop(key, None)
-            case "get", key if rows.get(key) != statement.result:
+            case "get" | "lock" | "nowait", key if rows.get(key) != statement.result:
+                return False
+            case "skip", key if statement.result not in (None, rows.get(key)):
                 return False
             case ("scan",) if rows != (statement.result or {}):
                 return False
@@ -224,7 +267,7 @@ def is_serial(transactions, final):
 
 
 def is_serializable(history, final):
-    failed = {s.client for s in history if s.result is Conflict or s.method == "rollback"}
+    failed = {s.client for s in history if s.result in (Conflict, LockNotAvailable) or s.method == "rollback"}
     transactions = [[s] for s in history if s.client == AUTOCOMMIT]
     transactions += [[s for s in history if s.client == client] for client in {1, 2, 3} - failed]
     return any(is_serial(order, final) for order in itertools.permutations(transactions))
@@ -250,3 +293,75 @@ def test_committed_transactions_are_serializable():
 def test_harmless_overlaps_never_abort(schedule, false_conflicts):
     for history, _ in outcomes(simulate, schedule, false_conflicts):
         assert Conflict not in [statement.result for statement in history]
+
+
+def run_in_own_context(coroutine):
+    """Run a coroutine as a task does: a service records in a context variable that its method is running."""
+    context = contextvars.copy_context()
+    while True:
+        try:
+            yield context.run(coroutine.send, None)
+        except StopIteration as end:
+            return end.value
+
+
+def simulate_locks(schedule, false_conflicts=True):
+    """Run a schedule on a LockingTable, as `record` does on PostgreSQL."""
+    table, history = LockingTable(rows=dict(ROWS), false_conflicts=false_conflicts), parse(schedule)
+    execute, clock, final, tasks = connect(table), itertools.count(), Statement(AUTOCOMMIT, "scan", ()), {}
+    unsent = [*history]
+    while unsent or tasks:
+        statement = next(statement for statement in unsent if statement.client not in tasks)
+        unsent.remove(statement)
+        statement.start = next(clock)
+        tasks[statement.client] = statement, run_in_own_context(execute(statement)), None
+        while ready := [client for client, (*_, condition) in tasks.items() if not condition or condition()]:
+            statement, coroutine, _ = tasks.pop(choose(ready))
+            try:
+                tasks[statement.client] = statement, coroutine, coroutine.send(None)
+            except StopIteration as end:
+                statement.result, statement.end = end.value, next(clock)
+    final.result = finish(execute(final))
+    assert (table.open_sessions, table.locks, table.waits) == ({}, {}, {})
+    return [*history, final]
+
+
+def observe(history):
+    """Return the result of each statement, and the number of statements that were sent while it waited."""
+    return [(s.result, sum(s.start < other.start < s.end for other in history[:-1])) for s in history[:-1]], (
+        history[-1].result
+    )
+
+
+@pytest.mark.parametrize("plan", ["index", "sequential"])
+def test_the_model_waits_for_row_locks_as_postgres_does(address, plan):
+    schedules = [
+        *LOCK_SCHEDULES.values(),
+        *DEADLOCKS,
+        "1 lock a, 2 put a 2, 1 delete a, 1 commit, 2 commit",
+        "1 lock a, 2 lock b, 3 lock a, 2 lock a, 1 lock b, 1 commit, 2 commit, 3 commit",
+        *(draw_schedule(seed, locks=True) for seed in range(100)),
+    ]
+    for schedule, history in zip(schedules, asyncio.run(record_all(address, plan, schedules)), strict=True):
+        assert observe(history) in map(observe, outcomes(simulate_locks, schedule)), schedule
+
+
+@pytest.mark.parametrize("name", LOCK_SCHEDULES)
+def test_row_locks_allow_no_other_history(name):
+    first, *others = map(observe, outcomes(simulate_locks, LOCK_SCHEDULES[name], False))
+    assert all(other == first for other in others)
+
+
+@pytest.mark.parametrize(("schedule", "length"), DEADLOCKS.items())
+def test_any_one_transaction_is_the_victim_of_a_deadlock(schedule, length):
+    victims = {
+        tuple(statement.client for statement in history if statement.result is Conflict)
+        for history in outcomes(simulate_locks, schedule)
+    }
+    assert victims == {(client + 1,) for client in range(length)}
+
+
+def test_transactions_with_row_locks_are_serializable():
+    for schedule in (draw_schedule(seed, locks=True) for seed in range(100)):
+        for *history, final in outcomes(simulate_locks, schedule):
+            assert is_serializable(history, final.result or {}), schedule

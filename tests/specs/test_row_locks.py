@@ -1,0 +1,116 @@
+"""A `LockingTable` releases its locks when it should, and the checker finds the hangs that they cause."""
+
+import asyncio
+
+import pytest
+from quorate import Conflict, LockingTable, LockNotAvailable, Model, Shared, action, check, frozen, process
+
+
+class State(Shared):
+    db: LockingTable = LockingTable(rows={"job": "new"})
+
+
+@frozen
+class Workers(Model[State]):
+    """A worker that crashes keeps its lock until the server ends its transaction."""
+
+    crashes: int = 1
+    terminates: bool = False
+
+    @process
+    async def worker(self, s: State, me: bool) -> None:
+        try:
+            async with s.db.transaction() as tx:
+                await tx.get_for_update("job")
+        except Conflict:
+            pass
+
+    @action
+    def connection_is_lost(self, s: State) -> None:
+        if self.terminates and "job" in s.db.locks:
+            s.db.terminate("job")
+
+
+@frozen
+class WaitsForItself(Model[State]):
+    @process
+    async def worker(self, s: State) -> None:
+        async with s.db.transaction() as tx:
+            await tx.put("job", "running")
+            await s.db.put("job", "done")  # on another connection
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "engine", "violated"),
+    [
+        (Workers(terminates=True), "native", []),
+        (Workers(), "python", ["deadlock_freedom"]),
+        (WaitsForItself(), "python", ["deadlock_freedom"]),
+    ],
+    ids=repr,
+)
+def test_a_lock_that_is_never_released_is_a_deadlock(model, engine, violated):
+    assert [violation.name for violation in check(model, engine=engine).violated] == violated
+
+
+@pytest.mark.parametrize(
+    ("method", "arguments", "waits"),
+    [
+        ("get", ("old",), False),
+        ("put", ("old", 2), True),
+        ("put", ("free", 2), False),
+        ("delete", ("old",), True),
+        ("delete", ("new",), False),
+        ("insert", ("old", 2), False),
+        ("insert", ("new", 2), True),
+        ("compare_and_set", ("old", 0, 2), True),
+        ("compare_and_set", ("old", 1, 2), False),
+        ("commit", ({}, {"free": 2, "old": 2}), True),
+        ("commit", ({"old": 0}, {"free": 2}), False),
+    ],
+)
+def test_a_call_waits_only_to_write_a_locked_row(method, arguments, waits):
+    async def run(table):
+        async with table.transaction() as tx:
+            await tx.get_for_update("old")
+            await tx.put("new", 1)
+            call = asyncio.create_task(getattr(table, method)(*arguments))
+            for _ in range(10):
+                await asyncio.sleep(0)
+            assert call.done() != waits
+        await call
+
+    asyncio.run(run(LockingTable(rows={"old": 0})))
+
+
+@pytest.mark.parametrize("error", [KeyError, TimeoutError, asyncio.CancelledError])
+def test_an_exception_releases_the_locks(error):
+    async def run(table):
+        async with table.transaction() as tx:
+            await tx.put("a", 1)
+            raise error
+
+    table = LockingTable()
+    with pytest.raises(error):
+        asyncio.run(run(table))
+    assert (table.locks, table.rows) == ({}, {})
+
+
+def test_a_terminated_transaction_cannot_commit():
+    async def run(table):
+        async with table.transaction() as first:
+            await first.put("a", 1)
+            with pytest.raises(LockNotAvailable):
+                async with table.transaction() as second:
+                    await second.get_for_update("a", nowait=True)
+            table.terminate("a")
+            async with table.transaction() as third:
+                assert await third.get_for_update("a", nowait=True) == 0
+                with pytest.raises(ValueError, match="only one"):
+                    await third.get_for_update("a", nowait=True, skip_locked=True)
+
+    table = LockingTable(rows={"a": 0})
+    with pytest.raises(Conflict):
+        asyncio.run(run(table))
+    assert table == LockingTable(rows={"a": 0})
