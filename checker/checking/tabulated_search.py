@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Any, cast
@@ -26,7 +27,7 @@ from checker.explore.system import OutOfBudget
 from checker.frontend.processes import REQUESTED
 from checker.lang import source
 from checker.lang.bounds import Crashes, Timeouts
-from checker.lang.errors import SpecError
+from checker.lang.errors import SpecError, suggestion
 from checker.lang.processes import Service
 from checker.lang.thawed import Iteration
 
@@ -133,9 +134,11 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
     ):
         yield context.facts.sharing
     yield from _check_services(tables)
-    for label in context.tested_labels.keys() - context.labels if exploration.complete else ():
-        text = f"a property tests the label `{label}`, at which no process ever waits."
-        yield Diagnostic(WarningCode.VACUOUS_PROPERTY, text)
+    yield from _check_labels(tables) if exploration.complete else ()
+    for problem in context.obstacles:
+        if problem.code == "process/inexact" and re.search(r"`[^`]*\bis\b|identity", problem.what):
+            text = f"the state does not store which equal values are one object. This may matter: {problem.what}."
+            yield Diagnostic(WarningCode.MODEL_LIMIT, text, problem.at)
     for number, budget in enumerate(tables.budgets) if exploration.complete else ():
         if budget.limit and budget.mark.targets and number not in mover.used:
             text = f"`{budget.name}` injects no fault. No step fits {', '.join(budget.mark.targets)}."
@@ -156,6 +159,23 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
     ):
         text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
+
+
+def _check_labels(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of a label that a property tests in vain. Raises SpecError if no await that has been seen could have it."""
+    context = tables.context
+    for label in [label for label in context.tested_labels if label not in context.labels]:
+        files = {code.co_filename for code in context.statics.user_names.values()}
+        pattern = re.compile(rf"""(step\(|label\s*=)\s*(["']{re.escape(label)}["']|[^\s"')])""")
+        if not any(pattern.search(source.module_text(file)) for file in files):
+            raise SpecError(
+                "process/label",
+                f"at(...) tests the label `{label}`, which no await has",
+                instead=suggestion(label, context.labels),
+                at=source.at_class(type(context.model)),
+            )
+        text = f"a property tests the label `{label}`, at which no process ever waits."
+        yield Diagnostic(WarningCode.VACUOUS_PROPERTY, text)
 
 
 def _check_services(tables: Tables) -> Iterator[Diagnostic]:

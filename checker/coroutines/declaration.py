@@ -47,7 +47,8 @@ class Tabulation:
 
     def __init__(self, tables: Tables, obstacles: tuple[Problem, ...], guesses: Guesses) -> None:
         self.tables, self.obstacles, self.view = tables, obstacles, TabulatedView(tables)
-        self.successors, self.fault, self.thaw = tables.successors, tables.fault, tables.thaw
+        self.initial, self.successors = tables.initial, tables.successors
+        self.fault, self.thaw = tables.fault, tables.thaw
         self.at_end: dict[str, Callable[..., Any]] = {}
         self.level, self._guesses = cap_level.get(), guesses
 

@@ -47,6 +47,8 @@ _CONSTANTS = (
 )
 """Objects that are compared by identity, because they outlive a run."""
 
+_SET_ITERATOR: type[Any] = type(iter(set[int]()))
+
 _FRAMES = {types.CoroutineType: "cr", types.GeneratorType: "gi", types.AsyncGeneratorType: "ag"}
 
 _WRAPPERS = frozenset(
@@ -84,6 +86,7 @@ class Serialiser:
     ) -> None:
         self.held: dict[Path, Any] = {}
         self.opaque: type[Any] | None = None
+        self.iterates_set = False
         self.visited: dict[int, Any] = {}
         self._statics, self._places, self._constants = statics, places, constants
 
@@ -116,6 +119,14 @@ class Serialiser:
         if id(value) in self._statics or _is_constant(value):
             self._constants[id(value)] = value
             return (-id(value),)
+        if (
+            type(value) is _SET_ITERATOR
+        ):  # only the hashes of numbers and identities are the same in every run
+            sources = (members_of(source) for source in gc.get_referents(value))
+            self.iterates_set |= any(
+                len(members := [*each]) > 1 and not all(isinstance(m, int | Sort) for m in members)
+                for each in sources
+            )
         queue.append(value)
         return (len(queue),)
 
@@ -263,6 +274,8 @@ def _read_frame(generator: Any) -> Iterable[Any]:
     live = [(name, values[name]) for name in list_live_locals(code, frame.f_lasti) if name in values]
     # The function itself matters no more: its code and its cells are listed.
     rest = [part for part in rest if type(part) is not types.FunctionType or part.__code__ is not code]
+    while rest and rest[-1] is None:  # without a current exception, its slot is either None or empty
+        rest.pop()
     return frame.f_lasti, len(live), *chain.from_iterable(live), *rest
 
 

@@ -46,7 +46,8 @@ class Waiting(NamedTuple):
 
 
 class Status(NamedTuple):
-    """One process in a heap. `tasks` has the line and the locals of each task, and `position` their instructions.
+    """One process in a heap. `tasks` has the line and the locals of each task, `position` the set of the
+    instructions at which their frames wait, and `size` the number of frames.
 
     It `is_endless` if a task is inside a loop that has no exit.
     """
@@ -57,7 +58,8 @@ class Status(NamedTuple):
     is_ready: bool = False
     is_mid_iteration: bool = False
     tasks: tuple[tuple[Location, str], ...] = ()
-    position: tuple[Any, ...] = ()
+    position: frozenset[Any] = frozenset()
+    size: int = 0
     is_endless: bool = False
     failure: str = ""
 
@@ -236,6 +238,14 @@ class Machine:
             )
         if (heap := self._heaps.get(key)) is not None:
             return heap
+        if serialiser.iterates_set:
+            at = next((at for at, _ in _describe(run, mover).tasks), None)
+            context.warn(
+                f"a loop{f' around {format_place(at)}' if at else ''} awaits in the order of a set: the other orders "
+                "are not explored. Use sorted(...) or any_order(...).",
+                at,
+                WarningCode.ORDER_DEPENDENT_CHOICE,
+            )
         held = {path: value for path, value in serialiser.held.items() if path}
         names = {
             path[0] for path, value in held.items() if not isinstance(value, Service)
@@ -254,7 +264,8 @@ class Machine:
         """Bound a loop whose heap never repeats, because it counts, draws ids or reads the clock."""
         status = heap.statuses[mover]
         own = (origin.parent.statuses[mover] for origin in heap.history() if origin.event.member == mover)
-        if sum(earlier.position == status.position for earlier in own) < self.max_repeats:
+        repeats = sum(earlier.position == status.position and earlier.size <= status.size for earlier in own)
+        if repeats < self.max_repeats:
             return None
         places = ", ".join(dict.fromkeys(format_place(at) for at, _ in status.tasks))
         title = f"the loop at {places}" if places else f"a loop of `{self.instances[mover].process}`"
@@ -276,7 +287,7 @@ class Machine:
 def _describe(run: Run, index: int) -> Status:
     own, stacks = run.members[index], run.list_stacks(index)
     is_running = own.main is not None and not own.main.done() and not own.has_crashed
-    position = tuple(tuple((frame.f_code, frame.f_lasti) for frame in stack) for stack in stacks)
+    instructions = [(frame.f_code, frame.f_lasti) for stack in stacks for frame in stack]
     is_ready = bool(own.ready) and not own.has_crashed
     return Status(
         own.main is not None,
@@ -285,7 +296,8 @@ def _describe(run: Run, index: int) -> Status:
         is_ready,
         is_ready and own.remaining > 0,
         tuple(filter(None, map(describe_stack, stacks))),
-        (len(own.ready), position),
+        frozenset([*instructions, len(own.ready)]),
+        len(instructions),
         any(_is_in_endless_loop(frame.f_code, frame.f_lineno) for stack in stacks[:1] for frame in stack),
     )
 

@@ -277,6 +277,10 @@ class Run(Step):
             type(error) in (AttributeError, TypeError) and type(error).__name__ not in frame.f_code.co_names
         )
         if is_mistake and (at := locate(frame)) is not None and not self._is_closing:
+            try:
+                self.context.reject_mistake(f"uncaught {type(error).__name__}", at)
+            except SpecError as foreseen:
+                self.abort(foreseen)
             self.context.warn(
                 f"{format_place(at)} raises {type(error).__name__}, which looks like a mistake: {error}. If a handler "
                 "swallows it, the code after that line is not checked.",
@@ -378,9 +382,8 @@ class Run(Step):
     def is_due(self, wait: Wait) -> bool:
         """True for a deadline that passes without a fault: nothing that its process waits for comes sooner."""
         others = (other for other in self.loop.waits if other.member is wait.member and not other.is_over)
-        return wait.kind is WaitKind.DEADLINE and (
-            wait.delay <= 0 or all(other.timer is not None and other.delay >= wait.delay for other in others)
-        )
+        is_first = all(other.timer is not None and other.delay >= wait.delay for other in others)
+        return wait.kind is WaitKind.DEADLINE and (wait.delay <= 0 or (is_first and not wait.member.ready))
 
     def require_awaited(self) -> None:
         """Raise SpecError if the step has dropped a coroutine that it never awaited."""

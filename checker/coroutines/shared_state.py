@@ -23,6 +23,7 @@ from checker.lang.plain import is_partial, options_of, python_class
 from checker.lang.processes import Service
 from checker.lang.shared import Each
 from checker.lang.thawed import Iteration, class_of
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     Fault,
     FiniteType,
@@ -91,6 +92,7 @@ class Layout:
         self.cls, self.kind, self.live = python_class(state.cls), state, live
         self.names = tuple(name for name, _ in state.fields)
         self.indices = {name: index for index, name in enumerate(self.names)}
+        self.classes = [python_class(part.cls) for part in all_parts(state) if isinstance(part, RecordType)]
         self.clock = len(self.names)
         self.labels, self.heap = self.clock + 1, self.clock + 2
         # Reading such a field only leads to services, and is the same in every state.
@@ -217,8 +219,6 @@ class RealState:
 
     def begin(self, view: View) -> None:
         """Start a step in a view."""
-        for index in self.reads:
-            self._current.pop(index, None)
         self.view, self.reads, self.touched = view, set(), False
 
     def access(self, index: int, *, is_write: bool = False) -> None:
@@ -278,6 +278,7 @@ class RealState:
             shared += [path for key, (path, _) in after.items() if owners.setdefault(key, path) is not path]
             if (value := self.layout.intern(index, snapshot, self.view[index])) is not self.view[index]:
                 writes.append((index, value))
+            self._current[index] = value
         return tuple(writes), frozenset(replaced), shared
 
     def _require_same_services(self, index: int) -> None:

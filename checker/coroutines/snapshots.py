@@ -15,6 +15,7 @@ import re
 import uuid
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from enum import Enum, IntEnum
 from functools import cache
 from types import (
@@ -206,10 +207,12 @@ def thaw(snapshot: Snapshot, iteration: Iteration, old: Any = None) -> Any:
     `iteration` gives the sets their order.
     """
     if type(snapshot) is not tuple:
-        return snapshot
+        return old if type(old) is type(snapshot) and old == snapshot else snapshot
     form, cls, contents = snapshot
     if form is Form.ATOM:
         return contents
+    if class_of(old) is cls and (form is Form.TUPLE or _is_frozen(cls)) and freeze(old) == snapshot:
+        return old  # code may test its identity
     old = old if class_of(old) is cls else None
     if form is Form.OBJECT:
         return _thaw_object(cls, contents, iteration, old)
@@ -248,7 +251,16 @@ def thaw(snapshot: Snapshot, iteration: Iteration, old: Any = None) -> Any:
 
 def _thaw_object(cls: type[Any], fields: Any, iteration: Iteration, old: Any) -> Any:
     before = {} if old is None else attributes_of(old)
-    value = native_base(cls).__new__(cls) if old is None or _is_frozen(cls) else old
+    value = old
+    if issubclass(
+        cls, BaseException
+    ):  # a built-in class derives attributes such as `errno` from the arguments
+        arguments = thaw(dict(fields)["args"], iteration)
+        value = native_base(cls).__new__(cls, *arguments)
+        with suppress(TypeError):
+            native_base(cls).__init__(value, *arguments)
+    elif old is None or _is_frozen(cls):
+        value = native_base(cls).__new__(cls)
     for name, item in fields:
         object.__setattr__(value, name, thaw(item, iteration, before.pop(name, None)))
     for name in before if value is old else ():

@@ -94,9 +94,10 @@ class Context:
         )
 
     def watch_model(self) -> None:
-        """Watch the model's constants and its class, which the code reaches through `self`."""
+        """Watch what the code reaches through `self` and `s`: the constants, and the attributes of classes."""
         self.statics.watch(self.model, "self")
-        self.statics.watch(self.layout.cls, "s")
+        for cls in self.layout.classes:
+            self.statics.watch(cls, cls.__name__)
 
     def make_live(self, cls: type[Any], name: str) -> NoReturn:
         """Restart with a field in the heap, because it holds an instance of a class that cannot be stored."""
@@ -251,8 +252,14 @@ class Step:
         return None
 
     def _trace_exception(self, frame: FrameType, event: str, argument: Any) -> Any:
-        if event == "exception" and argument[2] is not None and argument[2].tb_next is None:
-            self.notice_exception(frame, argument[1])
+        if event == "exception" and argument[2] is not None:
+            inner = argument[2].tb_next  # the hooks on attributes do not count
+            if inner is None or (
+                inner.tb_next is None
+                and inner.tb_frame.f_code.co_name in ("get", "put")
+                and owner_of(inner.tb_frame.f_code.co_filename) is Owner.QUORATE
+            ):
+                self.notice_exception(frame, argument[1])
         return self._trace_exception
 
     def notice_exception(self, frame: FrameType, error: BaseException) -> None:
@@ -366,6 +373,15 @@ class Step:
 
     async def wait(self, condition: Callable[[], object], label: str) -> None:
         """Block the method of a service, unless the condition is true."""
+        frame = find_user_frame(sys._getframe())
+        while frame is not None:
+            if not _is_at_first_statement(frame.f_code, frame.f_lineno):
+                why = "A method of a service is atomic. It may only begin with `await until(...)`."
+                instead = "Split it into two methods, which a process calls in turn."
+                self.abort(
+                    refuse("a method of a service waits in the middle", why, instead, "process/service")
+                )
+            frame = find_user_frame(frame.f_back)
         if not condition():
             self.abort(Blocked())
 
@@ -384,3 +400,11 @@ def is_statement(code: CodeType, line: int, kind: type[ast.stmt]) -> bool:
     tree = source.module_tree(code.co_filename)
     nodes = source.statements(tree.body) if tree else ()
     return any(isinstance(node, kind) and node.lineno <= line <= (node.end_lineno or 0) for node in nodes)
+
+
+@lru_cache(maxsize=4096)
+def _is_at_first_statement(code: CodeType, line: int) -> bool:
+    node = source.code_node(code)
+    if not isinstance(node, ast.AsyncFunctionDef):
+        return True
+    return line <= (node.body[ast.get_docstring(node) is not None].end_lineno or line)

@@ -118,6 +118,7 @@ class Tabulation(Protocol):
     at_end: dict[str, Callable[..., Any]]
     level: int
     view: Any
+    initial: Callable[[], list[Any]]
     successors: Callable[[Any], list[Any]]
     fault: Callable[[Any], Fault | None]
     thaw: Callable[[Any], Any]

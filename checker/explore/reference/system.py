@@ -69,6 +69,9 @@ class ReferenceSystem:
         if self.declaration.first is not None:
             yield self.declaration.first
             return
+        if self._tabulation is not None and (states := self._tabulation.initial()):
+            yield from states
+            return
         has_initial = False
         for source in self.declaration.initial:
             for count, arguments in enumerate(self._enumerator.of(source)(None), start=1):
