@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, cast
 
 from attrs import evolve
@@ -15,7 +15,7 @@ from checker.coroutines.hangs import HangFinder
 from checker.coroutines.snapshots import thaw
 from checker.coroutines.step import PAUSE_DAYS
 from checker.coroutines.tables import Tables
-from checker.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
 from checker.display.process_view import format_place
 from checker.explore.exploration import Exploration, TemporalOutcome
 from checker.explore.reference.clocks import CLOCK, find_services
@@ -31,6 +31,9 @@ from checker.lang.errors import SpecError, suggestion
 from checker.lang.processes import Service
 from checker.lang.thawed import Iteration
 
+WIDENING_WORK = 60_000
+"""The budget of a search with raised caps, in steps that are rerun: a few seconds."""
+
 NOT_CHECKED = "not checked: liveness and refinement need processes that can be lowered"
 
 
@@ -40,7 +43,7 @@ def search_tables(task: Task) -> Explored:
     if options.engine == "native" or options.compact_bits or options.ray or options.disk:
         raise describe_obstacles(tabulation.obstacles, "native/processes", "The native engine")
     system = ReferenceSystem(task.declaration, options.seed, task.meter.poll)
-    tabulation.tables.context.poll = task.meter.poll
+    tabulation.tables.context.poll = _limit_reruns(task, tabulation)
     checks, warnings = task.checks(system), []
     try:
         if (walks := options.walks) is not None:
@@ -75,6 +78,19 @@ def search_tables(task: Task) -> Explored:
     return Explored(exploration, "tables", (), tuple(notes), tuple(warnings))
 
 
+def _limit_reruns(task: Task, tabulation: Tabulation) -> Callable[[], None]:
+    """Return the poll before each rerun. A search with raised caps is optional, and its rows cost more than its states."""
+    is_optional = tabulation.level > 0 and task.options.budget.max_states is None and not task.options.walks
+    machines = tabulation.tables.machines
+
+    def poll() -> None:
+        task.meter.poll()
+        if is_optional and sum(machine.work for machine in machines) > WIDENING_WORK:
+            raise OutOfBudget(Diagnostic(StopReason.STATE_LIMIT, "the wider search has used up its reruns"))
+
+    return poll
+
+
 def describe_obstacles(obstacles: Sequence[Any], code: str, subject: str) -> SpecError:
     """Return the error of a tool that needs lowered processes. It lists what stands in the way."""
     first, *others = obstacles
@@ -107,11 +123,10 @@ def _list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnos
 def _list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]:
     groups = defaultdict(list)
     for name, how in tables.context.replaced.items():
-        groups["fresh" if how == "clock" and not tables.context.facts.reads_clock else how].append(
-            f"`{name}`"
-        )
+        groups[how].append(f"`{name}`")
     texts = {
         "fresh": "replaced by repeatable stand-ins: {}. Ids never collide.",
+        "unused": "replaced by a virtual clock, on which nothing depends: {}.",
         "exhausted": "every outcome of {} was explored.",
         "sampled": "the outcomes of {} were sampled, not exhausted. Use `choose` for the values that matter.",
         "clock": "the readings of {} were sampled, not exhausted. One virtual clock serves all processes. It advances "

@@ -86,7 +86,7 @@ class Atomic:
         except Exception as error:
             instead = "Fix the expression, or test for this case first."
             code, at = (
-                "property/raised" if self._is_reader else "action/raised",
+                "property/raises" if self._is_reader else "action/raises",
                 source.at_raise(error, is_spec_file),
             )
             raise self._error(code, f"raises {type(error).__name__}: {error}", instead, at) from error

@@ -13,6 +13,7 @@ from typing import Any, NamedTuple, NoReturn
 
 from attrs import define, field
 
+from checker.coroutines.readings import Reading
 from checker.coroutines.sandbox import UPTIME, Host, find_user_frame, locate, refuse_io, refuse_thread
 from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import Location
@@ -179,6 +180,8 @@ class Loop(asyncio.AbstractEventLoop):
         return self._set_timer(when, callback, arguments, context, sys._getframe(1))
 
     def _set_timer(self, when: float, callback: Any, arguments: Any, context: Any, caller: FrameType) -> Any:
+        if type(when) is Reading:
+            when.use()
         context = self._adopt(context)
         kind = WaitKind.DEADLINE if _is_asyncio(caller) else WaitKind.TIMER
         if caller.f_code is asyncio.sleep.__code__:

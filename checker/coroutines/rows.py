@@ -27,6 +27,8 @@ from checker.lang.types import Fault, Guess
 ALWAYS_TWICE, SAMPLE = 100, 16
 """So many rows are computed twice and compared, and after that one in `SAMPLE`."""
 
+RERUN_WORK = 10
+
 Writes = tuple[tuple[int, Value], ...]
 
 SHARING_ADVICE = (
@@ -128,7 +130,8 @@ class Machine:
 
     def __init__(self, context: Context, instances: Mapping[int, Instance], max_repeats: int) -> None:
         self.context, self.instances, self.max_repeats = context, instances, max_repeats
-        self.reruns = 0
+        self.work = 0
+        """The steps that have been rerun, and `RERUN_WORK` for each rerun."""
         self._heaps: dict[Any, Heap] = {}
         self._constants: dict[int, Any] = {}
         self._computed = count(1)
@@ -160,12 +163,12 @@ class Machine:
     @contextmanager
     def rerun(self, heap: Heap) -> Iterator[Run]:
         """Bring new coroutines to a heap."""
-        self.reruns += 1
+        history = heap.history()
+        self.work += RERUN_WORK + len(history)
         self.context.poll()
         run = Run(self.context, self.instances, heap.seeds)
         with run.opened():
             self.context.watch_model()
-            history = heap.history()
             for origin, after in zip(history, [*(each.parent for each in history[1:]), heap], strict=False):
                 before = origin.parent
                 try:

@@ -460,7 +460,7 @@ def describe_stack(frames: Sequence[FrameType]) -> tuple[Location, str] | None:
                 )
                 if is_plain and name in values:
                     with suppress(Exception):
-                        shown.append((name, to_display(Freezer().freeze(value))))
+                        shown.append((name, to_display(Freezer(lenient=True).freeze(value))))
             while len(format_locals(shown)) > MAX_SHOWN_LOCALS:
                 shown.pop()
             return at, format_locals(shown)

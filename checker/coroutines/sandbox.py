@@ -25,6 +25,7 @@ from contextlib import contextmanager
 from types import BuiltinFunctionType, FrameType
 from typing import Any, NoReturn, Protocol, TypeVar
 
+from checker.coroutines.readings import Reading
 from checker.frontend.owners import Owner, file_of, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -157,7 +158,9 @@ def _clock(name: str) -> Callable[..., Any]:
             if name.startswith("time")
             else UPTIME + host.read_clock(title, is_wall=False)
         )
-        return round(seconds * 1e6) * 1000 if name.endswith("_ns") else seconds
+        if not name.endswith("_ns"):
+            return seconds
+        return seconds if type(seconds) is Reading else round(seconds * 1e6) * 1000
 
     return read
 
@@ -274,7 +277,7 @@ def _stand_in(original: Any, readers: dict[str, Callable[..., Any]]) -> type[Any
 
 
 def _now(host: Host, tz: Any = None) -> datetime.datetime:
-    return _DATETIME.fromtimestamp(_read_wall(host, "datetime.now"), tz)
+    return _DATETIME.fromtimestamp(float(_read_wall(host, "datetime.now")), tz)
 
 
 _DATETIME, _IMPORT = datetime.datetime, builtins.__import__

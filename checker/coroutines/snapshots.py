@@ -30,8 +30,10 @@ from typing import Any
 
 import attrs
 
+from checker.coroutines.readings import Reading
 from checker.display.show import FrozenList
 from checker.frontend.owners import Owner, owner_of_class
+from checker.lang.introspection import is_named_tuple
 from checker.lang.plain import build, field_names, record_class
 from checker.lang.thawed import Iteration, ThawedFrozenSet, ThawedSet, class_of, members_of
 from checker.lang.values import Bag, Map, Sort
@@ -141,6 +143,8 @@ class Freezer:
         if type(value) in _PLAIN or isinstance(value, Sort):
             return value
         cls = class_of(value)
+        if cls is Reading:
+            return (Form.ATOM, Placeholder, Placeholder("<time>")) if self._lenient else value.use()
         form = _form_of(cls)
         if form is Form.ATOM:
             return form, cls, value
@@ -308,7 +312,12 @@ def to_display(snapshot: Snapshot) -> Any:
         case Form.LIST:
             return FrozenList(map(convert, contents[0]))
         case Form.TUPLE:
-            return tuple(map(convert, contents))
+            items = tuple(map(convert, contents))
+            return (
+                build(record_class(cls), dict(zip(cls._fields, items, strict=True)))
+                if is_named_tuple(cls)
+                else items
+            )
         case Form.SET:
             return frozenset(map(convert, contents))
         case Form.DICT:

@@ -11,11 +11,12 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import lru_cache
 from types import CodeType, FrameType
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar, cast
 
 from attrs import define, field
 
 from checker.coroutines import sandbox
+from checker.coroutines.readings import Reading, Site
 from checker.coroutines.sandbox import find_user_frame, locate, refuse
 from checker.coroutines.shared_state import Layout, RealState, Time, Value, View
 from checker.coroutines.snapshots import Path
@@ -51,12 +52,17 @@ class Blocked(BaseException):
 class Facts:
     """What running a model has shown about how it must be tabulated. Learning a fact restarts the command.
 
-    `sharing` says why all processes run on one heap, and `live` are the fields that are part of it.
+    `clock_sites` are the lines whose readings matter. `sharing` says why all processes run on one heap, and `live` are the fields that are part of it.
     """
 
-    reads_clock: bool = False
+    clock_sites: frozenset[Site] = frozenset()
     sharing: Diagnostic | None = None
     live: frozenset[str] = frozenset()
+
+    @property
+    def reads_clock(self) -> bool:
+        """True if anything depends on the time. Otherwise the clock stands still."""
+        return bool(self.clock_sites)
 
 
 @define
@@ -71,7 +77,7 @@ class Context:
     poll: Callable[[], None] = lambda: None
     statics: Statics = field(factory=lambda: Statics(sandbox.substitute))
     replaced: dict[str, str] = field(factory=dict)
-    """How each replaced function was treated: "clock", "fresh", "sampled" or "exhausted"."""
+    """How each replaced function was treated: "clock", "unused", "fresh", "sampled" or "exhausted"."""
     warnings: dict[str, Diagnostic] = field(factory=dict)
     private: dict[str, None] = field(factory=dict)
     """The globals of packages that a process has changed."""
@@ -193,6 +199,7 @@ class Step:
         self._time: Time | None = None
         self._reverses: bool | None = None
         self._may_pause = False
+        self._read_sites: set[Site] = set()
 
     def begin(self, view: View, script: Script) -> None:
         """Start a step."""
@@ -246,13 +253,21 @@ class Step:
     def _trace_call(self, frame: FrameType, event: str, argument: Any) -> Any:
         if frame.f_code not in self.context.statics.codes:
             self.context.statics.watch_frame(frame)
-        if owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY):
+        if owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY) or self._read_sites:
             frame.f_trace_lines = False
             return self._trace_exception
         return None
 
     def _trace_exception(self, frame: FrameType, event: str, argument: Any) -> Any:
-        if event == "exception" and argument[2] is not None:
+        if (
+            event == "exception"
+            and argument[0] is TypeError
+            and self._read_sites
+            and "Reading" in str(argument[1])
+        ):
+            self._use_readings(frozenset(self._read_sites))  # a C function has demanded a real number
+        is_spec = event == "exception" and owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY)
+        if is_spec and argument[2] is not None:
             inner = argument[2].tb_next  # the hooks on attributes do not count
             if inner is None or (
                 inner.tb_next is None
@@ -298,13 +313,20 @@ class Step:
 
     def block(self, seconds: float) -> None:
         """Replace `time.sleep`."""
-        self.context.replaced["time.sleep"] = "clock"
+        self.context.replaced["time.sleep"] = "unused"
+        if type(seconds) is Reading:
+            seconds.use()
         self.advance(self.now() + seconds)
 
     def read_clock(self, name: str, *, is_wall: bool) -> float:
         """Read the clock. Before the first reading of a step, a long pause may have happened, once in a behaviour."""
-        if not self.context.facts.reads_clock:
-            self.learn(reads_clock=True)
+        frame = sys._getframe(1)
+        while frame.f_back is not None and owner_of(frame.f_code.co_filename) is Owner.QUORATE:
+            frame = frame.f_back
+        if (site := (frame.f_code, frame.f_lineno)) not in self.context.facts.clock_sites:
+            self.context.replaced.setdefault(name, "unused")
+            self._read_sites.add(site)
+            return cast(float, Reading(frozenset([site]), self._use_readings))
         self.context.replaced[name] = "clock"
         time, may_pause, self._may_pause = self.time, self._may_pause and self.may_choose, False
         if may_pause and time.was_read and not time.has_paused and self.script.pick(2):
@@ -312,6 +334,9 @@ class Step:
             self.notes.append(f"after a pause of {PAUSE_DAYS} days")
         self._time = time = time._replace(was_read=True, ticks=time.ticks + is_wall * self.may_choose)
         return (time.now + 1000 * time.ticks * is_wall) / 1e6
+
+    def _use_readings(self, sites: frozenset[Site]) -> NoReturn:
+        self.learn(clock_sites=self.context.facts.clock_sites | sites)
 
     def draw(self, name: str) -> bytes:
         """Return a fresh seed."""
