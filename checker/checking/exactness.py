@@ -6,7 +6,7 @@ A difference is an error. Whatever the comparison could not reach is a warning.
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
@@ -61,6 +61,13 @@ def check_exactness(
         return () if search and search.stopped else (Diagnostic(WarningCode.NOT_REPLAYED, text),)
 
 
+def reject_approximations(declaration: Declaration, limits: Iterable[Diagnostic]) -> None:
+    """Raise an obstacle if `check_exactness` has warned that the lowered processes only approximate the coroutines."""
+    for limit in limits if lowering_of(declaration.model) else ():
+        if limit.code is WarningCode.MODEL_LIMIT:
+            raise SpecError("process/inexact", "the translation may differ from the coroutine", at=limit.at)
+
+
 def check_unused_values(declaration: Declaration) -> Iterator[Diagnostic]:
     """Warn of each unused value that the replay of this instance never computes, although a larger instance may."""
     lowering = lowering_of(declaration.model)
@@ -82,34 +89,27 @@ def check_unused_values(declaration: Declaration) -> Iterator[Diagnostic]:
 def explore_exactly(
     declaration: Declaration, search: Callable[[], Explored], poll: Callable[[], None]
 ) -> Explored:
-    """Run a search. If it is refused for relying on order or identity, run it anyway if Python always agrees with it."""
+    """Run a search. If plain actions are refused for relying on order, run it anyway if Python always agrees with it."""
     try:
         return search()
     except SpecError as error:
-        if error.problem.code not in ("action/order-dependent", "process/inexact") or not _confirm(
-            declaration, poll
-        ):
+        if error.problem.code != "action/order-dependent" or not _confirm(declaration, poll):
             raise
     return search()
 
 
 def _confirm(declaration: Declaration, poll: Callable[[], None]) -> bool:
-    """Compare every behaviour with Python. If all agree, let the steps and invariants rely on order and identity."""
-    from checker.explore.twin.behaviours import compare_all_behaviours  # few models get here
+    """Compare every transition with Python. If all agree, let the actions and invariants rely on the order of dicts."""
     from checker.explore.twin.sharing import compare_shared_objects, list_state_properties
 
     adapter, is_exact = declaration.adapter, False
-    if adapter is None or declaration.first is not None:
+    if adapter is None or declaration.first is not None or lowering_of(declaration.model) is not None:
         return False
     items: list[Any] = [*declaration.actions, *list_state_properties(declaration)]
     adapter.replayed = {as_written(item.function) for item in items}
     try:
         with suppress(SpecError, OutOfBudget):
-            if (lowering := lowering_of(declaration.model)) is None:
-                is_exact = compare_shared_objects(declaration, poll, tests_identity=False, tests_order=True)
-            # An action that changes no value is in no behaviour, and may still reorder a dict or replace an object.
-            elif all(action.name in lowering.steps for action in declaration.actions):
-                is_exact = can_replay(declaration) and compare_all_behaviours(declaration, poll)
+            is_exact = compare_shared_objects(declaration, poll, tests_identity=False, tests_order=True)
     finally:
         if not is_exact:
             adapter.replayed = ()
@@ -139,12 +139,6 @@ def _check_processes(
         text = (
             f"{format_place(at)} may read an attribute of a stored exception. The state keeps only the class of "
             "an exception, so store the attribute in a field of its own."
-        )
-        yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
-    for at in dict.fromkeys(point.at for point in lowering.awaits.values() if point.takes_defaults):
-        text = (
-            f"the call at {format_place(at)} chooses in a loop, and only the defaults were checked. Keys that get "
-            "a time to live there expire in step with the previous key. Make one call for each item."
         )
         yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
     if not can_replay(declaration):

@@ -17,7 +17,7 @@ from attrs import evolve
 from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.engines import is_native_obstacle
 from checker.checking.error_trace import attach_error_trace
-from checker.checking.exactness import check_exactness, explore_exactly
+from checker.checking.exactness import check_exactness, explore_exactly, reject_approximations
 from checker.checking.selection import (
     NOT_ASKED,
     Selection,
@@ -165,6 +165,8 @@ def _check(
     with attach_error_trace(declaration, meter):
         explored = explore_exactly(declaration, lambda: explore_with_time_limits(task), meter.poll)
         limits = check_exactness(declaration, explored, meter.poll) if compare else ()
+    if may_tabulate:
+        reject_approximations(declaration, limits)
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
     return build_result(

@@ -15,7 +15,7 @@ from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
-from checker.frontend.lowering.support import Inexact, identity_is_replayed
+from checker.frontend.lowering.support import Inexact
 from checker.frontend.outside_state import Outside, OutsideFinder, call_confined
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import contents
@@ -342,15 +342,12 @@ class Adapter:
 
     def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
         isolated = self._isolated
-        token = identity_is_replayed.set(function in self.replayed)
         try:
             result = call_confined(
                 function, [isolated if model is self._model else model, *values], self._outside
             )
         except Inexact as error:
             raise misuse.inexact(error, state) from None
-        finally:
-            identity_is_replayed.reset(token)
         for name in self._mutable:
             if getattr(isolated, name) != getattr(self._model, name):
                 del self._isolated

@@ -137,11 +137,11 @@ def _format_steps(steps: tuple[str, ...]) -> str:
 
 def inexact(error: Exception, state: Any) -> MisuseError:
     """Return the error for a generated step that has raised `Inexact`."""
-    what, why, instead = error.args
+    what, instead = error.args
     frames = [frame for frame in extract_tb(error.__traceback__) if source.is_generated(frame.filename)]
     frame = [frame for frame in frames if not frame.name.endswith("_intact")][-1]
     at = source.origin_of(Location(frame.filename, frame.lineno or 1))
-    return _error("process/inexact", what, why, instead, at, state)
+    return _error("process/inexact", what, "", instead, at, state)
 
 
 def outside_parameter(function: Function, name: str, error: Misfit, state: Any) -> MisuseError:

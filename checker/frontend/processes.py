@@ -26,6 +26,7 @@ _LIMITS = (
     "state/replaced",
     "state/wrong-type",
     "action/order-dependent",
+    "action/nondeterministic",
 )
 
 REQUESTED = Problem("process/requested", "--engine tables was given")

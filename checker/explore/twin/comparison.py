@@ -20,7 +20,6 @@ from checker.explore.reference.faults import describe_exception
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.twin.execution import Address, Blocked, Call, Execution, Instance, RealMove
 from checker.explore.twin.records import Named, ReplayedStep
-from checker.explore.twin.sharing import list_state_properties
 from checker.explore.twin.tasks import Thread
 from checker.explore.twin.values import fingerprint, walk
 from checker.frontend.declared import Declaration
@@ -32,7 +31,6 @@ from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.plain import is_mutable_value
 from checker.lang.processes import Service, snapshot
-from checker.lang.wrappers import as_written
 
 _UNSET: Any = object()
 
@@ -46,7 +44,7 @@ class Twin:
     `expected` is that state of the model, thawed. `offered` holds the options of each choice in the last step.
     """
 
-    def __init__(self, declaration: Declaration, lowering: Lowering, initial: Any, real: Any = None) -> None:
+    def __init__(self, declaration: Declaration, lowering: Lowering, initial: Any) -> None:
         self.declaration, self.lowering = declaration, lowering
         self.expected = thaw(declaration.state, initial)
         self.offered: list[list[Any]] = []
@@ -63,9 +61,7 @@ class Twin:
                 [(me,) for me in getattr(self.expected, process.field)] if process.identity else [()]
             )
         ]
-        self.real = Execution(
-            declaration.model, thaw(declaration.state, initial) if real is None else real, instances
-        )
+        self.real = Execution(declaration.model, thaw(declaration.state, initial), instances)
 
     def begin(self) -> None:
         """Run each process to where it is in the initial state."""
@@ -129,7 +125,6 @@ class Twin:
         if real_move not in self.real.moves():
             raise self.mismatch("the real coroutines cannot take this step")
         self.expected = thaw(self.declaration.state, move.state)
-        self.real.takes_defaults = step.start is not None and step.start.takes_defaults
         call = self._take(real_move, choices)
         self._compare([instance])
         frame = self._frames(instance).get(real_move.address) if step.outcome is not Outcome.LATE else None
@@ -258,19 +253,6 @@ class Twin:
 
     # -- comparisons --
 
-    def compare_properties(self, state: Any) -> None:
-        """Require each property to have the same value in the model's current `state` and in the real one."""
-        for name in self.lowering.fields:
-            setattr(self.real.state, name, getattr(self.expected, name))
-        for prop in list_state_properties(self.declaration):
-            model = self.declaration.model
-            try:
-                agrees = as_written(prop.function)(model, self.real.state) == prop.function(model, state)
-            except Exception:  # either way, nothing is confirmed
-                agrees = False
-            if not agrees:
-                raise self.mismatch(f"`{prop.name}` has another value in CPython")
-
     def _compare(self, instances: Sequence[Instance]) -> None:
         for name, value in self.lowering.constants.items():
             if fingerprint(value) != self._globals[name]:
@@ -347,7 +329,7 @@ class Twin:
                 )
         if self._has_raced:
             return self._spec_error(
-                "process/asyncio",
+                "process/inexact",
                 "a timeout expires here while `wait_for` is already finishing",
                 "Python 3.11 handles that differently from later versions, which the checker follows.",
                 "Write `async with asyncio.timeout(...)`, or use Python 3.12 or later.",

@@ -20,7 +20,6 @@ from checker.explore.system import State
 from checker.explore.twin.frontier import Frontier
 from checker.explore.twin.paths import compare_path
 from checker.frontend.declared import Declaration
-from checker.frontend.lowering.support import identity_is_replayed
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -179,11 +178,7 @@ def _trace_branches(declaration: Declaration, state: State, move: Move) -> set[t
         lines.append((frame.f_code.co_filename, frame.f_lineno or 0))
         return trace
 
-    token = identity_is_replayed.set(True)  # the adapter has accepted this transition
-    try:
-        _call_traced(trace, function, declaration.model, *values)
-    finally:
-        identity_is_replayed.reset(token)
+    _call_traced(trace, function, declaration.model, *values)
     return {(move.action or 0, *pair) for pair in pairwise(lines)}
 
 

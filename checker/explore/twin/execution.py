@@ -78,7 +78,7 @@ class Execution:
         vars(self.model)["every"] = lambda kind: ThawedFrozenSet(model.every(kind))
         self.spent = {"timeouts": 0, "crashes": 0}
         self.decide: Callable[[Collection[Any]], Any] = _block
-        self._is_blocked = self.takes_defaults = False
+        self._is_blocked = False
         self.loop = ControlledLoop()
         self._context = contextvars.Context()
         self._context.run(scheduler.set, self)
@@ -121,8 +121,6 @@ class Execution:
 
     def choose(self, options: Collection[Any], default: Any) -> Any:
         """Return the option that `decide` selects."""
-        if self.takes_defaults and default is not None and serving.get() is not None:
-            return default
         try:
             return self.decide(options)
         except Blocked:  # it ends the task, and so would not reach the caller of `take`

@@ -36,20 +36,16 @@ def compare_path(
     declaration: Declaration,
     path: Sequence[Move],
     options: Mapping[int, Sequence[Move]],
-    build: Callable[[], Any] | None = None,
 ) -> EarlyReads:
     """Replay a behaviour. `options` has all transitions from some of its states, by their position in it.
 
-    In those states, every move that the real coroutines can make must be one of the transitions. If `build`
-    supplies the real initial state, the properties are compared too.
+    In those states, every move that the real coroutines can make must be one of the transitions.
     """
 
     def compare() -> EarlyReads:
         suspects: list[tuple[int, RealMove, list[Any]]] = []
-        with _twin(declaration, path[:1], build) as twin:
+        with _twin(declaration, path[:1]) as twin:
             for position, following in enumerate([*path[1:], None]):
-                if build:
-                    twin.compare_properties(path[position].state)
                 known = [
                     twin.translate(step, one)
                     for one in options.get(position, ())
@@ -70,7 +66,7 @@ def compare_path(
         early_reads = twin.early_reads
         while suspects:
             position, move, choices = suspects.pop()
-            with _twin(declaration, path[: position + 1], build) as twin:
+            with _twin(declaration, path[: position + 1]) as twin:
                 suspects += [(position, move, one) for one in _require_blocked(twin, move, choices)]
         return early_reads
 
@@ -112,13 +108,11 @@ def _require_blocked(twin: Twin, move: RealMove, choices: list[Any]) -> list[lis
 
 
 @contextmanager
-def _twin(
-    declaration: Declaration, path: Sequence[Move], build: Callable[[], Any] | None = None
-) -> Iterator[Twin]:
+def _twin(declaration: Declaration, path: Sequence[Move]) -> Iterator[Twin]:
     """Start the real processes, and take them along a behaviour."""
     lowering = lowering_of(declaration.model)
     assert lowering is not None
-    twin = Twin(declaration, lowering, path[0].state, build() if build else None)
+    twin = Twin(declaration, lowering, path[0].state)
     with closing(twin.real):
         twin.begin()
         for move in path[1:]:

@@ -77,7 +77,7 @@ def compare_shared_objects(
             frontier.add(_Node(state, real, borrowed, sharing, cause, steps), state, bool(sharing))
 
     for action, state, build in islice(
-        list_real_initial_states(system, as_ordered=tests_order), MAX_TRANSITIONS
+        _list_real_initial_states(system, as_ordered=tests_order), MAX_TRANSITIONS
     ):
         add(state, build(), {}, action, None)
     while frontier and max(size, len(seen)) < MAX_TRANSITIONS:
@@ -108,7 +108,7 @@ def list_state_properties(declaration: Declaration) -> list[Property]:
     return [prop for prop in (*declaration.properties, *declaration.final) if prop.kind != "step"]
 
 
-def list_real_initial_states(
+def _list_real_initial_states(
     system: ReferenceSystem, *, as_ordered: bool
 ) -> Iterator[tuple[Action, State, Callable[[], Any]]]:
     """Yield each initial state after its method, with a function that builds its Python value."""

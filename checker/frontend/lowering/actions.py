@@ -429,6 +429,5 @@ class ProcessWriter:
             None if gather is None else self.setting.field + gather.suffix,
             point.service,
             point.join and evolve(point.join, group=fields[point.join.group]),
-            point.takes_defaults,
             tuple(map(fields.get, point.timeouts)),
         )

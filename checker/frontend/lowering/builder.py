@@ -263,6 +263,10 @@ class Builder(ABC):
         self.errors.append(SpecError(f"process/{code}", what, why=why, instead=instead, at=self._blame(at)))
         return INVALID
 
+    def give_up(self, what: str, hint: str = "", node: ast.AST | None = None) -> Invalid:
+        """Record valid code that has no translation. A check runs the coroutines instead; a proof reports it."""
+        return self.refuse("not-lowered", what, hint, node)
+
     def _blame(self, at: Location) -> Location:
         """Return a location, or the user's call that leads to it if it is in a ready-made service."""
         callers = [scope.key[-1] for scope in reversed(self.stack)]
@@ -279,11 +283,9 @@ class Builder(ABC):
         elif not self.reachable:
             return
         elif self.pure and not isinstance(operation, Note):
-            self.refuse(
-                "expression",
+            self.give_up(
                 "this code needs statements, but it is inside a lambda, a comprehension or a condition",
                 "Compute the value first and assign it to a variable, or write a `for` loop.",
-                why="It awaits, chooses, or calls a method of a local object that is more than one `return`.",
             )
         if isinstance(operation, Jump):
             operation.target.targeted = True
@@ -460,16 +462,11 @@ class Builder(ABC):
                 instead = "Write `await` before the call, or pass it to asyncio.gather(...)."
                 self.refuse("not-awaited", f"{what} is not awaited", instead)
             case Instance(cls=cls):
-                self.refuse(
-                    "object",
-                    f"a `{cls.__name__}` object is used as a value here",
-                    "Keep it in a variable or an attribute, and store or compare its attributes instead.",
-                    why="An exception, or an object that awaits or holds a service, is not part of the state.",
-                )
+                self.give_up(f"a `{cls.__name__}` object is used as a value here")
             case Invalid():
                 pass
             case _:
-                self.refuse("object", "a function is used as a value here", "Call it, or write a lambda.")
+                self.give_up("a function is used as a value here")
         return Value("None")
 
     def truth(self, binding: Binding) -> Value | bool:
@@ -607,11 +604,9 @@ class Builder(ABC):
         """Return code for an exception that is kept in the state. Only its class remains."""
         for name, slot in exception.slots.items():
             if len(slot.sites) > 1 and hasattr(exception.cls, name):
-                self.refuse(
-                    "exception",
+                self.give_up(
                     f"this `{exception.cls.__name__}` is kept in the state, where it loses its `{name}`",
                     f"Keep `{name}` in a variable of its own, or raise a subclass for each value.",
-                    why="The state has only the class of an exception, so the class attribute would be read instead.",
                 )
         self.decisions.exceptions[exception.cls] = None
         self.lose_attributes(exception)

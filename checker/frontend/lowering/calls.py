@@ -65,15 +65,6 @@ from checker.lang.temporal import until
 
 T = TypeVar("T")
 
-_ASYNCIO_ADVICE = {
-    "create_task": "Await asyncio.gather(...), or make the task a @process of its own.",
-    "ensure_future": "Await asyncio.gather(...), or make the task a @process of its own.",
-    "TaskGroup": "Await asyncio.gather(...).",
-    "Event": "Keep a bool in the state, and await until(lambda: s.ready).",
-    "Semaphore": "Keep an int in the state: await until(lambda: s.free > 0), then s.free -= 1.",
-    "Queue": "Keep a list in the state: await until(lambda: s.queue), then s.queue.pop(0).",
-}
-
 
 def lower_call(b: Builder, node: ast.Call) -> Binding:
     """Lower a call expression."""
@@ -143,7 +134,7 @@ def _unpack(b: Builder, node: ast.Call, values: list[Binding]) -> tuple[list[Bin
             arguments += value.items if isinstance(value, Group) else [Value(f"*{b.value(value).code}")]
     for keyword, value in zip(node.keywords, values[len(node.args) :], strict=True):
         if keyword.arg is None and not isinstance(value, Keywords) and "**" in named:
-            b.refuse("arguments", "this call unpacks two dicts", "Merge them first.")
+            b.give_up("this call unpacks two dicts")
         is_fixed = keyword.arg is None and isinstance(value, Keywords)
         named |= (
             dict(value.items) if is_fixed and isinstance(value, Keywords) else {keyword.arg or "**": value}
@@ -210,10 +201,7 @@ def _call_known(
     if str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio") and not is_exception_class(
         callee
     ):
-        instead = _ASYNCIO_ADVICE.get(
-            name, "Of asyncio, a process can use gather, Lock, sleep, timeout and wait_for."
-        )
-        return b.refuse("asyncio", f"`asyncio.{name}` is not supported in a process", instead)
+        return b.give_up(f"`asyncio.{name}` is not gather, Lock, sleep, timeout or wait_for")
     if isinstance(callee, type) and issubclass(callee, Service):
         instead = f"Give the state a field of the type `{name}`, and pass that."
         return b.refuse("service", f"a process creates the service `{name}`", instead)
@@ -258,8 +246,7 @@ def _callee_code(b: Builder, callee: Binding) -> str:
     b.globals.impure[name] = SpecError(
         "process/outside",
         f"`{callee.name}` depends on {what}, and the process uses its result",
-        why="A step must depend only on the state, so that it is the same on every run.",
-        instead="Take the value from a service that is passed in, such as a clock or a counter, or from choose(...).",
+        instead="Take the value from a service, or from choose(...).",
         at=b.at,
     )
     return name
@@ -286,15 +273,14 @@ def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:
 
 def _sleep(b: Builder, node: ast.Call) -> Binding:
     if len(node.args) + len(node.keywords) > 1:
-        return b.refuse("asyncio", "`sleep` with a result is not supported", "Assign the result afterwards.")
+        return b.give_up("`sleep` with a result is not supported")
     for argument in (*node.args, *(keyword.value for keyword in node.keywords)):
         discard(b, argument, "sleep")
     return pause(b, "sleep")
 
 
 def _block_loop(b: Builder, node: ast.Call) -> Binding:
-    why = "It blocks the event loop, so no other task of the program can run."
-    return b.refuse("asyncio", "a process calls `time.sleep`", "Write `await asyncio.sleep(...)`.", why=why)
+    return b.give_up("a process calls `time.sleep`", "Write `await asyncio.sleep(...)`.")
 
 
 def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
@@ -304,9 +290,7 @@ def _delay(b: Builder, delays: Sequence[ast.expr]) -> Binding:
     if isinstance(delays[0], ast.Constant | ast.Name | ast.Attribute | ast.UnaryOp):
         delay = b.expression(delays[0])
         if isinstance(delay, Known) and isinstance(delay.value, int | float) and delay.value <= 0:
-            return b.refuse(
-                "asyncio", "this timeout has expired before it starts", "Give it a positive delay."
-            )
+            return b.give_up("this timeout has expired before it starts")
         # The replay needs the flag of an inner timeout to find the timer of an outer one.
         is_nested = any(region.timeout for region in b.regions)
         if not isinstance(delay, Value) or (b.is_constant(delay) and not is_nested):
@@ -330,7 +314,7 @@ def _wait_for(b: Builder, node: ast.Call) -> Binding:
 
 
 def _super(b: Builder, node: ast.Call) -> Binding:
-    return b.refuse("object", "`super` has arguments here", "Write super().") if node.args else lower_super(b)
+    return b.give_up("`super` has arguments here") if node.args else lower_super(b)
 
 
 _UNEVALUATED: dict[Any, Callable[[Builder, ast.Call], Binding]] = {
@@ -366,31 +350,19 @@ def _choose(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Ca
         not isinstance(option, ast.Starred) for option in first.elts
     )
     if isinstance(bound["options"], Group):
-        return b.refuse(
-            "choose", "these options cannot be stored", "Choose a key, and look up the service by it."
-        )
-    default = b.value(named["default"]) if "default" in named else None
-    return choose_from(b, b.value(bound["options"]), may_be_empty=not is_listed, default=default)
+        return b.give_up("these options cannot be stored", "Choose a key instead.")
+    return choose_from(b, b.value(bound["options"]), may_be_empty=not is_listed)
 
 
 def _any_order(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
-    return b.refuse(
-        "order",
-        "`any_order` is not the iterable of a `for` loop that awaits",
-        "Iterate over the set itself, or take one item with choose(...).",
-    )
+    return b.give_up("`any_order` is not the iterable of a `for` loop that awaits")
 
 
 def _gather(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
     flag = b.truth(named.get("return_exceptions", Known(False)))
     if isinstance(flag, Value):
-        return b.refuse("gather", "`return_exceptions` is not fixed", "Write True or False.")
-    b.refuse(
-        "gather",
-        "this `gather` is not awaited at once",
-        "Write `await asyncio.gather(...)`. To nest it, await it in an `async def` of its own.",
-        why="Its tasks would already run while the caller does something else.",
-    )
+        return b.give_up("`return_exceptions` is not fixed")
+    b.give_up("this `gather` is not awaited at once", "Await it here, or in an `async def` of its own.")
     refusal, thread, position = b.errors[-1], b.thread, len(b.operations)
 
     def run() -> Binding:
@@ -405,7 +377,7 @@ def _gather(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Ca
 def _suppress(b: Builder, arguments: Sequence[Binding], named: Named, node: ast.Call) -> Binding:
     classes = tuple(argument.value for argument in arguments if isinstance(argument, Known))
     if len(classes) != len(arguments) or not all(map(is_exception_class, classes)):
-        return b.refuse("exception", "these are not fixed exception classes", "Name the classes.")
+        return b.give_up("these are not fixed exception classes")
 
     def wrap(body: Callable[[Binding], None]) -> None:
         b.thread.has_cleanup |= issubclass(asyncio.CancelledError, classes)

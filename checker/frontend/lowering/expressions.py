@@ -64,7 +64,7 @@ def lower_expression(b: Builder, node: ast.expr) -> Binding:
             return await_binding(b, b.expression(awaited), node)
         case ast.NamedExpr() if b.pure:
             what = "`:=` is inside a lambda, a comprehension or a chain of comparisons"
-            return b.refuse("expression", what, "Assign the variable first, or write a `for` loop.", node)
+            return b.give_up(what, node=node)
         case ast.NamedExpr(target, value):
             b.assign_target(target, b.expression(value))
             return b.expression(target)
@@ -72,7 +72,7 @@ def lower_expression(b: Builder, node: ast.expr) -> Binding:
             b.scope.on_yield(NONE if value is None else b.expression(value))
             return NONE
         case ast.Yield() | ast.YieldFrom():
-            return b.refuse("syntax", "a process cannot run a generator", "Return a list instead.", node)
+            return b.give_up("a process cannot run a generator", node=node)
         case ast.Lambda():
             return make_closure(b, node)
         case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
@@ -111,11 +111,8 @@ def await_binding(b: Builder, awaited: Binding, node: ast.expr | ast.stmt) -> Bi
     return b.refuse(
         "await",
         "this is not a call of an `async def` that the checker can find",
-        "Annotate the service's field in the state and pass it as an argument. To select one of several "
-        "services, keep them in a dict of the state. For a table of handlers, write one branch for each: "
-        'if key == "put": await put(...). Remove `await` if the function is not async.',
+        "Annotate the service's field in the state, or remove `await` if the function is not async.",
         node,
-        why="Each await is resolved before the search, so it must always call the same function.",
     )
 
 
@@ -325,9 +322,7 @@ def lambda_value(b: Builder, closure: Closure) -> Value:
         len(names) != len([part for part in ast.walk(node.args) if isinstance(part, ast.arg)])
         or closure.defaults
     ):
-        b.refuse(
-            "syntax", "this lambda has defaults or special parameters", "Give it plain parameters.", node
-        )
+        b.give_up("this lambda has defaults or special parameters", node=node)
     with b.setting_attributes(scope=bound_scope(b, closure.scope, names)):
         listed = ", ".join(pure(b, ast.Name(name)).code for name in names)
         return Value(f"(lambda {listed}: {pure(b, node.body).code})")
@@ -345,11 +340,11 @@ def target_names(node: Comprehension) -> list[str]:
 
 def _comprehension(b: Builder, node: Comprehension) -> Binding:
     if any(clause.is_async for clause in node.generators):
-        return b.refuse("syntax", "`async for` is not supported", "Await the whole list in one call.", node)
+        return b.give_up("`async for` is not supported", node=node)
     outside = set(ast.walk(node.generators[0].iter))  # Python evaluates it first, and only once
     awaits = any(isinstance(part, ast.Await) and part not in outside for part in ast.walk(node))
     if isinstance(node, ast.GeneratorExp) and awaits:
-        return b.refuse("syntax", "a generator expression cannot await", "Put it in square brackets.", node)
+        return b.give_up("a generator expression cannot await", "Put it in square brackets.", node)
     if awaits and not isinstance(node, ast.GeneratorExp):
         return _as_loop(b, node)
     first = b.value(b.expression(node.generators[0].iter))
@@ -389,9 +384,7 @@ def _as_loop(b: Builder, node: ast.ListComp | ast.SetComp | ast.DictComp) -> Bin
         name.id for name in ast.walk(node.generators[0].iter) if isinstance(name, ast.Name)
     } & scope.names
     for name in hidden:
-        b.refuse(
-            "syntax", f"`{name}` is both the target and part of the iterable", "Rename the target.", node
-        )
+        b.give_up(f"`{name}` is both the target and part of the iterable", node=node)
     with b.setting_attributes(scope=scope):
         b.enter(scope)
         b.assign(scope.slot("<items>"), Value(empty))

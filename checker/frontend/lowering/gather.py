@@ -112,11 +112,12 @@ class _Gathering:
         if isinstance(iteration, Unordered):
             self.is_ordered, self.over = False, iteration.path
         if any(isinstance(part, ast.Await) for part in ast.walk(family.node)):
-            instead = "Await the values first, and then build the list of coroutines."
-            b.refuse("gather", "the arguments of this `gather` await", instead, family.node)
+            b.give_up("the arguments of this `gather` await", node=family.node)
         if others or not (self.is_ordered or is_alone):
-            instead = "Use one `for` clause, and if it ranges over a set, no other arguments."
-            b.refuse("gather", "the tasks of this `gather` cannot be numbered", instead, family.node)
+            b.give_up(
+                "the tasks of this `gather` cannot be numbered: they need one `for` clause, or a set alone",
+                node=family.node,
+            )
 
         def start(key: Value | None) -> None:
             skip, before = Label(), len(b.operations)
@@ -138,18 +139,14 @@ class _Gathering:
         affects = any(op.code for op in earlier) and any(_may_mutate(b, op) for op in own)
         if affects or any(_could_affect(op, family) or _may_mutate(b, op) for op in earlier):
             what = "other code runs between this list of coroutines and its `gather`"
-            instead = "Compute the other arguments first, and build the list directly before the `gather`."
-            b.refuse("gather", what, instead, family.node)
+            b.give_up(what, node=family.node)
 
     def _start(self, task: Binding, key: Value | None) -> None:
         """Start one task under a key, or else under the next number."""
         b = self.b
         if not isinstance(task, Coroutine):
             if not isinstance(task, Invalid):
-                instead = "Pass calls of `async def` functions, or *(f(x) for x in items)."
-                b.refuse(
-                    "gather", "an argument of `gather` is not a coroutine that the checker can find", instead
-                )
+                b.give_up("an argument of `gather` is not a coroutine that the checker can find")
             return
         thread = Thread(len(b.threads), self.site)
         b.threads.append(thread)
@@ -206,11 +203,9 @@ class _Gathering:
         """Cancel the tasks because a timeout around the `gather` expires."""
         b, group = self.b, self.group
         if any(thread.has_cleanup for thread in self.threads):
-            b.refuse(
-                "gather",
+            b.give_up(
                 "a timeout could cancel this `gather`, and its tasks would have to clean up",
-                "Put the timeout around each task: gather(wait_for(a(), 1), wait_for(b(), 1)).",
-                why="A task has `finally`, `async with`, a handler for cancellation, or a `gather` of its own.",
+                "Put a timeout around each task.",
             )
         # After the first exception, asyncio no longer cancels the other tasks.
         b.emit(

@@ -66,7 +66,6 @@ class Point:
     required: bool = False
     locals: tuple[tuple[int, str, Slot], ...] = ()
     join: Join | None = None
-    takes_defaults: bool = False
     timeouts: tuple[str, ...] = ()
     outcomes: list[tuple[Outcome, int]] = field(factory=lambda: [(Outcome.NORMAL, 0)])
 
@@ -152,7 +151,6 @@ class Choose(Operation):
 
     variable: str
     may_be_empty: bool
-    default: Value | None = None
 
 
 @define(eq=False)

@@ -53,11 +53,7 @@ def definition_of(b: Builder, function: FunctionType) -> Definition | None:
     is_rewritten = "@pytest_ar" in function.__globals__  # pytest recompiles the assertions of a test module
     node = source.code_node(code) if is_rewritten or matches_file(code) else None
     if node is None:
-        b.refuse(
-            "no-source",
-            f"the source of `{function.__name__}` cannot be read",
-            "Define it with `def` in a file or a notebook cell, and run again if the file has changed.",
-        )
+        b.give_up(f"the source of `{function.__name__}` cannot be read")
     b.inlined.add(function)
     return node
 
@@ -123,9 +119,7 @@ def inline(b: Builder, callee: FunctionType | Closure, arguments: Sequence[Bindi
         return INVALID
     node, name = closure.node, getattr(closure.node, "name", "lambda")
     if sum(scope.node is node for scope in b.stack) >= MAX_NESTING:
-        return b.refuse(
-            "recursion", f"`{name}` is recursive, and it awaits or changes the state", "Write a loop."
-        )
+        return b.give_up(f"`{name}` is recursive, and it awaits or changes the state", "Write a loop.")
     bound = bind_arguments(b, name, _signature(closure), arguments, named)
     if bound is None:
         return INVALID
@@ -349,9 +343,7 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
     special = ("__getattr__", "__getattribute__", "__setattr__", "__new__")
     own = [base for base in cls.__mro__ if is_user_class(base) and not dataclasses.is_dataclass(base)]
     for name in (name for name in special for base in own if name in vars(base)):
-        return b.refuse(
-            "object", f"`{cls.__name__}` defines `{name}`", "Write it as a plain class or a dataclass."
-        )
+        return b.give_up(f"`{cls.__name__}` defines `{name}`")
     instance = Instance(*b.origin(), cls)
     b.enter(instance)
     for name, value in ChainMap(*(dict(vars(base)) for base in cls.__mro__ if is_user_class(base))).items():

@@ -78,13 +78,10 @@ def lower_for(b: Builder, node: ast.For) -> None:
     if awaits and b.service is None:
         iteration = iteration_over(b, node.iter, node.body)
         if isinstance(iteration, Unordered):
-            iteration = b.refuse(
-                "order",
+            iteration = b.give_up(
                 "this loop awaits, and its collection has no order",
-                "Iterate over any_order(...) to check every order, or use asyncio.gather. For a dict of "
-                "services, iterate over any_order(self.every(Key)) and look up each key.",
+                "Iterate over sorted(...) or any_order(...).",
                 node.iter,
-                why="Other processes can observe the order of the loop.",
             )
     else:
         items = b.expression(node.iter)
@@ -158,8 +155,7 @@ def iteration_over(b: Builder, node: ast.expr, body: list[ast.stmt]) -> Iteratio
         or isinstance(node, ast.Set | ast.SetComp)
         or isinstance(getattr(items, "value", 0), set | frozenset)
     ):
-        instead = "Iterate over a list, over sorted(...), or over any_order(...) to check every order."
-        return b.refuse("order", "this set has no order", instead, node)
+        return b.give_up("this set has no order", "Iterate over sorted(...) or any_order(...).", node)
     if isinstance(items, Known) and isinstance(items.value, type | dict | str):
         items = Known(tuple(items.value), items.name)  # type: ignore[arg-type]
     sequence = b.value(items)
@@ -250,9 +246,7 @@ def _dict_view(b: Builder, node: ast.expr, view: str, body: list[ast.stmt]) -> I
     )
     if is_changed or table.path is not None or "s" in names_in(table.code) or holds_services(table.hint):
         text = f"{ast.unparse(node)}.{view}()"
-        return b.refuse(
-            "order", "this dict could change during the loop", f"Iterate over sorted({text}).", node
-        )
+        return b.give_up("this dict could change during the loop", f"Iterate over sorted({text}).", node)
     table, site = b.spill(table, "table"), (b.scope.key, b.locate(node))
     if site not in b.decisions.changing:
         cursor = _indexed(b, Value(f"tuple({table.code}.{view}())"))
@@ -310,9 +304,7 @@ def _combine(b: Builder, parts: list[Iteration]) -> Iteration:
         return Group(tuple(_pack(b, row) for row in rows))
     if INVALID in parts:
         return INVALID
-    return b.refuse(
-        "order", "these collections cannot be paired up here", "Iterate over one, and index the others."
-    )
+    return b.give_up("these collections cannot be paired up here")
 
 
 def _reversed(b: Builder, nodes: list[ast.expr], body: list[ast.stmt]) -> Iteration:

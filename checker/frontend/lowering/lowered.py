@@ -104,8 +104,6 @@ class Await:
     gather: str | None
     service: Path | None
     join: Join | None = None
-    takes_defaults: bool = False
-    """True for a call that chooses in a loop, and so takes the default of each choice that has one."""
     timeouts: tuple[str | None, ...] = ()
 
 

@@ -149,11 +149,7 @@ def attribute(b: Builder, owner: Binding, name: str) -> Binding:
             return _member(b, cls.__mro__, name, owner) or _field(b, owner, cls, name)
         case Value() | Known():
             return Value(f"{b.value(owner).code}.{name}")
-    return b.refuse(
-        "object",
-        f"`{name}` is not supported on a function, a coroutine or a collection of services",
-        "Write the whole list at once, as a display or a comprehension, and only iterate over it.",
-    )
+    return b.give_up(f"`{name}` is not supported on a function, a coroutine or a collection of services")
 
 
 def _class_of_binding(binding: Binding) -> type[Any] | None:
@@ -167,9 +163,7 @@ def lower_super(b: Builder) -> Binding:
     owner, first = lookup(b.scope.function, "__class__"), b.scope.first
     cls = None if first is None else _class_of_binding(first)
     if first is None or cls is None or owner not in cls.__mro__:
-        return b.refuse(
-            "object", "the class of `super()` is not known here", "Call the base class's method by name."
-        )
+        return b.give_up("the class of `super()` is not known here")
     return Super(first, owner)
 
 

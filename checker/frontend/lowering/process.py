@@ -110,12 +110,7 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
             continue
         if slot.name == EXPIRED:
             (b.at,) = slot.sites
-            b.refuse(
-                "exception",
-                "the code inside this timeout suppresses its cancellation, and then awaits again",
-                "Let `CancelledError` propagate: catch `Exception`, or end the handler with `raise`.",
-                why="The timeout would never raise `TimeoutError`, and could not expire again.",
-            )
+            b.give_up("the code inside this timeout suppresses its cancellation, and then awaits again")
             continue
         if len(bindings) == 1 and isinstance(assumed, Coroutine | Family | Group):
             b.refuse(
@@ -126,11 +121,9 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
             )
             continue
         if not all(isinstance(binding, Value | Known) or is_exception(binding) for binding in bindings):
-            b.refuse(
-                "object",
+            b.give_up(
                 f"{name} is not the same object or function on every path that leads here",
                 "Create it once, before the branch or inside the loop, or use it within each branch.",
-                why="An object that awaits or holds a service, a function and a coroutine cannot be stored.",
             )
             continue
         if None in reaching:
@@ -163,8 +156,7 @@ def _check_sharing(b: Builder) -> None:
     for slot in b.shared.values():
         if slot.owner.thread != 0 or (outlives and slot.owner.in_loop):
             b.at = min(slot.sites, key=str, default=b.at)
-            b.refuse(
-                "gather",
+            b.give_up(
                 f"the tasks of a `gather` share `{slot.name}`, which is created inside a task or a loop",
-                "Pass the value as an argument and return the result, or create it once at the start of the process.",
+                "Create it once, at the start of the process.",
             )

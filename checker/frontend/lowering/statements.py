@@ -29,19 +29,9 @@ from checker.frontend.lowering.inlining import RESULT
 from checker.frontend.lowering.loops import lower_for, lower_while, static_callee
 from checker.frontend.lowering.objects import attribute, slot_of
 from checker.frontend.lowering.targets import assign_target, lower_augmented, lower_delete, match_pattern
-from checker.frontend.lowering.waits import SHARED_LOCK
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location
-
-_UNSUPPORTED: dict[type[ast.stmt], tuple[str, str]] = {
-    ast.AsyncFor: ("`async for`", "Write `while True:` around a call that returns the next item."),
-    ast.ClassDef: ("a class definition", "Define the class at the top level of the module."),
-    ast.Global: ("`global`", "Make the variable a field of the state."),
-    ast.Import: ("`import`", "Import at the top of the module."),
-    ast.ImportFrom: ("`import`", "Import at the top of the module."),
-    ast.TryStar: ("`except*`", "Write `except`."),
-}
 
 
 def lower_block(b: Builder, statements: Sequence[ast.stmt]) -> None:
@@ -112,10 +102,7 @@ def _statement(b: Builder, node: ast.stmt) -> None:
         case ast.With(items, body) | ast.AsyncWith(items, body):
             _with(b, node, items, lambda: b.block(body))
         case _:
-            what, instead = _UNSUPPORTED.get(
-                type(node), ("this statement", "Move it to the top level of the module.")
-            )
-            b.refuse("syntax", f"{what} is not supported in a process", instead)
+            b.give_up(f"a statement of the type `{type(node).__name__}` has no translation")
 
 
 def _drop(b: Builder, binding: Binding) -> None:
@@ -247,12 +234,7 @@ def _classes(b: Builder, node: ast.expr | None) -> tuple[type[Any], ...]:
     if all(map(is_exception_class, classes)):
         return classes
     if binding != INVALID:
-        b.refuse(
-            "exception",
-            "these are not fixed exception classes",
-            "Name the classes, or keep them in a global or in a frozen dataclass of constants.",
-            node,
-        )
+        b.give_up("these are not fixed exception classes", node=node)
     return ()
 
 
@@ -272,7 +254,7 @@ def _with(
         _with(b, node, items[1:], body)
 
     if isinstance(manager, Known) and isinstance(manager.value, asyncio.Lock):
-        manager = b.refuse("global", f"the lock `{manager.name}` is not part of the state", SHARED_LOCK)
+        manager = b.give_up(f"the lock `{manager.name}` is not part of the state")
     if isinstance(manager, Manager):
         b.stack[-1].line = node.lineno
         return manager.wrap(inside)

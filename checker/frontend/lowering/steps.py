@@ -130,10 +130,9 @@ class Step:
         later = {index: reach(self._successors(index), self._successors) for index in found}
         for index in (index for index in found if index in later[index]):
             raise SpecError(
-                "process/choose",
+                "process/not-lowered",
                 "this choice could be made several times in one step",
-                why="A step has a fixed number of choices, and this loop can repeat without an await.",
-                instead="Filter the options before the loop, so that every iteration awaits, or add `await step()`.",
+                instead="Choose before the loop, or await in every iteration.",
                 at=self._operations[index].at,
             )
         return sorted(found, key=lambda index: -len(later[index] & set(found)))
@@ -223,7 +222,7 @@ class Step:
         self._written += 1
         if self._written > MAX_LINES:
             raise SpecError(
-                "process/too-large",
+                "process/not-lowered",
                 "the code between two awaits has too many paths",
                 instead="Move a part that neither awaits nor raises into a function that takes only plain values.",
                 at=operation.at,

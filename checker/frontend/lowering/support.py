@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection
-from contextvars import ContextVar
 from copy import copy
 from enum import Enum
 from typing import Any, TypeVar
@@ -14,12 +13,9 @@ from checker.lang.values import Sort
 T = TypeVar("T")
 E = TypeVar("E", bound=BaseException)
 
-identity_is_replayed: ContextVar[bool] = ContextVar("identity_is_replayed", default=False)
-"""True in a step whose every result is compared with that of the real coroutine."""
-
 
 class Inexact(Exception):
-    """A step needs something that the state does not store. The arguments say what, why, and what to write instead."""
+    """A step needs something that the state does not store. The arguments say what, and what to write instead."""
 
 
 def free_key(table: Collection[int]) -> int:
@@ -40,10 +36,15 @@ def assigned(value: T, is_assigned: bool, name: str) -> T:
 def require_sequence(items: Any) -> None:
     """Check the iterable of a loop that awaits. Other processes can observe its order, so it must have one."""
     if not isinstance(items, (list, tuple, range)):
-        raise TypeError(
-            "a loop that awaits needs a list, a tuple or a range: iterate over list(...), or for a set or a "
-            "dict over sorted(...) or any_order(...)"
+        raise Inexact(
+            "this loop awaits, and is not over a list, a tuple or a range", "Iterate over sorted(...)."
         )
+
+
+def require_positive(is_positive: bool) -> None:
+    """Check the delay of a timeout. One of zero or less expires without a fault."""
+    if not is_positive:
+        raise Inexact("this timeout has expired before it starts", "Test for an expired deadline first.")
 
 
 def require_unchanged(table: Collection[Any], keys: Collection[Any]) -> bool:
@@ -58,7 +59,6 @@ def require_details(are_kept: bool) -> None:
     if not are_kept:
         raise Inexact(
             "this reads the message or an attribute of a stored exception",
-            "The state keeps only the class of an exception from `gather`, or of one in a variable such as `last`.",
             "Read it in the `except` clause that first catches the exception, or raise a class for each case.",
         )
 
@@ -74,13 +74,8 @@ def is_same(left: Any, right: Any) -> bool:
         and type(left) is type(right)
         and not is_mutable_value(left)
         and (left == right or isinstance(left, BaseException) or left != copy(left))
-        and not identity_is_replayed.get()
     ):
-        raise Inexact(
-            "`is` compares two equal values here",
-            "The state stores values, so it cannot tell whether they are one object.",
-            "Write == or !=. To notice that a value was replaced by an equal one, give it a version number.",
-        )
+        raise Inexact("`is` compares two equal values here", "Write == or !=, or add a version number.")
     return left is right
 
 

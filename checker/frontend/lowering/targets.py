@@ -74,7 +74,7 @@ def _store(
         name = mangle(b, target.attr)
         if is_frozen_class(owner.cls) or isinstance(getattr(owner.cls, name, None), property):
             what = f"`{name}` is a property, or `{owner.cls.__name__}` is frozen"
-            b.refuse("object", what, "Assign to a plain attribute.", target)
+            b.give_up(what, node=target)
         b.assign(owner.slot(name), binding)
     elif (place := _place(b, target, parts)) is not None:
         b.do(f"{place} = {b.value(binding).code}")
@@ -113,7 +113,7 @@ def lower_augmented(b: Builder, node: ast.AugAssign) -> None:
                 b.do(f"{place} {operator}= {pure(b, node.value).code}")
             return
         if isinstance(target, ast.Subscript) and isinstance(target.slice, ast.Slice):
-            b.refuse("syntax", "this updates a slice with the result of a call", "Make the call first.", node)
+            b.give_up("this updates a slice with the result of a call", node=node)
             return
         parts = [b.settle(part) for part in parts]
         current = (
@@ -147,9 +147,7 @@ def _combine(b: Builder, left: Binding, operator: str, node: ast.expr) -> Bindin
 def lower_delete(b: Builder, target: ast.expr) -> None:
     """Lower `del target`."""
     if not isinstance(target, ast.Subscript):
-        b.refuse(
-            "syntax", "only an item can be deleted", "Remove this: unused locals are not stored.", target
-        )
+        b.give_up("only an item can be deleted", node=target)
     elif (place := _place(b, target, _parts(b, target))) is not None:
         b.do(f"del {place}")
 
@@ -202,14 +200,14 @@ def match_pattern(b: Builder, pattern: ast.pattern, subject: str, fail: Label) -
             fields = [f".{name}" for name in getattr(cls.value, "__match_args__", ())]
             fields = [""] if cls.value in (bool, int, str, list, tuple, set, frozenset, dict) else fields
             if len(parts) > len(fields):
-                b.refuse("syntax", f"`{cls.name}` has too few positional fields", "Name the fields.", pattern)
+                b.give_up(f"`{cls.name}` has too few positional fields", node=pattern)
             pairs = [
                 *zip(parts, fields, strict=False),
                 *zip(named_parts, (f".{name}" for name in names), strict=True),
             ]
             return match_all([(part, subject + field) for part, field in pairs])
         case _:
-            b.refuse("syntax", "this pattern is not supported", "Test the value with `if`.", pattern)
+            b.give_up("this pattern is not supported", node=pattern)
     return []
 
 

@@ -189,7 +189,7 @@ class _Checks:
 
     def _positive(self, node: ast.expr) -> Iterator[str]:
         """Yield statements that raise if a delay is zero or less, because such a timeout expires without a fault."""
-        error = "raise ValueError('the checker needs a positive delay, or None; test for an expired deadline first')"
+        error = f"{self.b.globals.code(support.require_positive)}(False)"
         match node:
             case ast.Constant(value):
                 yield from [error] if isinstance(value, int | float) and value <= 0 else []

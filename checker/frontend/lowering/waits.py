@@ -54,17 +54,6 @@ from checker.lang.values import Sort
 EXPIRED = "<expired>"
 """The slot that says whether a timeout has expired. It must be known at every await."""
 
-SHARED_LOCK = (
-    "Create the lock inside a process. To share it between processes, pass in a field of the state of this class:\n"
-    "class Lock(Shared):\n"
-    "    held: bool = False\n"
-    "    async def __aenter__(self):\n"
-    "        await until(lambda: not self.held)\n"
-    "        self.held = True\n"
-    "    async def __aexit__(self, *error):\n"
-    "        self.held = False"
-)
-
 
 def wait(
     b: Builder,
@@ -182,10 +171,10 @@ def _is_at_start_of_call(b: Builder) -> bool:
     return True
 
 
-def choose_from(b: Builder, options: Value, *, may_be_empty: bool, default: Value | None = None) -> Value:
+def choose_from(b: Builder, options: Value, *, may_be_empty: bool) -> Value:
     """Lower `choose(options)`."""
     variable = b.variable("choice")
-    b.emit(Choose(variable, may_be_empty, default, code=options.code))
+    b.emit(Choose(variable, may_be_empty, code=options.code))
     return Value(variable)
 
 
@@ -229,7 +218,7 @@ def call_lock(b: Builder, lock: Instance, method: str) -> Binding:
             return release()
         case "locked":
             return b.read(slot)
-    return b.refuse("asyncio", f"`Lock.{method}` is not supported in a process", "Write `async with lock:`.")
+    return b.give_up(f"`Lock.{method}` is not supported in a process")
 
 
 # -- services --
@@ -270,19 +259,6 @@ def call_service(
     return Coroutine(f"{method.__name__}(...)", run)
 
 
-def _take_defaults_in_loops(b: Builder, point: Point) -> None:
-    """If the method that was just lowered chooses in a loop, which no step can, let its choices take their defaults."""
-    operations, ends = list(enumerate(b.operations))[b.service_start :], set[Label]()
-    for _, operation in operations:
-        if isinstance(operation, Mark):
-            ends = ends - {operation.label} if operation.label.end is None else ends | {operation.label.end}
-        point.takes_defaults |= bool(ends) and isinstance(operation, Choose) and operation.default is not None
-    for index, operation in operations if point.takes_defaults else ():
-        if isinstance(operation, Choose) and operation.default is not None:
-            b.operations[index] = Assign(operation.variable, operation.default, code=operation.default.code)
-            b.operations[index].at = operation.at
-
-
 def _perform(b: Builder, name: str, service: Value, body: Coroutine, result_hint: Any) -> Binding:
     faults, results, unanswered = b.setting.faults, [], Label()
     point = wait(b, "call", name, service=service.path, abandon=lambda: abandon_calls(b, "{0: frame}"))
@@ -294,7 +270,6 @@ def _perform(b: Builder, name: str, service: Value, body: Coroutine, result_hint
     def effect() -> None:
         with b.setting_attributes(service=service, service_start=len(b.operations)):
             results.append(b.settle(_copy(b, body.run(), result_hint), "reply"))
-            _take_defaults_in_loops(b, point)
         if isinstance(results[-1], Value):
             classes = filter(is_record_class, map(class_of, members(result_hint)))
             b.replies[results[-1].code] = [name for cls in classes if cls for name in field_names(cls)]
