@@ -300,6 +300,13 @@ def _import(*arguments: Any, **keywords: Any) -> Any:
         sys.settrace(hooks[0])
 
 
+def _start_thread(thread: threading.Thread, start: Callable[..., None] = threading.Thread.start) -> None:
+    """Refuse a thread. Some releases of Python 3.11 raise no audit event for it."""
+    if (host := _active.host) is not None:
+        host.abort(refuse_thread())
+    start(thread)
+
+
 def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     def patch(module: Any, name: str, fake: Callable[..., Any]) -> tuple[Any, str, Any]:
         return module, name, _replacing(getattr(module, name), fake)
@@ -324,6 +331,7 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield datetime, "datetime", _stand_in(datetime.datetime, readers)  # type: ignore[arg-type]
     yield datetime, "date", _stand_in(datetime.date, {"today": lambda host: _now(host).date()})
     yield builtins, "__import__", _import
+    yield threading.Thread, "start", _start_thread
     yield from ((sys, name, _Sink()) for name in ("stdout", "stderr"))
 
 
@@ -333,7 +341,11 @@ class _Sink(io.TextIOBase):
 
 
 _PATCHES = list(_list_patches())
-_FAKES = {id(getattr(module, name)): fake for module, name, fake in _PATCHES if module not in (sys, builtins)}
+_FAKES = {
+    id(getattr(module, name)): fake
+    for module, name, fake in _PATCHES
+    if module not in (sys, builtins, threading.Thread)
+}
 _ORIGINALS = [getattr(module, name) for module, name, _ in _PATCHES]  # their ids must stay unique
 
 

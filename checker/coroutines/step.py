@@ -209,7 +209,10 @@ class Step:
 
     def commit(self) -> tuple[tuple[tuple[int, Value], ...], frozenset[Path]]:
         """Return the new values of the fields and the clock, and the paths whose objects were replaced."""
-        writes, replaced, shared = self.state.commit()
+        try:
+            writes, replaced, shared = self.state.commit()
+        except Abort:  # the state holds a clock reading
+            raise self.aborted or Blocked from None
         for path in shared:
             self.context.warn(
                 f"`s.{path[0]}` holds an object that is also in another place. Each place gets a copy, so a later "

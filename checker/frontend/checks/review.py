@@ -67,4 +67,4 @@ def review_for_running(
         notes += check_stray_marks(cls, [state])
     with errors.collect():
         check_names(cls, marked)
-    return (*notes, *find_unused(cls, python_class(state.cls), marked))
+    return () if errors else (*notes, *find_unused(cls, python_class(state.cls), marked))
