@@ -24,7 +24,6 @@ _LIMITS = (
     "type/",
     "state/shared-object",
     "state/replaced",
-    "state/wrong-type",
     "action/order-dependent",
     "action/nondeterministic",
 )
