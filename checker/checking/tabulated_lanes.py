@@ -35,7 +35,7 @@ def add_tabulated_lanes(tabulation: Tabulation, trace: Trace) -> Trace:
 
 def _narrate(tabulation: Tabulation, before: Step, step: Step) -> Step:
     view, arguments = tabulation.view, tuple(value for _, value in step.arguments)
-    if step.action not in view.steps:
+    if step.action is None or step.action not in view.steps:
         return evolve(step, event=Event(ACTIONS, " ".join(filter(None, [step.action, *arguments]))))
     instance = view.instance_of(view.steps[step.action], arguments)
     action = tabulation.tables.action_names.index(step.action)

@@ -44,7 +44,7 @@ def search_tables(task: Task) -> Explored:
         raise describe_obstacles(tabulation.obstacles, "native/processes", "The native engine")
     system = ReferenceSystem(task.declaration, options.seed, task.meter.poll)
     tabulation.tables.context.poll = _limit_reruns(task, tabulation)
-    checks, warnings = task.checks(system), []
+    checks, warnings = task.checks(system), list[Diagnostic]()
     try:
         if (walks := options.walks) is not None:
             seed = options.seed or 0

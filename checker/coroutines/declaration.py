@@ -14,7 +14,7 @@ from checker.coroutines.faults import read_budgets
 from checker.coroutines.run import Instance
 from checker.coroutines.shared_state import Layout
 from checker.coroutines.step import Context, Facts
-from checker.coroutines.tables import Configuration, Tables
+from checker.coroutines.tables import Configuration, Label, Tables
 from checker.coroutines.view import TabulatedView
 from checker.display.show import show
 from checker.frontend.declared import Action, Declaration, Property, Temporal
@@ -73,7 +73,7 @@ class Tabulation:
             own
             for own in candidates
             if own[:-1] == tuple(arguments[:-1])
-            and hasattr(own[-1], "parts")
+            and isinstance(own[-1], Label)
             and own[-1].resembles(str(arguments[-1]))
         ]
         return similar[0] if len(similar) == 1 else tuple(arguments)

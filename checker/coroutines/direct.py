@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextvars
-import inspect
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cached_property, partial
@@ -20,6 +19,7 @@ from checker.display.show import call, show
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
+from checker.lang.introspection import signature
 from checker.lang.processes import limit_sink, scheduler, serving
 from checker.lang.thawed import Iteration
 
@@ -63,7 +63,7 @@ class Atomic:
             step.may_choose = not self._is_reader
             outcome = contextvars.Context().run(self._attempt, step, view)
             reads |= step.state.reads
-            if outcome is not None and found.setdefault(outcome[:2], outcome) is outcome and step.order_site:
+            if outcome is not None and found.setdefault(outcome[:3], outcome) is outcome and step.order_site:
                 context.warn_of_order(step.order_site)
         return self._memo.put(view, frozenset(reads), tuple(found.values()))
 
@@ -162,9 +162,9 @@ class Call:
         self.lane, self.service = format_path(root, shared[context.layout.indices[root]].snapshot, path)
         arguments, keywords = thaw(request.arguments, Iteration())
         try:
-            bound = inspect.signature(request.method).bind(None, *arguments, **keywords).arguments
+            bound = signature(request.method).bind(None, *arguments, **keywords).arguments
         except TypeError:  # the effect raises it
-            bound = {"self": None, **dict(enumerate(arguments)), **keywords}  # type: ignore[dict-item]
+            bound = {"self": None, **{str(n): value for n, value in enumerate(arguments)}, **keywords}
         self._named = dict(list(bound.items())[1:])
         self._described = self._service.__quorate_describe__(request.method.__name__, self._named)
         self.method = self._described[0] if self._described else request.method.__name__

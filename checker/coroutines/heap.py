@@ -22,12 +22,13 @@ import weakref
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from enum import Enum
-from functools import cache, lru_cache
+from functools import cache
 from itertools import chain, count
 from typing import Any
 
 from checker.coroutines.liveness import list_live_locals
 from checker.coroutines.snapshots import Path, attributes_of, native_base
+from checker.lang.hints import memoize
 from checker.lang.thawed import members_of
 from checker.lang.values import Bag, Map, Sort
 
@@ -140,7 +141,7 @@ def _is_constant(value: Any) -> bool:
     return issubclass(cls, _CONSTANTS) or cls.__module__ == "typing"
 
 
-@lru_cache(maxsize=4096)
+@memoize
 def _reader_of(cls: type[Any]) -> Parts:
     """Return the function that lists the state of an instance."""
     if issubclass(cls, type):

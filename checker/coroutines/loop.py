@@ -13,7 +13,7 @@ from typing import Any, NamedTuple, NoReturn
 
 from attrs import define, field
 
-from checker.coroutines.readings import Reading
+from checker.coroutines.readings import require_number
 from checker.coroutines.sandbox import UPTIME, Host, find_user_frame, locate, refuse_io, refuse_thread
 from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import Location
@@ -122,7 +122,7 @@ class Loop(asyncio.AbstractEventLoop):
         self.waits: list[Wait] = []
         self.current = Member(-1)
         self.tasks: dict[int, asyncio.Task[Any]] = {}
-        self.inherit: Callable[[contextvars.Context], None] = lambda context: None
+        self.inherit: Callable[[contextvars.Context], object] = lambda context: None
         self._host, self._now, self._created = host, now, 0
         self._factory: Any = None
 
@@ -131,7 +131,7 @@ class Loop(asyncio.AbstractEventLoop):
         frame = find_user_frame(sys._getframe(1))
         return locate(frame) or getattr(asyncio.current_task(self), "_origin", None)
 
-    def _number(self, cls: type[Any]) -> Any:
+    def _number(self, cls: Any) -> Any:
         created = cls.__new__(cls)
         created._number = self._created = self._created + 1
         return created
@@ -169,7 +169,7 @@ class Loop(asyncio.AbstractEventLoop):
             self.tasks[id(task)] = context[member].tasks[id(task)] = task
         return entry.handle
 
-    call_soon_threadsafe = call_soon
+    call_soon_threadsafe = call_soon  # type: ignore[assignment]
 
     def call_later(self, delay: float, callback: Any, *arguments: Any, context: Any = None) -> Any:  # type: ignore[override]
         """Set a timer."""
@@ -180,8 +180,7 @@ class Loop(asyncio.AbstractEventLoop):
         return self._set_timer(when, callback, arguments, context, sys._getframe(1))
 
     def _set_timer(self, when: float, callback: Any, arguments: Any, context: Any, caller: FrameType) -> Any:
-        if type(when) is Reading:
-            when.use()
+        require_number(when)
         context = self._adopt(context)
         kind = WaitKind.DEADLINE if _is_asyncio(caller) else WaitKind.TIMER
         if caller.f_code is asyncio.sleep.__code__:
@@ -224,8 +223,8 @@ class Loop(asyncio.AbstractEventLoop):
         """No signal arrives, and the run itself finds the exceptions that nothing retrieves."""
 
     call_exception_handler = set_exception_handler = get_exception_handler = set_debug = _ignore
-    add_signal_handler = _timer_handle_cancelled = _ignore
-    remove_signal_handler = _ignore  # type: ignore[assignment]
+    _timer_handle_cancelled = _ignore
+    add_signal_handler = remove_signal_handler = _ignore  # type: ignore[assignment]
 
     def run_in_executor(self, *_: Any, **__: Any) -> NoReturn:  # type: ignore[override]
         """Refuse."""

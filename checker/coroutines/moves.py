@@ -272,7 +272,11 @@ class Mover:
     def _follow(self, move: Move, offer: Offer, row: Row, *, is_silent: bool = False) -> Move:
         local, view = move.local, apply_writes(move.view, row.writes)
         calls = tuple(
-            local.calls[wait] if type(wait) is int else wait and (self._call(wait, view), None)  # type: ignore[arg-type]
+            (self._call(wait, view), None)
+            if isinstance(wait, Request)
+            else None
+            if wait is None
+            else local.calls[wait]
             for wait in row.waits
         )
         late = [*local.late, *((move.member, self._call(request, view)) for request in row.abandoned)]

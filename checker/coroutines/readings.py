@@ -65,3 +65,9 @@ for _names, _method in (
 ):
     for _name in _names.split():
         setattr(Reading, f"__{_name}__", _method)
+
+
+def require_number(value: Any) -> None:
+    """End the step if a value is a `Reading`."""
+    if type(value) is Reading:
+        value.use()

@@ -200,7 +200,6 @@ class Machine:
                 self.context.make_live(*error.args)
             finally:
                 reads |= run.state.reads
-            run.require_awaited()
             origin = Origin(heap, event, view, tuple(script.given), progress.callbacks, writes)
             after = self._intern(run, origin)
             waits = [

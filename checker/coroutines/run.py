@@ -112,8 +112,8 @@ class Run(Step):
     def __init__(self, context: Context, instances: Mapping[int, Instance], seeds: Mapping[str, Any]) -> None:
         super().__init__(context)
         self.instances, self.state.wiring = instances, context.layout.wiring
-        self.loop = Loop(self, self.now)
-        self.loop.inherit = lambda context: context.run(scheduler.set, self) and None
+        self.loop = Loop(self, self.now)  # type: ignore[abstract]
+        self.loop.inherit = lambda context: context.run(scheduler.set, self)
         self.members = {index: Member(index) for index in instances}
         self.loop.waits += [Wait(WaitKind.START, each) for each in self.members.values()]
         self.abandoned: list[Wait] = []
@@ -123,7 +123,6 @@ class Run(Step):
         self._crashed: list[Member] = []
         self._generators: list[Any] = []
         self._is_closing = False
-        self._warnings: list[warnings.WarningMessage] = []
 
     def __quorate_parts__(self) -> tuple[()]:
         return ()
@@ -134,10 +133,9 @@ class Run(Step):
         with ExitStack() as stack:
             stack.enter_context(self.confined())
             stack.enter_context(self.state.observing_services())
-            self._warnings = stack.enter_context(warnings.catch_warnings(record=True))
-            warnings.simplefilter("always", RuntimeWarning)
             stack.callback(asyncio._set_running_loop, asyncio._get_running_loop())
             stack.callback(sys.set_asyncgen_hooks, *sys.get_asyncgen_hooks())
+            stack.enter_context(warnings.catch_warnings(action="ignore"))  # closing drops coroutines
             stack.callback(self._close)
             asyncio._set_running_loop(self.loop)
             sys.set_asyncgen_hooks(self._adopt_generator, self._finalise_generator)
@@ -243,8 +241,8 @@ class Run(Step):
             return
         try:
             entry.context.run(entry.function, *entry.arguments)
-        except (Exception, SystemExit) as error:
-            self._fail(error, " in a callback")
+        except (Exception, SystemExit) as raised:
+            self._fail(raised, " in a callback")
         if self.aborted is not None:
             raise Abort
         task: Any = entry.task
@@ -253,9 +251,10 @@ class Run(Step):
             if error is not None and not isinstance(error, Exception | BaseExceptionGroup | SystemExit):
                 raise error  # Quorate's own, such as the end of the time limit
             own = self.loop.current
-            if task is own.main and error is not None:
+            is_main = id(task) == id(own.main)
+            if is_main and error is not None:
                 self._fail(error, "")
-            elif task is own.main and task.cancelled() and not own.was_cancelled:
+            elif is_main and task.cancelled() and not own.was_cancelled:
                 self.failure = "uncaught CancelledError", None
 
     def _fail(self, error: BaseException, where: str) -> None:
@@ -294,7 +293,7 @@ class Run(Step):
 
     # -- the scheduler --
 
-    async def call(  # type: ignore[override]
+    async def call(
         self,
         service: Service,
         method: Callable[..., Any],
@@ -322,7 +321,7 @@ class Run(Step):
             self.abort(refuse(what, why, "Pass plain data.", "process/service"))
         return self._add_wait(WaitKind.CALL, request)
 
-    async def wait(self, condition: Callable[[], object], label: str) -> None:
+    async def wait(self, condition: Any, label: str) -> None:
         """Wait until the search lets the process continue."""
         if not callable(condition):
             why = "The checker must evaluate it again in every state."
@@ -375,8 +374,8 @@ class Run(Step):
                 is_lost = (
                     task.done() and task is not own.main and (has_ended or id(task) not in serialiser.visited)
                 )
-                if is_lost and task._log_traceback:  # type: ignore[attr-defined]
-                    self._fail(task._exception, " in a task that nothing awaits")  # type: ignore[attr-defined]
+                if is_lost and (error := task._exception) is not None and task._log_traceback:
+                    self._fail(error, " in a task that nothing awaits")
         return key, serialiser
 
     def is_due(self, wait: Wait) -> bool:
@@ -384,18 +383,6 @@ class Run(Step):
         others = (other for other in self.loop.waits if other.member is wait.member and not other.is_over)
         is_first = all(other.timer is not None and other.delay >= wait.delay for other in others)
         return wait.kind is WaitKind.DEADLINE and (wait.delay <= 0 or (is_first and not wait.member.ready))
-
-    def require_awaited(self) -> None:
-        """Raise SpecError if the step has dropped a coroutine that it never awaited."""
-        for warning in self._warnings:
-            if "was never awaited" in str(warning.message) and owner_of(warning.filename) is Owner.USER:
-                raise SpecError(
-                    "process/not-awaited",
-                    str(warning.message).partition("\n")[0],
-                    why="Calling an `async def` only creates a coroutine, which does nothing until it is awaited.",
-                    instead="Write `await` before the call, or pass it to asyncio.create_task.",
-                    at=Location(warning.filename, warning.lineno),
-                )
 
     def list_stacks(self, index: int) -> list[list[FrameType]]:
         """Return the frames of each unfinished task of a process, outermost first."""
@@ -425,7 +412,7 @@ class Run(Step):
         for task in self.loop.tasks.values():
             if not task.done():
                 with suppress(Exception, Abort):  # it ignores the cancellation
-                    task.get_coro().close()  # type: ignore[union-attr]
+                    task.get_coro().close()
             asyncio._unregister_task(task)
 
 

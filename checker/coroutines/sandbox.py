@@ -25,7 +25,6 @@ from contextlib import contextmanager
 from types import BuiltinFunctionType, FrameType
 from typing import Any, NoReturn, Protocol, TypeVar
 
-from checker.coroutines.readings import Reading
 from checker.frontend.owners import Owner, file_of, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -160,7 +159,7 @@ def _clock(name: str) -> Callable[..., Any]:
         )
         if not name.endswith("_ns"):
             return seconds
-        return seconds if type(seconds) is Reading else round(seconds * 1e6) * 1000
+        return round(seconds * 1e6) * 1000 if type(seconds) in (int, float) else seconds
 
     return read
 
@@ -323,12 +322,12 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     for name in random.__all__:
         if hasattr(getattr(random, name), "__self__") and not name.endswith("state"):
             yield patch(random, name, _RANDOM.get(name) or _seeded(name))
-    readers = {
+    readers: dict[str, Callable[..., Any]] = {
         "now": _now,
         "today": _now,
         "utcnow": lambda host: _now(host, datetime.UTC).replace(tzinfo=None),
     }
-    yield datetime, "datetime", _stand_in(datetime.datetime, readers)  # type: ignore[arg-type]
+    yield datetime, "datetime", _stand_in(datetime.datetime, readers)
     yield datetime, "date", _stand_in(datetime.date, {"today": lambda host: _now(host).date()})
     yield builtins, "__import__", _import
     yield threading.Thread, "start", _start_thread

@@ -17,7 +17,6 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from enum import Enum, IntEnum
-from functools import cache
 from types import (
     BuiltinFunctionType,
     CellType,
@@ -33,6 +32,7 @@ import attrs
 from checker.coroutines.readings import Reading
 from checker.display.show import FrozenList
 from checker.frontend.owners import Owner, owner_of_class
+from checker.lang.hints import memoize
 from checker.lang.introspection import is_named_tuple
 from checker.lang.plain import build, field_names, record_class
 from checker.lang.thawed import Iteration, ThawedFrozenSet, ThawedSet, class_of, members_of
@@ -69,7 +69,7 @@ class Unstorable(Exception):
     """A value holds something that cannot be copied, such as a task or a lock. The argument is its class."""
 
 
-@cache
+@memoize
 def slots_of(cls: type[Any]) -> tuple[str, ...]:
     """Return the names of the slots that classes written in Python have declared."""
     owners = (base for base in cls.__mro__ if "__slots__" in vars(base))
@@ -91,7 +91,7 @@ def attributes_of(value: Any) -> dict[str, Any]:
         return found | next((part for part in gc.get_referents(value)[::-1] if type(part) is dict), {})
 
 
-def native_base(cls: type[Any]) -> type[Any]:
+def native_base(cls: type[Any]) -> Any:
     """Return the first class in the MRO that is implemented in C. Its state is not in any attribute."""
     return next(
         base
@@ -101,7 +101,7 @@ def native_base(cls: type[Any]) -> type[Any]:
     )
 
 
-@cache
+@memoize
 def _form_of(cls: type[Any]) -> Form | None:
     if issubclass(cls, IMMUTABLE) or cls is Bag:
         return Form.ATOM
@@ -120,7 +120,7 @@ def _form_of(cls: type[Any]) -> Form | None:
     return Form.OBJECT if native_base(cls) is object and owner_of_class(cls) is not Owner.PYTHON else None
 
 
-@cache
+@memoize
 def _is_frozen(cls: type[Any]) -> bool:
     is_frozen_dataclass = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
     is_frozen_attrs = attrs.has(cls) and cls.__hash__ is not None

@@ -69,7 +69,8 @@ class Counter:
     """Stands in for a global `itertools.count`, which cannot be set back."""
 
     def __init__(self, original: Any) -> None:
-        self.value, self.step, *_ = *literal_eval(f"[{repr(original)[len('count(') : -1]}]"), 1
+        arguments: list[Any] = literal_eval(f"[{repr(original)[len('count(') : -1]}, 1]")
+        self.value, self.step = arguments[:2]
 
     def __iter__(self) -> Counter:
         return self

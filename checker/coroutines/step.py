@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import ast
 import sys
+import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import lru_cache
@@ -16,7 +17,7 @@ from typing import Any, NoReturn, TypeVar, cast
 from attrs import define, field
 
 from checker.coroutines import sandbox
-from checker.coroutines.readings import Reading, Site
+from checker.coroutines.readings import Reading, Site, require_number
 from checker.coroutines.sandbox import find_user_frame, locate, refuse
 from checker.coroutines.shared_state import Layout, RealState, Time, Value, View
 from checker.coroutines.snapshots import Path
@@ -237,17 +238,21 @@ class Step:
     def _call_confined(self, function: Callable[[], T], *, is_new: bool = True) -> T:
         """Call the user's code. If it `is_new`, watch what it names. Stack walks end at this frame."""
         hooks = sys.gettrace(), sys.getprofile()
-        try:
-            if is_new:
-                sys.settrace(self._trace_call)
-                sys.setprofile(sandbox.find_escapes)
-            return function()
-        finally:
-            if is_new:
-                sys.setprofile(hooks[1])
-                sys.settrace(hooks[0])
-            if self.aborted is not None:
-                raise self.aborted from None
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always", RuntimeWarning)
+            try:
+                if is_new:
+                    sys.settrace(self._trace_call)
+                    sys.setprofile(sandbox.find_escapes)
+                result = function()
+            finally:
+                if is_new:
+                    sys.setprofile(hooks[1])
+                    sys.settrace(hooks[0])
+                if self.aborted is not None:
+                    raise self.aborted from None
+        _require_awaited(caught)
+        return result
 
     def execute(self, function: Callable[[], T], *, is_traced: bool = True) -> T:
         """Call a property, an action or the method of a service. Raises Blocked."""
@@ -303,7 +308,7 @@ class Step:
     def time(self) -> Time:
         """The clock. Using it makes the step depend on it."""
         self.state.read(self.context.layout.clock)
-        return self._time or self.state.view[self.context.layout.clock].snapshot  # type: ignore[no-any-return]
+        return self._time or self.state.view[self.context.layout.clock].snapshot
 
     def now(self) -> float:
         """Return the time for a timer. It stands still unless the code can observe it."""
@@ -317,8 +322,7 @@ class Step:
     def block(self, seconds: float) -> None:
         """Replace `time.sleep`."""
         self.context.replaced["time.sleep"] = "unused"
-        if type(seconds) is Reading:
-            seconds.use()
+        require_number(seconds)
         self.advance(self.now() + seconds)
 
     def read_clock(self, name: str, *, is_wall: bool) -> float:
@@ -436,3 +440,16 @@ def _is_at_first_statement(code: CodeType, line: int) -> bool:
     if not isinstance(node, ast.AsyncFunctionDef):
         return True
     return line <= (node.body[ast.get_docstring(node) is not None].end_lineno or line)
+
+
+def _require_awaited(caught: Iterable[warnings.WarningMessage]) -> None:
+    """Raise SpecError if a step has dropped a coroutine that it never awaited."""
+    for warning in caught:
+        if "was never awaited" in str(warning.message) and owner_of(warning.filename) is Owner.USER:
+            raise SpecError(
+                "process/not-awaited",
+                str(warning.message).partition("\n")[0],
+                why="Calling an `async def` only creates a coroutine, which does nothing until it is awaited.",
+                instead="In a process, write `await` before the call. In an action or a property, use the fields.",
+                at=Location(warning.filename, warning.lineno),
+            )

@@ -83,9 +83,7 @@ class Tables:
         self.edges: set[tuple[Local, Local]] = set()
         """The steps of each machine by itself. Without a cycle among them, only actions can repeat forever."""
         layout = context.layout
-        fields = {
-            name: property(lambda state, i=index: state[0][i].shown) for name, index in layout.indices.items()
-        }  # type: ignore[misc]
+        fields = {name: property(partial(_show_field, index)) for name, index in layout.indices.items()}
         namespace = {"__slots__": (), "__quorate_tables__": self, HAS_PROCESSES: True}
         self.state_class: type[Configuration] = type(
             layout.cls.__name__, (Configuration,), fields | namespace
@@ -268,9 +266,9 @@ class Tables:
                     (index, arguments), partial(self._act, action, arguments), action.function
                 )
                 for is_enabled, writes, replaced, notes in atomic.run(view):
+                    held = [local.heap.held for local in state[2:]] * is_enabled
+                    self.context.require_unmoved(replaced, held, is_process=False)
                     if is_enabled and (writes or not action.draft):
-                        held = [local.heap.held for local in state[2:]]
-                        self.context.require_unmoved(replaced, held, is_process=False)
                         texts = (*(show(to_display(each)) for each in arguments), ", ".join(notes))
                         yield index, texts, self.state_class((apply_writes(state[0], writes), *state[1:]))
 
@@ -325,9 +323,8 @@ class Tables:
 
         if view is None:
             return evaluate(None)
-        return (
-            self._atomic((id(parameter), row), evaluate, parameter.function, reader=True).run(view)[0].result
-        )  # type: ignore[no-any-return]
+        domain = self._atomic((id(parameter), row), evaluate, parameter.function, reader=True)
+        return tuple(domain.run(view)[0].result)
 
     # -- properties --
 
@@ -360,3 +357,7 @@ class Tables:
                 "after the step."
             )
         return holds
+
+
+def _show_field(index: int, state: Configuration) -> Any:
+    return state[0][index].shown

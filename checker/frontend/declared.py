@@ -118,10 +118,18 @@ class Tabulation(Protocol):
     at_end: dict[str, Callable[..., Any]]
     level: int
     view: Any
-    initial: Callable[[], list[Any]]
-    successors: Callable[[Any], list[Any]]
-    fault: Callable[[Any], Fault | None]
-    thaw: Callable[[Any], Any]
+
+    def initial(self) -> list[Any]:
+        """Return the initial states."""
+
+    def successors(self, state: Any) -> list[Any]:
+        """Return the transitions from a state."""
+
+    def fault(self, state: Any) -> Fault | None:
+        """Return a bound that a state exceeds."""
+
+    def thaw(self, state: Any) -> Any:
+        """Return the Python value of the shared state."""
 
     def is_current(self) -> bool:
         """True unless the model must be declared again."""

@@ -87,7 +87,7 @@ class Faults:
     raises: type[Exception] = TimeoutError
 
     def __init__(self, *targets: str) -> None:
-        self.__attrs_init__(targets)  # type: ignore[attr-defined]
+        self.__attrs_init__(targets)
 
 
 class Timeouts(Faults):
@@ -97,7 +97,7 @@ class Timeouts(Faults):
     """
 
     def __init__(self, *targets: str, raises: type[Exception] = TimeoutError) -> None:
-        self.__attrs_init__(targets, raises)  # type: ignore[attr-defined]
+        self.__attrs_init__(targets, raises)
 
 
 class Crashes(Faults):

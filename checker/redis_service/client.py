@@ -5,7 +5,6 @@ This code runs as part of a process. So it reads no clock, no random number and 
 
 from __future__ import annotations
 
-import inspect
 import math
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
@@ -18,13 +17,14 @@ from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
 
 from checker.lang.errors import SpecError
+from checker.lang.introspection import signature
 from checker.redis_service.commands import find_timeout, refuse
 from checker.redis_service.subscribers import SUBSCRIPTION_COMMANDS
 from checker.redis_service.values import Command, Error, Reply, Text, to_bytes, to_keyword, to_text
 
 _ADDRESS_OPTIONS = ("host", "port", "url", "path", "unix_socket_path", "connection_pool", "connection_class")
 _NAME = "RedisServer"
-_PARAMETERS = inspect.signature(Redis.__init__).parameters
+_PARAMETERS = signature(Redis.__init__).parameters
 _HAS_SETS = tuple(map(int, redis.__version__.split(".")[:2])) < (5, 1)
 """True if redis-py parses a set of RESP3 as a set. Later versions return a list."""
 
