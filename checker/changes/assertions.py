@@ -62,9 +62,9 @@ def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> li
 def _find_assertions(code: StepCode, caught: set[str]) -> Iterator[_Assertion]:
     for routine, node in code.nodes:
         test: ast.AST | None = None
-        if isinstance(node, ast.Assert) and (code.lowering or not _narrows_type(node.test)):
+        if isinstance(node, ast.Assert) and (code.has_processes or not _narrows_type(node.test)):
             test = node.test
-        elif isinstance(node, ast.Raise) and code.lowering and _raised_class(node) not in caught:
+        elif isinstance(node, ast.Raise) and code.has_processes and _raised_class(node) not in caught:
             test = _find_raise_condition(routine, node)
         else:
             continue
@@ -97,7 +97,7 @@ def _find_call_chains(
     """Extend an assertion by the calls that lead to it, through functions that have no other effect."""
     routine = chain[-1][0]
     calls = [call for call in code.find_calls(routine.name) if call[0] not in dict(chain)]
-    if not calls or not code.lowering or any(find_effects(code, routine.node.body)):
+    if not calls or not code.has_processes or any(find_effects(code, routine.node.body)):
         yield chain
         return
     for call in calls:

@@ -6,7 +6,7 @@ import sys
 from enum import Enum
 from typing import Any, Literal, TypeGuard
 
-from checker.changes.written import python_classes, written_class
+from checker.changes.written import is_plain, python_classes, written_class
 from checker.frontend.classes import declared_attributes, functions_in, user_classes
 from checker.frontend.declarations import Declaration
 from checker.frontend.marks import marked_methods
@@ -111,7 +111,7 @@ def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
 def changed_records(old: Declaration, new: Declaration, same: SameCode) -> tuple[ChangedMethod, ...]:
     """Return the changed methods of records, services and enumerations, with names such as `Entry.is_newer`."""
     old_globals, new_globals = (
-        {cls.__name__: cls for cls in python_classes(one) if one.plain}
+        {cls.__name__: cls for cls in python_classes(one) if is_plain(one)}
         | vars(sys.modules[written_class(one).__module__])
         for one in (old, new)
     )

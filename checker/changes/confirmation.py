@@ -17,10 +17,10 @@ from checker.changes.fault_model import FaultModel, find_unmarked_budgets, forma
 from checker.changes.raised_limits import with_limits
 from checker.changes.searching import Searching
 from checker.changes.step_code import Path
+from checker.changes.written import process_roles, role_in
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, StopReason, WarningCode
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import declare
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang.errors import QuorateError
 from checker.lang.model import Model
@@ -35,7 +35,7 @@ MARGIN = 8
 SMALL_NUMBER = 2
 """Numbers up to this one occur in any code, so they alone do not call for an exhaustive search."""
 
-MAX_STATES = {"python": 10_000, "native": 1_000_000}
+MAX_STATES = {"python": 10_000, "tables": 20_000, "native": 1_000_000}
 """State limit of each search, by the engine that can run the model."""
 
 Limits = dict[str | Path, int]
@@ -64,11 +64,12 @@ class _Recheck:
         )
         unmarked, self.fixed = find_unmarked_budgets(old, new, has_grown=has_grown)
         limits = {limit: value for limit, value in new.limits.items() if value > 0} | unmarked
-        if WarningCode.FAULT_NOT_INJECTED in codes and (lowering := new.code.lowering):
-            lacks_crashes = "crashes" not in limits and any(process.restart for process in lowering.processes)
+        if WarningCode.FAULT_NOT_INJECTED in codes and new.code.has_processes:
+            lowering, roles = new.code.lowering, process_roles(new.code.declaration).values()
+            lacks_crashes = "crashes" not in limits and any(role.restart for role in roles)
             if lacks_crashes:
                 limits["crashes"] = 0
-            if lowering.handlers or not lacks_crashes:
+            if (lowering and lowering.handlers) or not lacks_crashes:
                 limits.setdefault("timeouts", 0)
         self.assumed = {key: value for key, value in limits.items() if self._clamp(key, value + 1) == value}
         self.base = {limit: value for limit, value in limits.items() if limit not in self.assumed}
@@ -128,7 +129,7 @@ class _Recheck:
     def _instantiate(self, limits: Limits) -> tuple[Model[Any], list[str]]:
         """Return an instance, and its properties that are still to be confirmed."""
         model = with_limits(self.new.code.model, limits)
-        known = names_of(declare(model))
+        known = names_of(self.searching.declare(model))
         return model, [name for name in self.names if name in known and name not in self.failed]
 
     def _search(self, limits: Limits) -> bool:
@@ -179,13 +180,9 @@ class _Recheck:
 
     def _avoids_the_end(self) -> bool:
         """True if an @at_end property may be gained by a new deadlock or failure, which the selection leaves out."""
-        lowering, selected = self.new.code.lowering, self.searching.request.properties
-        if (
-            selected is None
-            or DEADLOCK in selected
-            or not lowering
-            or {*self.names}.isdisjoint(lowering.at_end)
-        ):
+        selected = self.searching.request.properties
+        roles = (role_in(self.new.code.declaration, name) for name in self.names)
+        if selected is None or DEADLOCK in selected or "at_end" not in roles:
             return False
         new = self.searching.check_each(self.new.code.model, [DEADLOCK])
         if not new.violated:

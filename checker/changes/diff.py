@@ -40,17 +40,18 @@ from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
-from checker.changes.searching import UNBOUNDED, Scope, Searching, list_default_properties
+from checker.changes.searching import UNBOUNDED, CannotLower, Scope, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.shared_steps import SharedSteps
+from checker.changes.tabulated import find_smaller_budgets
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
-from checker.changes.written import as_written, python_classes, role_in
+from checker.changes.written import as_written, python_classes, role_in, state_type
 from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import Property, declare
+from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.same_code import SameCode
 from checker.lang.errors import CallError, SpecError
@@ -112,8 +113,11 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
     @restart_if_outgrown
     def compare() -> Difference:
         while True:
-            comparison = _Comparison(old, new, searching, regressions)
-            difference = comparison.difference()
+            try:
+                comparison = _Comparison(old, new, searching, regressions)
+                difference = comparison.difference()
+            except CannotLower:
+                continue
             if regressions and difference.exit_code != 1:
                 return regressions[-1]
             if comparison.knew_all_classes():
@@ -136,17 +140,17 @@ class _Comparison:
         self.new_model = instantiate(new.cls, select_assignments(request.constants, new.cls, old.cls))
         old_constants = request.constants if request.old_constants is None else request.old_constants
         own_model = instantiate(old.cls, select_assignments(old_constants, old.cls, new.cls))
-        self.original = as_written(declare(own_model))
+        self.original = as_written(self.searching.declare(own_model))
         """The old version with its own bounds."""
         self.free = unassigned_constants(self.new_model, (*request.constants, *old_constants))
         self.old_model = self._old_with({})
-        self.declared = declare(self.old_model), declare(self.new_model)
+        self.declared = self.searching.declare(self.old_model), self.searching.declare(self.new_model)
         self.matcher = PropertyMatcher(*self.declared)
         self.faults = FaultModel(self.matcher.code[0]), FaultModel(self.matcher.code[1])
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
         # A copy, because these searches often end early however large the model is.
         self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, attrs.evolve(searching))
-        is_plain = any(declaration.adapter for declaration in self.declared)
+        is_plain = any(declaration.adapter or declaration.tabulation for declaration in self.declared)
         self.shared = SharedSteps(*self.declared, searching.is_over, request.progress) if is_plain else None
         if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
@@ -163,7 +167,8 @@ class _Comparison:
     def knew_all_classes(self) -> bool:
         """False if a search has found a further class in an inferred field. Properties may call its methods."""
         return self.shared is None or all(
-            {*python_classes(declare(one.model))} <= {*python_classes(one)} for one in self.declared
+            {*python_classes(self.searching.declare(one.model))} <= {*python_classes(one)}
+            for one in self.declared
         )
 
     def difference(self) -> Difference:
@@ -184,10 +189,10 @@ class _Comparison:
             self.new_model, self.free
         ):
             try:
-                old = declare(self._old_with(constants_of(model)))
+                old = self.searching.declare(self._old_with(constants_of(model)))
             except (CallError, ValueError):
                 continue  # the old version refuses these constants, so there is nothing to compare
-            matchers.append(PropertyMatcher(old, declare(model)))
+            matchers.append(PropertyMatcher(old, self.searching.declare(model)))
         return matchers
 
     def _difference(self, same: bool) -> Difference:
@@ -219,6 +224,7 @@ class _Comparison:
             warnings=tuple(warning for warning in new.warnings if warning.code in LIMIT_CODES),
             rolling=self.request.rolling,
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
+            not_lowered=self.searching.obstacle,
         )
         if found.still_failing and not found.lost and not self._is_unchanged(same):
             found, new = self._with_larger_bounds(found, new)
@@ -254,9 +260,10 @@ class _Comparison:
         """Add the actions, processes and fields that are active only in the old version."""
         if {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY} & {warning.code for warning in new.warnings}:
             return diff  # the work may only come later, as the warning says or the recheck has shown
-        before, after = declare(self.old_model), declare(self.new_model)
+        before, after = self.searching.declare(self.old_model), self.searching.declare(self.new_model)
         changed, effects = self._list_changed_actions(diff), None
-        if new.states and (new.states.represented or new.states.distinct) <= lost_work.MAX_STATES:
+        is_small = new.states and (new.states.represented or new.states.distinct) <= lost_work.MAX_STATES
+        if is_small or after.tabulation is not None:
             fields = set(self.matcher.code[1].own_writes)
             for method in map(method_name, properties_of(after).values()):
                 if role_in(after, method):
@@ -312,6 +319,11 @@ class _Comparison:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
             return attrs.evolve(diff, behaviours="not all behaviours were compared: time ran out")
+        if self.searching.obstacle:  # the searches may have outdated the tables
+            declared = map(self.searching.declare, (self.old_model, self.new_model))
+            self.shared = SharedSteps(
+                next(declared), next(declared), self.searching.is_over, self.request.progress
+            )
         if self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
             self.shared.limit(LOST_MAX_STATES)
         only_new, only_old, why = (self.shared or self.one_sided).compare()
@@ -348,7 +360,10 @@ class _Comparison:
     def _find_moved_step(self, diff: Difference) -> str | None:
         changed = self._list_changed_actions(diff)
         return find_moved_step(
-            declare(self.old_model), declare(self.new_model), changed, self.searching.is_over
+            self.searching.declare(self.old_model),
+            self.searching.declare(self.new_model),
+            changed,
+            self.searching.is_over,
         )
 
     # -- properties --
@@ -486,11 +501,11 @@ class _Comparison:
             if type(own.get(name)) is type(value)
         }
         try:
-            original = declare(attrs.evolve(self.original.model, **shifted))  # type: ignore[misc]
-            old = declare(self._old_with(constants))
+            original = self.searching.declare(attrs.evolve(self.original.model, **shifted))  # type: ignore[misc]
+            old = self.searching.declare(self._old_with(constants))
         except (CallError, ValueError):
             return diff  # the old version refuses these bounds, so it claims nothing there
-        matcher = PropertyMatcher(old, declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
+        matcher = PropertyMatcher(old, self.searching.declare(attrs.evolve(self.new_model, **constants)))  # type: ignore[misc]
         finished, states = larger.outcome == "holds" and not larger.unbounded, larger.states or MAX_STATES
         budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
         scope: Scope = UNBOUNDED if larger.unbounded else new if larger.sample else budget
@@ -551,13 +566,13 @@ class _Comparison:
     def _narrowed(self, new: Result) -> tuple[str, ...]:
         """Return the constants, fields and faults by which the new version excludes states that the old one allows."""
         states = (
-            declare(model).state for model in (self.old_model, self.new_model)
+            state_type(self.searching.declare(model)) for model in (self.old_model, self.new_model)
         )  # guesses may have grown
         fields = narrowed_fields(*states) if new.bounds_reached or _is_from_deep_search(new) else []
         faults = find_weaker_faults(*self.faults, self.matcher.renaming, self.matcher.same)
-        return tuple(
-            dict.fromkeys((*narrowed_constants(self.original.model, self.new_model), *fields, *faults))
-        )
+        constants = narrowed_constants(self.original.model, self.new_model)
+        budgets = find_smaller_budgets(self.original, self.declared[1])
+        return tuple(dict.fromkeys((*constants, *fields, *faults, *budgets)))
 
     def _check_old_for_violations(
         self, results: Mapping[str, PropertyResult], new: Result
@@ -675,7 +690,7 @@ class _Comparison:
                     else self.shared.observers(names)
                 )
                 diff = attrs.evolve(diff, observed_by=observing)
-        if diff.observed_by or not diff.differs:
+        if diff.observed_by or not diff.differs or self.searching.obstacle:  # only lowered code has mutants
             return diff
         conditions = untested_conditions(
             self.old.cls, self.new_model, [prop.name for prop in holding], self.searching.check

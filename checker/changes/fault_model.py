@@ -10,12 +10,13 @@ from typing import Any
 from checker.changes.conditions import find_effects, find_guards, list_inputs
 from checker.changes.renamed_actions import Renaming
 from checker.changes.step_code import Path, Routine, StepCode, has_word, last_name
-from checker.changes.written import process_roles
+from checker.changes.tabulated import list_budgets
+from checker.changes.written import is_plain, process_roles
 from checker.frontend.bytecode import names_in
 from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import marks_of_constants
 from checker.frontend.same_code import SameCode
-from checker.lang.bounds import Between, SizeOf
+from checker.lang.bounds import Between, Crashes, SizeOf
 from checker.lang.cluster import Cluster
 from checker.lang.hints import field_hints
 from checker.lang.introspection import is_record_class
@@ -98,12 +99,12 @@ class FaultModel:
         names = {name for caps in self._caps.values() for name in caps} | {"horizon"}
         values: dict[str | Path, Any] = {
             path: value
-            for path, value in (self.code.initial_values.items() if self.code.declaration.plain else ())
+            for path, value in (self.code.initial_values.items() if is_plain(self.code.declaration) else ())
             if path[-1] in names
             if path[-1] in self.counters or path[-1] not in self.code.writes
         }
-        if self.code.lowering:
-            names |= {"timeouts", "crashes"}
+        if self.code.has_processes:
+            names |= {"timeouts", "crashes", *(budget.name for budget in list_budgets(self.code.declaration))}
         elif isinstance(self.code.model, Cluster) and self.code.model.restarts:
             names.add("crashes")  # without restarts, it is the number of failures that the protocol tolerates
         values |= {name: value for name, value in self.constants.items() if name in names}
@@ -234,7 +235,7 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
     for limit, value in old.limits.items():
         if new.limits.get(limit, value) < value:
             yield format_limit(limit)
-    for path, value in old.code.initial_values.items() if old.code.declaration.plain else ():
+    for path, value in old.code.initial_values.items() if is_plain(old.code.declaration) else ():
         if path[-1] == "max_drift" and new.code.initial_values.get(path, value) < value:
             yield format_limit(path)
 
@@ -242,14 +243,16 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
         {name for name, role in process_roles(model.code.declaration).items() if role.restart}
         for model in (old, new)
     )
-    for name in sorted(before - after) if old.constants.get("crashes") else ():
+    budgets = list_budgets(old.code.declaration)
+    can_crash = old.constants.get("crashes") or any(b.limit and isinstance(b.mark, Crashes) for b in budgets)
+    for name in sorted(before - after) if can_crash else ():
         if name in new.roles or len(after) < len(before):
             yield f"restart of {name}"
 
     successors = {origin.name: name for name, origin in renaming.origins.items()}
     events, new_events = ([event.name for event in model.events] for model in (old, new))
     for action in renaming.removed:  # beside processes, every action is part of the environment
-        if action.name in events or old.code.lowering or (action.fault and action.name not in new.roles):
+        if action.name in events or old.code.has_processes or (action.fault and action.name not in new.roles):
             yield action.name
     for name in events:
         successor, known = successors.get(name, name), old.list_conditions(name)

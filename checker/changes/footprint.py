@@ -11,13 +11,16 @@ from __future__ import annotations
 import ast
 import dataclasses
 import gc
+import inspect
 from enum import Enum, Flag
+from itertools import product
 from types import FunctionType, MemberDescriptorType, ModuleType
 from typing import Any
 
 import attrs
 from attrs import define, field
 
+from checker.changes.tabulated import ReachedCode
 from checker.changes.written import python_classes
 from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes
@@ -38,6 +41,10 @@ _REFLECTION = frozenset(
      "__getattribute__", "__dict__", "__class__", "format", "format_map", "repr", "str"}
 )  # fmt: skip
 """Ways to read an attribute without naming it in the code."""
+
+_OPERATORS = ("__bool__", "__contains__", "__eq__", "__ge__", "__getattr__", "__getitem__", "__gt__", "__iter__",
+              "__le__", "__len__", "__lt__")  # fmt: skip
+"""The special methods by which a property reads an object."""
 
 _NAME_ACTIONS = (taken, enabled, weakly_fair, strongly_fair)
 """Operators that use only the name of the action that they are given."""
@@ -79,6 +86,9 @@ class _Collector(Walker):
         self.cls = type(declaration.model)
         self.constants = constants_of(declaration.model)
         self.state_classes = python_classes(declaration)
+        reached = ReachedCode(declaration).classes if declaration.tabulation else ()
+        self.helpers = [cls for cls in reached if cls not in self.state_classes]
+        """The classes of a tabulated model whose objects may be in a field without a type."""
         self.actions = {name for name, (_, role) in marked_methods(self.cls).items() if role.kind == "action"}
         self.result = Footprint()
         self.strings: set[str] = set()
@@ -88,6 +98,8 @@ class _Collector(Walker):
         done: set[str] = set()
         for cls in self.state_classes:
             self.implicit_members(cls)
+        for cls, method in product(self.helpers, _OPERATORS):
+            self.read_of_state(cls, method)
         while True:
             if self.result.incomplete:  # the best guess: any name or string may be used on the model
                 self.result.attributes |= self.strings
@@ -99,6 +111,9 @@ class _Collector(Walker):
                 done.add(attribute)
                 for cls in self.state_classes:
                     self.read_of_state(cls, attribute)
+                for cls in self.helpers:
+                    if not inspect.iscoroutinefunction(inspect.getattr_static(cls, attribute, None)):
+                        self.read_of_state(cls, attribute)
 
     # -- the model --
 

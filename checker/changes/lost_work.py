@@ -15,6 +15,7 @@ import attrs
 
 from checker.changes.counterparts import field_names_in
 from checker.changes.renamed_actions import Renaming
+from checker.changes.written import state_type
 from checker.display.process_view import ProcessView
 from checker.display.show import show
 from checker.explore.exploration import Move
@@ -60,7 +61,8 @@ def find_lost_effects(
 ) -> list[str] | None:
     """Return the processes or instances that have lost every effect, and the `fields` that no longer change.
 
-    Return None if the new version cannot be searched in Python.
+    Return None if the new version cannot be searched in Python. A tabulated one has no awaits to count
+    instead, so its first states have to do.
     """
     graph = Graph(
         new, MAX_STATES, stopped
@@ -68,7 +70,7 @@ def find_lost_effects(
     instances = {
         _name_instance(each.process, each.identity): each.process.name for each in ProcessView(new).instances
     }
-    idle = field_names_in(new.state) & {*fields}
+    idle = field_names_in(state_type(new)) & {*fields}
     idle |= {*instances, *instances.values()}
     former = ProcessView(old).instances
     if len(former) > len(instances):  # otherwise they may only have other names
@@ -79,13 +81,19 @@ def find_lost_effects(
         }
     is_active = False
     try:
-        for state in graph.states():
+        states = list(dict.fromkeys(move.state for move in graph.moves(None)))
+        seen = set(states)
+        for state in states:
             for move in graph.moves(state):
+                if move.state not in seen:
+                    seen.add(move.state)
+                    states.append(move.state)
                 effects = _list_effects(new, state, move)
                 idle -= effects
                 is_active |= bool(effects)
     except (TooLarge, SpecError):
-        return None
+        if new.tabulation is None:
+            return None
     steps = _list_work(old, stopped, with_bugs=not is_active) if idle else ()
     idle &= {name for step in steps for name in _list_effects(old, *step)}
     return sorted({instances[name] if instances.get(name) in idle else name for name in idle})
@@ -130,9 +138,14 @@ def _list_work(old: Declaration, stopped: Callable[[], bool], *, with_bugs: bool
 def _list_effects(declaration: Declaration, state: State, move: Move) -> set[str]:
     """Name the fields that a step changes, at any depth, and if there is one, its process and instance."""
     names = set(_find_changes(state, move.state, shared_fields(declaration)))
-    lowering = lowering_of(declaration.model)
     assert move.action is not None
-    if names and lowering and (step := lowering.steps.get(declaration.actions[move.action].name)):
+    action = declaration.actions[move.action].name
+    if names and declaration.tabulation is not None:
+        view = ProcessView(declaration)
+        if step := view.steps.get(action):
+            identity = view.instance_of(step, move.arguments).identity
+            names |= {step.process.name, _name_instance(step.process, identity)}
+    elif names and (lowering := lowering_of(declaration.model)) and (step := lowering.steps.get(action)):
         names |= {step.process.name, _name_instance(step.process, move.arguments)}
     return names
 
@@ -141,7 +154,7 @@ def _find_changes(before: Any, after: Any, fields: Collection[str] = ()) -> Iter
     if isinstance(before, Map) and isinstance(after, Map):
         for (_, old), (_, new) in zip(before.pairs(), after.pairs(), strict=False):
             yield from _find_changes(old, new)
-    elif attrs.has(type(after)):
+    elif fields or attrs.has(type(after)):
         for name in fields or attrs.fields_dict(type(after)):
             old, new = getattr(before, name, None), getattr(after, name)
             if old != new:

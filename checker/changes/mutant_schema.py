@@ -19,7 +19,7 @@ from checker.changes.mutants import Mutant, field_of, mutated, with_volatile_fie
 from checker.changes.operators import NOT_PERSISTED, Position, Rewrite
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import RUNNING_MUTANT
-from checker.frontend.declarations import declare
+from checker.frontend.declarations import declare_lowered
 from checker.frontend.methods import Method
 from checker.lang.bounds import Between
 from checker.lang.errors import QuorateError
@@ -104,7 +104,7 @@ def _compilable(
 
 def _compiles(cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]) -> bool:
     try:
-        compile_model(declare(build_schema(cls, mutants)(**constants)))
+        compile_model(declare_lowered(build_schema(cls, mutants)(**constants)))
     except QuorateError:
         return False
     return True

@@ -16,7 +16,7 @@ from checker.display.show import call, show
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import State
-from checker.frontend.declarations import declare
+from checker.frontend.declarations import declare_lowered
 from checker.lang.errors import QuorateError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, constants_of
@@ -36,7 +36,9 @@ def describe_difference(
     string if a limit is reached first.
     """
     try:
-        return _difference(ReferenceSystem(declare(original)), ReferenceSystem(declare(mutant)), stopped)
+        return _difference(
+            ReferenceSystem(declare_lowered(original)), ReferenceSystem(declare_lowered(mutant)), stopped
+        )
     except QuorateError:
         return ""  # one model raises in a state that a full search would have pruned by its bounds
 
@@ -49,7 +51,9 @@ def describe_shared_difference(
 ) -> str:
     """Like `describe_difference`, for a model with plain types or processes. Only the shared state is compared."""
     try:
-        own = Graph(declare(original), MAX_STATES, stopped).complete()  # it cannot run during the mutation
+        own = Graph(
+            declare_lowered(original), MAX_STATES, stopped
+        ).complete()  # it cannot run during the mutation
         with mutation() as cls:
             return _shared_difference(own, cls(**constants_of(original)), stopped)
     except (QuorateError, TooLarge):
@@ -59,7 +63,10 @@ def describe_shared_difference(
 @restart_if_outgrown
 def _shared_difference(own: Graph, mutant: Model[Any], stopped: Callable[[], bool]) -> str:
     """The mutant is explored only up to its first difference, because it often has infinitely many states."""
-    changed, view = Graph(declare(mutant), MAX_STATES, stopped), view_of(shared_fields(own.declaration))
+    changed, view = (
+        Graph(declare_lowered(mutant), MAX_STATES, stopped),
+        view_of(shared_fields(own.declaration)),
+    )
     added = unmatched_behaviour(changed, own, view)
     if not (moves := added or unmatched_behaviour(own, changed, view)):
         return "it changes the shared state in the same ways: the change is harmless, or matters only with other constants"

@@ -65,7 +65,7 @@ def check_old_properties(
     constants. `shared` holds the old version with the new search bounds, which its `@final` and `@boundary`
     predicates use.
     """
-    if old.adapter or shared.new.adapter:
+    if any(one.adapter or one.tabulation for one in (old, shared.new)):
         return {name: check_old_plain_property(name, old, shared, searching, budget) for name in names}
     try:
         hybrid = _Hybrid(old, shared)

@@ -22,7 +22,8 @@ from checker.lang.errors import SpecError
 
 def same_steps(old: Declaration, new: Declaration) -> bool:
     """True if two versions have the same initial states, steps, final states and boundary, by their code alone."""
-    if old.adapter or new.adapter:  # programs that are equal for guessed types may differ for wider ones
+    # Programs that are equal for guessed types may differ for wider ones, and tables are no programs.
+    if old.adapter or new.adapter or old.tabulation or new.tabulation:
         return has_same_source(as_written(old).model, as_written(new).model)
     if old.state != new.state or _conditions(old) != _conditions(new):
         return False

@@ -21,7 +21,7 @@ from checker.changes.footprint import Footprint, footprint
 from checker.changes.renamed_actions import fairness_of, pair_actions
 from checker.changes.same_program import implies
 from checker.changes.step_code import StepCode
-from checker.changes.written import as_written, process_roles, role_in
+from checker.changes.written import as_written, is_plain, process_roles, role_in
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Refinement, Temporal
 from checker.frontend.same_code import SameCode
@@ -77,6 +77,8 @@ class PropertyMatcher:
     @property
     def failure_invariant(self) -> str | None:
         """The name of the old version's invariant that no process fails, if one can."""
+        if self.old.tabulation is not None:
+            return "no_process_fails"
         lowering = self.code[0].lowering
         return None if lowering is None else lowering.failure_invariant
 
@@ -158,7 +160,7 @@ class PropertyMatcher:
         old, new = footprint(self.old, name), footprint(self.new, name)
         if not self.same.values(self._reads(old), self._reads(new)):
             return Match.REWORDED
-        if self.old.plain and not old.attributes.isdisjoint(self._changed_fixed_fields):
+        if is_plain(self.old) and not old.attributes.isdisjoint(self._changed_fixed_fields):
             return Match.REWORDED
         models = type(self.old.model), type(self.new.model)
         if old.enumerates:
@@ -193,8 +195,8 @@ class PropertyMatcher:
 
     def implies_old(self, name: str) -> bool:
         """True if the new definition of a property implies the old one, for all well-typed states."""
-        if self.old.adapter or self.new.adapter:  # a guessed type may lack values that tell them apart
-            return False
+        if any(one.adapter or one.tabulation for one in (self.old, self.new)):
+            return False  # a guessed type may lack values that tell them apart
         if name == DEADLOCK:
             old, new = self.old.final, self.new.final
         else:

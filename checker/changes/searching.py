@@ -5,19 +5,21 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from typing import Any, Final, Literal
+from typing import Any, Final, Literal, NoReturn
 
 from attrs import define, evolve, field, frozen
 
 from checker.api import check
 from checker.checking.engines import TRIAL_STATES, skipping_trial
 from checker.checking.wide_walks import walk_widely
+from checker.diagnostics import NoteCode
+from checker.display.process_view import format_place
 from checker.explore.budget import Budget, ProgressSink, label_progress
 from checker.explore.options import CheckOptions, Engine
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import Declaration, declare
-from checker.lang.errors import SpecError
+from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes
+from checker.lang.errors import Problem, SpecError
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
@@ -25,6 +27,13 @@ UNBOUNDED: Final = "unbounded network"
 
 Scope = int | Result | Literal["unbounded network"]
 """How far to check: up to a state limit, on as many random walks as suit the size of a search, or on an unbounded network."""
+
+
+RUN = "the processes were run as they are"
+
+
+class CannotLower(BaseException):
+    """A version turned out to need its coroutines run, and the comparison has to start again."""
 
 
 @frozen
@@ -63,6 +72,25 @@ class Searching:
     """The name of the current phase, for the progress line."""
     failures: dict[type[Any], Result] = field(factory=dict)
     """The first search with a counterexample, for each class of model."""
+    obstacle: str = ""
+    """Why a version cannot be lowered. Once this is set, the coroutines of both are run, so that they are comparable."""
+
+    def declare(self, model: Model[Any]) -> Declaration:
+        """Declare a model for the engine of this comparison. Raises CannotLower if that has just changed."""
+        if self._runs(model):
+            return declare_tabulated(model)
+        declaration = declare(model)
+        if declaration.tabulation is not None:
+            self._switch_engine(_describe_obstacle(declaration.tabulation.obstacles[0]))
+        return declaration
+
+    def _runs(self, model: Model[Any] | Declaration) -> bool:
+        return bool(self.obstacle) and isinstance(model, Model) and has_processes(model)
+
+    def _switch_engine(self, obstacle: str) -> NoReturn:
+        self.obstacle = obstacle
+        self.failures.clear()
+        raise CannotLower
 
     @contextmanager
     def phase(self, label: str) -> Iterator[None]:
@@ -96,6 +124,7 @@ class Searching:
         `alike` if this search will be as slow as the last one.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
+        options |= {"engine": "tables"} if self._runs(model) else {}
         with skipping_trial(large):
             result = check(
                 model,
@@ -105,6 +134,9 @@ class Searching:
                 stopped=self.request.stopped,
                 **options,
             )
+        if result.engine == "tables" and not self.obstacle:
+            notes = (note for note in result.notes if note.code is NoteCode.COROUTINES_RUN)
+            self._switch_engine(next(notes, RUN))
         self.engine = result.engine
         if result.states is not None:
             self.most = max(self.most, result.states.distinct)
@@ -140,7 +172,7 @@ class Searching:
             raise error
         unknown = {
             name: PropertyResult(name, "always", "", Verdict(Evidence.UNKNOWN), error.problem.what)
-            for name in names or list_default_properties(declare(model))
+            for name in names or list_default_properties(self.declare(model))
         }
         return evolve(self.failures[type(model)], properties=tuple((unknown | violated).values()))
 
@@ -191,7 +223,9 @@ class Searching:
 
         The size of the search `like` determines the number and the length of the walks.
         """
-        temporal = {prop.name for prop in (declare(model) if isinstance(model, Model) else model).temporal}
+        declaration = self.declare(model) if isinstance(model, Model) else model
+        temporal = {prop.name for prop in declaration.temporal}
+        engine = "tables" if self._runs(model) else engine
         safety = [name for name in names if name not in temporal]
         if not safety or like.states is None or self.is_over():
             return None
@@ -204,6 +238,11 @@ class Searching:
             stopped=self.request.stopped,
         )
         return walk_widely(model, (), options, like.states)[0]
+
+
+def _describe_obstacle(problem: Problem) -> str:
+    where = f" ({format_place(problem.at)})" if problem.at else ""
+    return f"{RUN}, not lowered to actions{where}: {problem.what}."
 
 
 def list_default_properties(declaration: Declaration) -> list[str]:

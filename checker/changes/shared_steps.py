@@ -9,7 +9,7 @@ from checker.changes.counterparts import field_names_in
 from checker.changes.footprint import footprint
 from checker.changes.one_sided_steps import list_changes
 from checker.changes.same_property import method_name, properties_of
-from checker.changes.written import as_written, role_in
+from checker.changes.written import as_written, role_in, state_type
 from checker.checking.drawn_trace import trace_of
 from checker.display.process_view import ProcessView
 from checker.explore.budget import Budget, Meter, ProgressSink, label_progress
@@ -39,11 +39,17 @@ class SharedSteps:
         self._meter = Meter(Budget(), label_progress(progress, "comparing steps"))
         self.old, self.new = Graph(old, MAX_STATES, self._poll), Graph(new, MAX_STATES, self._poll)
         self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
-        self.common = field_names_in(old.state) & field_names_in(new.state)
+        self.common = field_names_in(state_type(old)) & field_names_in(state_type(new))
+        self._is_typed = old.tabulation is None and new.tabulation is None
 
     def limit(self, states: int) -> None:
         """Expand at most this many states of each version."""
         self.old.limit = self.new.limit = states
+
+    def _select(self, names: list[str]) -> list[str]:
+        """Return the fields of a record that both versions have; all of them if no type mentions the record."""
+        common = [name for name in names if name in self.common]
+        return common if common or self._is_typed else names
 
     def _poll(self) -> bool:
         """Report progress, and return True if the comparison must stop."""
@@ -56,7 +62,7 @@ class SharedSteps:
         """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
         if not self.fields:
             return None, None, "behaviours were not compared: the states have no field in common"
-        view = view_of(self.fields, lambda names: [name for name in names if name in self.common])
+        view = view_of(self.fields, self._select)
         sides: list[OneSided | None] = [None, None]
         caveat = None
         for index, (own, other, title) in enumerate(
@@ -98,9 +104,7 @@ class SharedSteps:
 
     def _differ_in(self, reads: set[str]) -> bool:
         def select(names: list[str]) -> list[str]:
-            return [name for name in names if name in reads] or [
-                name for name in names if name in self.common
-            ]
+            return [name for name in names if name in reads] or self._select(names)
 
         view = view_of([name for name in self.fields if name in reads], select)
         for own, other in (self.new, self.old), (self.old, self.new):

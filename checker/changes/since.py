@@ -336,8 +336,8 @@ def _run(cls: type[Model[Any]], constants: Sequence[str], request: ComparisonReq
 
 def _compiles(model: Model[Any]) -> bool:
     declaration = declare(model).without_lemmas()
-    if declaration.adapter:  # the compiler may skip code that only wider types reach
-        return False
+    if declaration.adapter or declaration.tabulation:
+        return False  # with guessed types, the compiler may skip code that only wider ones reach
     try:
         liveness = liveness_of(declaration, declaration.temporal)
         letters = None if liveness is None else liveness.letters

@@ -21,6 +21,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.changes.in_place import is_ready_made, lowering_for, reached_functions
+from checker.changes.tabulated import ReachedCode, is_own
 from checker.changes.written import as_written, python_classes
 from checker.explore.reference.projection import shared_fields
 from checker.explore.reference.system import ReferenceSystem
@@ -28,6 +29,7 @@ from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
 from checker.frontend.declarations import Declaration, redeclare
 from checker.frontend.definitions import body_nodes
+from checker.frontend.marks import marked_methods
 from checker.frontend.methods import steps_of
 from checker.frontend.references import free_paths, lookup, member
 from checker.frontend.relaxed import marks_of_constants
@@ -82,7 +84,8 @@ class StepCode:
     def __init__(self, declaration: Declaration) -> None:
         self.declaration = declaration
         self.model = as_written(declaration).model
-        self.lowering = lowering_for(type(self.model))
+        self.lowering = None if declaration.tabulation else lowering_for(type(self.model))
+        self.has_processes = bool(self.lowering or declaration.tabulation)
         self.classes = python_classes(declaration)
 
     @cached_property
@@ -104,6 +107,9 @@ class StepCode:
         roots = [unwrap(method.function) for method in steps_of(type(self.model))]
         roots += self.lowering.inlined if self.lowering else ()
         functions = {f.__code__: f for f in reached_functions(filter(None, roots), self._methods)}
+        if self.declaration.tabulation is not None:
+            functions |= {f.__code__: f for f in ReachedCode(self.declaration).functions}
+            functions = {code: f for code, f in functions.items() if is_own(code.co_filename)}
         return [
             Routine(functions[code], node, {child: parent for parent, child in body_nodes(node)})
             for code in sorted(functions, key=lambda code: (code.co_filename, code.co_firstlineno))
@@ -128,7 +134,9 @@ class StepCode:
     @cached_property
     def writes(self) -> dict[str, list[tuple[Routine, ast.expr]]]:
         """The values that the steps assign to each attribute, directly or through `evolve`."""
-        initial = {step.name for step in self.declaration.initial}
+        initial = {
+            name for name, (_, role) in marked_methods(type(self.model)).items() if role.kind == "initial"
+        }
         writes: dict[str, list[tuple[Routine, ast.expr]]] = defaultdict(list)
         for routine in self.routines:
             for node, parent in () if routine.name in initial else routine.parents.items():

@@ -21,7 +21,7 @@ from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.diagnostics import StopReason
 from checker.explore.options import Engine
-from checker.frontend.declarations import declare
+from checker.frontend.declarations import declare_lowered
 from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.model import Model
 from checker.result.mutation import Fate, MutantResult
@@ -133,7 +133,7 @@ def _check_applied(
             return tried(mutant, "undecided", note="there was no time left")
         model = mutant_cls(**size.constants)
         try:
-            declare(model)
+            declare_lowered(model)
         except SpecError as error:
             reason = (
                 "the mutant is not a valid spec"
@@ -244,7 +244,9 @@ def _format_constants(constants: Constants) -> str:
 def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
     """True if two models compile to the same program up to function names, so that the mutant is equivalent."""
     try:
-        if declare(first).adapter:  # programs that are equal for guessed types may differ for wider ones
+        if declare_lowered(
+            first
+        ).adapter:  # programs that are equal for guessed types may differ for wider ones
             return False
         return _normal(first) == _normal(second)
     except QuorateError:
@@ -254,7 +256,7 @@ def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
 @lru_cache(maxsize=2)  # the original is compared with each of its mutants
 def _normal(model: Model[Any]) -> str:
     """Format a program without source locations or titles, numbering functions in order of first reference."""
-    program = optimise(compile_model(declare(model)))
+    program = optimise(compile_model(declare_lowered(model)))
     bodies = {
         function.name: repr(evolve(function, name="", title="", doc="", at=None))
         for function in program.functions

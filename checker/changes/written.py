@@ -10,12 +10,14 @@ from typing import Any
 from attrs import evolve
 
 from checker.changes.counterparts import classes_in
+from checker.changes.tabulated import tables_of
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import marked_methods
 from checker.lang import source
 from checker.lang.model import Role, constants_of
 from checker.lang.plain import python_class
+from checker.lang.types import RecordType
 
 
 def as_written(declaration: Declaration) -> Declaration:
@@ -23,6 +25,10 @@ def as_written(declaration: Declaration) -> Declaration:
 
     It serves to read the source, and cannot be searched.
     """
+    if declaration.tabulation is not None:
+        tables = tables_of(declaration)
+        final = tuple(prop for prop in declaration.final if role_in(declaration, prop.name))
+        return evolve(declaration, state=state_type(declaration), actions=tuple(tables.actions), final=final)
     lowering = lowering_of(declaration.model)
     if lowering is None:
         return declaration
@@ -34,6 +40,16 @@ def as_written(declaration: Declaration) -> Declaration:
     return evolve(declaration, model=lowering.original(**constants_of(declaration.model)), **groups)
 
 
+def state_type(declaration: Declaration) -> RecordType:
+    """Return the type of the state. A tabulated declaration itself leaves the types of the fields open."""
+    return declaration.state if declaration.tabulation is None else tables_of(declaration).context.layout.kind
+
+
+def is_plain(declaration: Declaration) -> bool:
+    """True if the spec's functions see mutable Python values."""
+    return declaration.plain or declaration.tabulation is not None
+
+
 def written_class(declaration: Declaration) -> type[Any]:
     """Return the user's class of a declared model."""
     lowering = lowering_of(declaration.model)
@@ -42,7 +58,7 @@ def written_class(declaration: Declaration) -> type[Any]:
 
 def python_classes(declaration: Declaration) -> list[type[Any]]:
     """Return the user's classes that occur in the state."""
-    classes = [python_class(cls) for cls in classes_in(declaration.state)]
+    classes = [python_class(cls) for cls in classes_in(state_type(declaration))]
     written = (next(base for base in cls.__mro__ if not _is_generated(base)) for cls in classes)
     return [cls for cls in written if cls is not object]
 

@@ -17,6 +17,8 @@ from checker.report.trace import Line, line, wrapped
 from checker.result.difference import ComparedProperty, Difference, OneSided, Unnoticed, format_limits
 from checker.result.result import Evidence, PropertyResult
 
+NOT_COMPARED = "Liveness and refinement were not compared, and changed conditions were not tested one by one."
+
 _STYLES = {
     "lost": "bold red",
     "added and violated": "bold red",
@@ -94,8 +96,12 @@ def _format_scope(diff: Difference, width: int) -> list[Line]:
             None, (names, *(f"{name}: {show(old)} → {show(new)}" for name, old, new in diff.other_constants))
         )
     )
+    is_elsewhere = diff.not_lowered and not diff.same_steps
+    names = names or (
+        "code or values outside the model's methods" if is_elsewhere else "nothing that affects a step"
+    )
     return [
-        *wrapped(f"changed: {names or 'nothing that affects a step'}", width),
+        *wrapped(f"changed: {names}", width),
         *wrapped(f"constants: {constants or 'none'}", width),
         *(wrapped(f"observed by: {', '.join(diff.observed_by)}", width) if diff.observed_by else ()),
         *(
@@ -113,6 +119,7 @@ def _format_caveats(diff: Difference, width: int) -> Iterator[Line]:
         for reason in diff.open[1:]
         if diff.exit_code == 3 and reason != diff.behaviours
     ]
+    texts += [f"note: {diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered else []
     texts += [f"warning: {warning}" for warning in diff.warnings]
     if texts:
         yield line()

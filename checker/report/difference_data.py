@@ -34,6 +34,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "narrowed": list(diff.narrowed),
             "idle": list(diff.idle),
             "weakened": list(diff.weakened),
+            **({"not_lowered": diff.not_lowered} if diff.not_lowered else {}),
             "warnings": [{"code": warning.code.value, "message": str(warning)} for warning in diff.warnings],
             "only_new": _encode_side(diff.only_new),
             "only_old": _encode_side(diff.only_old),

@@ -118,6 +118,9 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
         )
     for why in diff.open:
         yield Finding(subject, "open", "warning", "inconclusive", why, file, line)
+    if diff.not_lowered:
+        text = f"{diff.not_lowered} {difference.NOT_COMPARED}"
+        yield Finding(subject, "coroutines-run", "note", "not lowered", text, file, line)
     for warning in diff.warnings:
         yield Finding(subject, warning.code.value, "warning", "limit", warning, file, line)
     for condition in diff.unnoticed:

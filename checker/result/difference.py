@@ -227,6 +227,8 @@ class Difference(InNotebook):
     """True if the time limit or an interrupt ended the checks of the properties."""
     idle: tuple[str, ...] = ()
     """Actions that are taken, processes that have an effect, and fields that change, in the old version only."""
+    not_lowered: str = ""
+    """If the coroutines of the versions were run, a sentence that says why."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together

@@ -1,0 +1,88 @@
+"""What a comparison needs to know of a model whose coroutines are run, and would otherwise learn from its lowering."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import suppress
+from types import FunctionType
+from typing import TYPE_CHECKING, Any, cast
+
+from checker.frontend.declarations import Declaration
+from checker.frontend.methods import steps_of
+from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
+from checker.frontend.references import content
+from checker.frontend.walker import Origin, Walker
+from checker.lang import source
+
+if TYPE_CHECKING:
+    from checker.coroutines.faults import Budget
+    from checker.coroutines.tables import Tables
+
+
+def tables_of(declaration: Declaration) -> Tables:
+    """Return the tables of a tabulated declaration."""
+    return cast("Tables", cast(Any, declaration.tabulation).tables)
+
+
+class ReachedCode(Walker):
+    """The user's own functions and classes that the steps of a model may use. Installed packages are left out."""
+
+    def __init__(self, declaration: Declaration) -> None:
+        super().__init__()
+        self.functions: list[FunctionType] = []
+        self.classes: list[type[Any]] = []
+        self._model = cls = type(declaration.model)
+        self.add_namespace(cls)
+        self.walk([method.function for method in steps_of(cls)], Origin())
+
+    def visit_function(self, function: FunctionType, origin: Origin) -> None:
+        """Record a function. In a package's decorator, only find what it wraps."""
+        if is_user_function(function) and is_own(function.__code__.co_filename):
+            self.functions.append(function)
+            super().visit_function(function, origin)
+        else:
+            self.follow(
+                [vars(function).get("__wrapped__"), *map(content, function.__closure__ or ())], origin
+            )
+
+    def add_class(self, cls: type[Any]) -> None:
+        """Record a class."""
+        if cls in self.classes or issubclass(self._model, cls) or not is_user_class(cls):
+            return
+        with suppress(TypeError, OSError):  # it has no source
+            if (at := source.at_class(cls)) is not None and is_own(at.file):
+                self.classes.append(cls)
+                super().add_class(cls)
+
+
+def is_own(file: str) -> bool:
+    """True for a file that two versions can differ in: the user's or the library's."""
+    return owner_of(file) in (Owner.USER, Owner.LIBRARY)
+
+
+def list_budgets(declaration: Declaration) -> list[Budget]:
+    """Return the budgets of faults of a tabulated model, and none for any other."""
+    return [] if declaration.tabulation is None else list(tables_of(declaration).budgets)
+
+
+def find_smaller_budgets(old: Declaration, new: Declaration) -> Iterator[str]:
+    """Yield each old budget of faults for which the new version has none as large, and aimed as widely."""
+    unused = list_budgets(new)
+    for budget in (budget for budget in list_budgets(old) if budget.limit):
+        covering = [other for other in unused if _covers(other, budget)]
+        if covering:
+            unused.remove(next((other for other in covering if other.name == budget.name), covering[0]))
+        else:
+            yield budget.name
+
+
+def _covers(new: Budget, old: Budget) -> bool:
+    services = tuple(f"{call}." for call in new.calls)
+    has_calls = all(call in new.calls or call.startswith(services) for call in old.calls)
+    return (
+        type(new.mark) is type(old.mark)
+        and new.mark.raises.__qualname__ == old.mark.raises.__qualname__
+        and new.limit >= old.limit
+        and (not new.processes or (bool(old.processes) and old.processes <= new.processes))
+        and (not new.calls or (bool(old.calls) and has_calls))
+    )
