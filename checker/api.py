@@ -17,6 +17,7 @@ from attrs import evolve
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings
 from checker.checking.larger_bounds import with_larger_bounds
 from checker.checking.larger_instances import require_valid_claims
+from checker.checking.lowered_only import require_lowered
 from checker.checking.one_check import run_check
 from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
@@ -37,10 +38,10 @@ from checker.explore.options import (
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.storage import DiskOptions, RayOptions
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.frontend.declarations import Declaration, declare_lowered, has_processes
+from checker.frontend.declarations import Declaration, has_processes
 from checker.frontend.processes import is_lowering_obstacle
 from checker.lang.cluster import Cluster
-from checker.lang.errors import SpecError
+from checker.lang.errors import Problem, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.places import locate
@@ -190,11 +191,17 @@ def simulate(
     start_meter = cache(options.start_meter)  # all attempts share one budget
 
     @restart_if_outgrown
-    def attempt() -> Result:
-        simulation = RandomBehaviours.of(model, options, start_meter())
+    def attempt(obstacles: tuple[Problem, ...]) -> Result:
+        simulation = RandomBehaviours.of(model, options, start_meter(), obstacles)
         return simulation.build_result(simulation.walk())
 
-    return _remember(attempt())
+    try:
+        return _remember(attempt(()))
+    except SpecError as error:  # a walk may be the first to meet an obstacle
+        if engine not in ("auto", "python") or not (is_lowering_obstacle(error) and has_processes(model)):
+            raise
+        obstacles = error.problems
+    return _remember(attempt(obstacles))
 
 
 @with_watchdog
@@ -249,7 +256,7 @@ def prove(
     @restart_if_outgrown
     def attempt() -> Result:
         session = Session(seed, timeout_s, query_timeout_s, memory_of(memory_gib), progress, stopped, began)
-        declaration = _declare_for_proof(model)
+        declaration = require_lowered(model, "A proof")
         lints = lint_warnings(declaration)
         _reject_order_dependence(declaration)
         if not (any_size and isinstance(model, Cluster)):
@@ -290,17 +297,6 @@ def prove(
         return _remember(flag_unexpected_pass(result, declaration))
 
     return attempt()
-
-
-def _declare_for_proof(model: Model[Any]) -> Declaration:
-    try:
-        return declare_lowered(model)
-    except SpecError as error:
-        if is_lowering_obstacle(error) and has_processes(model):
-            error.add(
-                "A proof needs the processes translated into actions. `quorate check` runs them as they are."
-            )
-        raise
 
 
 def _validate_proof_arguments(

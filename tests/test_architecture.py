@@ -51,6 +51,7 @@ ALLOWED = {
     "checker.report": {"checker.result", "checker.traces.replay", "checker.traces.outcome", "checker.history.judgement",
                        "checker.history.operations", "checker.history.wording", "checker.lang", "attrs", "networkx", "rich"},
     "checker.log_api": {"checker.explore", "checker.library", "checker.report", "checker.traces", "checker.lang", "attrs"},
+    "checker.replay_api": {"checker.explore", "checker.library", "checker.report", "checker.traces", "checker.lang", "attrs"},
     "checker.surveys": {"checker.api", "checker.checking", "checker.explore", "checker.library", "checker.result",
                         "checker.installation", "checker.temporal", "checker.lang", "attrs", "ray"},
     "checker.changes": {"checker.api", "checker.checking", "checker.compiler", "checker.explore", "checker.files", "checker.library",
@@ -63,7 +64,7 @@ ALLOWED = {
     "checker.implementations": {"specs", "checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files",
                                 "checker.history", "checker.library", "checker.native", "checker.result", "checker.tables", "checker.lang", "attrs"},
     "checker.redis_service": {"checker.installation", "checker.lang", "redis"},
-    "checker.testing": {"checker.api", "checker.checking.selection", "checker.explore", "checker.result", "checker.report",
+    "checker.testing": {"checker.api", "checker.checking.lowered_only", "checker.checking.selection", "checker.explore", "checker.result", "checker.report",
                         "checker.lang", "attrs", "hypothesis", "pytest"},
 }  # fmt: skip
 """Each package or module, and what it may import beside itself and the standard library."""

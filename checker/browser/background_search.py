@@ -19,13 +19,16 @@ from checker.checking.one_check import run_check
 from checker.explore.budget import Budget, Progress, ProgressSink
 from checker.explore.options import CheckOptions
 from checker.explore.reference.watchdog import Watchdog
-from checker.frontend.declarations import declare
+from checker.frontend.declarations import Declaration, declare
 from checker.lang.errors import QuorateError, counted
 from checker.lang.model import Model
 from checker.result.result import Result
 
 TIMEOUT_S = 180.0
 """The time limit of a search. It allows for compiling a large model for the first time."""
+
+FOREGROUND_TIMEOUT_S = 15.0
+"""The time limit of a search during which the page has to wait."""
 
 MAX_STATES = 2_000_000
 
@@ -52,6 +55,15 @@ class BackgroundSearch:
         self._thread = threading.Thread(target=self._run, daemon=True)
         self._thread.start()
 
+    def run_here(self, declaration: Declaration) -> None:
+        """Search the tables that the states belong to, briefly and in this thread.
+
+        Running a coroutine changes globals for a moment, so no other request may be served meanwhile. If the
+        tables are outdated afterwards, the search has lost its first state, and the answer is void.
+        """
+        self.timeout_s = min(self.timeout_s, FOREGROUND_TIMEOUT_S)
+        self._run(declaration)
+
     def stop(self) -> None:
         """Ask the search to stop. Its result then says how far it got."""
         self._stop.set()
@@ -62,9 +74,9 @@ class BackgroundSearch:
         assert self.answer is not None
         return self.answer
 
-    def _run(self) -> None:
+    def _run(self, declaration: Declaration | None = None) -> None:
         try:
-            self.answer = self._search()
+            self.answer = self._search(declaration or declare(self.model))
         except QuorateError as error:
             problem = error.problem
             self.answer = {
@@ -76,9 +88,8 @@ class BackgroundSearch:
             self.answer = {"found": False, "said": f"The search failed: {error}.", "more": []}
             raise
 
-    def _search(self) -> dict[str, Any]:
-        declaration = declare(self.model)
-        if declaration.state.fault(self.moments[-1].state) is not None:
+    def _search(self, declaration: Declaration) -> dict[str, Any]:
+        if (declaration.tabulation or declaration.state).fault(self.moments[-1].state) is not None:
             return {
                 "found": False,
                 "said": "Cannot search from a state that is outside the bounds of its types.",

@@ -7,7 +7,7 @@ fields, and flags those that a crash erases.
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, cast
 
 import attrs
 
@@ -70,17 +70,31 @@ class Cards:
                 )
             now, old = (self._describe_process(instance, one) for one in (state, before or state))
             card["fields"] += [self._field(name, now[name], old.get(name), known=True) for name in now]
-            card["progress"] = self._describe_progress(next(iter(self.processes.frames(instance, state)))[1])
+            card["progress"] = self._describe_progress(instance, state)
         return cards
 
-    def _describe_progress(self, frame: Any) -> str:
+    def _describe_progress(self, instance: Instance, state: Any) -> str:
         """Say in a word or two where a process is."""
+        if self.processes.lowering is None:
+            status = cast(Any, self.processes).status_of(instance, state)
+            if status.failure or status.has_crashed:
+                return "failed" if status.failure else "crashed"
+            return "running" if status.is_running else "ended" if status.has_started else "not started"
+        _, frame = next(iter(self.processes.frames(instance, state)))
         point = self.processes.awaits.get(type(frame))
         if point is None:
             return "failed" if self.processes.failure(frame) else "ended"
         return {"start": "not started", "reply": "awaits a reply"}.get(point.kind, "running")
 
     def _describe_process(self, instance: Instance, state: Any) -> dict[str, Any]:
+        if self.processes.lowering is None:  # the coroutines are run
+            own, *others = (
+                line.partition(f"{instance.name} ")[2]
+                for line in self.processes.whereabouts(state, [instance])
+            )
+            return {"process": Lane(own)} | {
+                f"task {n}": Lane(text) for n, text in enumerate(others, start=1)
+            }
         (_, main), *tasks = self.processes.frames(instance, state)
         places = {name: Lane(self.processes.status(frame)) for name, frame in (("process", main), *tasks)}
         return places | dict(self.processes.locals_of(main))

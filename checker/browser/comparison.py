@@ -23,14 +23,15 @@ MAX_DIFFERENCES = 12
 
 def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     """Return a simulator of `cls` with the same constants, unless their defaults are all that sets the two apart."""
-    other = Simulator(alike(simulator.model, cls))
+    is_tabulated = simulator.system.declaration.tabulation is not None
+    other = Simulator(alike(simulator.model, cls), is_tabulated)
     # A helper that only one of them has changes no step, unless an overriding method calls it.
     overrides = any(all(pair) for pair in list_differing_methods(simulator, other).values())
     if overrides or simulator.system.action_names != other.system.action_names:
         return other
     ours, theirs = (defaults_of(each) for each in (type(simulator.model), cls))
     kept = [name for name, value in theirs.items() if value not in (NOTHING, ours.get(name))]
-    return Simulator(alike(simulator.model, cls, kept))
+    return Simulator(alike(simulator.model, cls, kept), is_tabulated)
 
 
 def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) -> Model[Any]:
@@ -48,13 +49,20 @@ def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) ->
 
 def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulator) -> dict[str, Any]:
     """Replay the trace in the `other` model, and return the comparison as JSON."""
+    if other.system.declaration.tabulation is not None and game.system.declaration.tabulation is None:
+        raise CallError(
+            "explore/not-alike",
+            f"the processes of `{other.system.declaration.name}` cannot be lowered, so its steps have other names",
+            why=f"{other.system.declaration.tabulation.obstacles[0].what}.",
+            instead="Compare the two with `quorate diff`.",
+        )
     played = other.follow([moment.taken for moment in moments])
     parted = played.refused
     return {
         "name": other.system.declaration.name,
         "doc": other.system.declaration.doc,
         "steps": len(played.states) - 1,
-        "differs": _first_difference(moments, played),
+        "differs": _first_difference(game, moments, other, played),
         "parted": None if parted is None else _describe_refusal(moments, parted),
         "lights": build_indicators(other, played.states, stuck=False) if played.states else [],
         "broken": is_broken(type(other.model)),
@@ -81,13 +89,18 @@ def _describe_refusal(moments: Sequence[TraceState], parted: RefusedStep) -> dic
     return {"step": parted.step, "what": f"take the step “{where}{event.label}”", "why": parted.why}
 
 
-def _first_difference(moments: Sequence[TraceState], played: Execution) -> dict[str, Any] | None:
+def _first_difference(
+    game: Simulator, moments: Sequence[TraceState], other: Simulator, played: Execution
+) -> dict[str, Any] | None:
     """Return the first step after which the two models' states differ, with the differences."""
-    for index, (ours, other) in enumerate(zip(moments, played.states, strict=False)):
-        if type(ours.state) is not type(other.state):
+    for index, pair in enumerate(zip(moments, played.states, strict=False)):
+        ours, theirs = (moment.state for moment in pair)
+        if game.system.declaration.tabulation is not None:  # only the shared states are values
+            ours, theirs = game.system.processes.visible(ours), other.system.processes.visible(theirs)
+        if type(ours) is not type(theirs):
             return None  # states of different types cannot be compared
-        if ours.state != other.state:
-            differences = changes(ours.state, other.state)
+        if ours != theirs:
+            differences = changes(ours, theirs)
             lines = [
                 {
                     "where": change.path,

@@ -54,7 +54,7 @@ def find_divergence(
         return None
     pairs = list_differing_methods(own, other)
     calls: list[list[_Call]] = [[], []]
-    if step > 0:
+    if step > 0 and own.system.declaration.tabulation is None:  # a step from a table runs no code
         calls = [
             _record_calls(
                 simulator, trace[step - 1], states[step], {name: pair[side] for name, pair in pairs.items()}

@@ -87,7 +87,7 @@ class Explorer:
             self._simulators[chosen] = Simulator(
                 raise_capacity(instantiate(self.cls, chosen), list(map(name_in, chosen)))
             )
-        return self._simulators[chosen]
+        return self._simulators[chosen].for_steps(run.steps)
 
     def _merge_constants(self, run: LinkedTrace) -> tuple[str, ...]:
         """Return the constants set on the command line or in the link, as NAME=VALUE."""
@@ -128,7 +128,8 @@ class Explorer:
         if request.get("take") is not None:
             taken = parse_step(request["take"])
             steps = () if request.get("anew") else tuple(moment.taken for moment in played.states[: at + 1])
-            return self._build_response(run, game, game.follow((*steps, taken)), len(steps))
+            played = game.follow((*steps, taken))
+            return self._build_response(run, game, played, len(played.states) - 1)
         return self._build_response(run, game, played, at)
 
     @restart_if_outgrown
@@ -209,7 +210,12 @@ class Explorer:
         default = instantiate(self.cls, self._merge_constants(run))
         model = fit_capacity(game.model, default, played.states[at].state)
         self._hunt = BackgroundSearch(model, played.states[: at + 1], on_progress=self.on_progress)
-        self._hunt.start()
+        if game.system.declaration.tabulation is None:
+            self._hunt.start()
+        else:
+            self._hunt.run_here(game.system.declaration)
+            if not game.is_current():
+                return self.hunt(request)
         return self.hunted({})
 
     def hunted(self, request: Mapping[str, Any]) -> dict[str, Any]:

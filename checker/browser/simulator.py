@@ -7,7 +7,7 @@ take. A link is therefore never trusted: every step in it is checked.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Any
 
@@ -22,7 +22,7 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.witnesses import Enumerator
 from checker.explore.system import Arguments, State
-from checker.frontend.declarations import Action, declare, lift_caps
+from checker.frontend.declarations import Action, declare, declare_tabulated, lift_caps
 from checker.lang.errors import CallError
 from checker.lang.model import Model
 from checker.lang.types import MapType, SortType
@@ -31,6 +31,7 @@ from checker.lang.world import World
 from checker.result.codec import encode
 from checker.result.trace import Event, Lane
 from checker.result.why.named_steps import StepRefused, decode_arguments, find_action, take_step
+from checker.traces.tabulated import align_step, needs_tables
 
 MAX_INITIAL_STATES = 60
 """Maximum number of initial states offered per initial-state function."""
@@ -98,27 +99,38 @@ class Choice:
 
 @define(eq=False)
 class Simulator:
-    """Executes and caches the traces of one model."""
+    """Executes and caches the traces of one model. If it `is_tabulated`, even coroutines that can be lowered are run."""
 
     model: Model[Any]
+    is_tabulated: bool = False
     system: ReferenceSystem = field(init=False)
     drawing: Model[Any] = field(init=False)
     _initial_cache: dict[str, TraceState] = field(init=False, factory=dict)
     _cache_size: int = field(init=False, default=0)
+    _tabulated: Simulator | None = field(init=False, default=None)
 
     sorts: frozenset[type[Sort]] = field(init=False)
     """The sorts that are used as map keys in the state, such as `RM` in `Map[RM, Phase]`."""
 
     def __attrs_post_init__(self) -> None:
-        self.system = ReferenceSystem(lift_caps(declare(self.model)))
+        declaration = declare_tabulated(self.model) if self.is_tabulated else declare(self.model)
+        self.system = ReferenceSystem(lift_caps(declaration))
         self.drawing = self.system.declaration.drawing
         keys = [kind.key for _, kind in self.system.declaration.state.fields if isinstance(kind, MapType)]
         self.sorts = frozenset(key.cls for key in keys if isinstance(key, SortType))
 
     def is_current(self) -> bool:
         """True unless a guessed type has been widened, after which a new simulator is needed."""
-        adapter = self.system.declaration.adapter
-        return adapter is None or adapter.is_current()
+        source = self.system.declaration.adapter or self.system.declaration.tabulation
+        return source is None or source.is_current()
+
+    def for_steps(self, steps: Iterable[NamedStep]) -> Simulator:
+        """Return this simulator, or the one that runs the coroutines if the steps come from doing so."""
+        if not needs_tables(self.system.declaration, steps):
+            return self
+        if self._tabulated is None or not self._tabulated.is_current():
+            self._tabulated = Simulator(self.model, is_tabulated=True)
+        return self._tabulated
 
     # -- initial states --
 
@@ -164,6 +176,8 @@ class Simulator:
             if first is None:
                 self.system.validate_initial()  # raises the error that explains why there is no initial state
             return Execution(() if first is None else (first,))
+        if self.system.declaration.tabulation is not None:
+            steps = self._align(steps)
         moments: list[TraceState] = []
         if self._cache_size > MAX_CACHED_STATES:
             self._initial_cache, self._cache_size = {}, 0
@@ -181,6 +195,20 @@ class Simulator:
             moments.append(moment)
             cache = moment.successors
         return Execution(tuple(moments))
+
+    def _align(self, steps: Sequence[NamedStep]) -> Sequence[NamedStep]:
+        """Return the steps as the current tables name them, up to the first that they lack."""
+        try:
+            state, aligned = self._start(steps[0]).state, [steps[0]]
+        except StepRefused:
+            return steps
+        for number, (name, data) in enumerate(steps[1:], start=1):
+            if (moves := align_step(self.system, state, name, data)) is None:
+                return [*aligned, *steps[number:]]
+            for index, arguments in moves:
+                state = take_step(self.system, index, arguments, state)
+                aligned.append(encode_step(self.system.declaration.actions[index], arguments))
+        return aligned
 
     def take(self, before: TraceState, taken: NamedStep) -> TraceState:
         """Take one step; raise StepRefused if the model cannot take it."""

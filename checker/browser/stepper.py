@@ -31,8 +31,8 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
     """A widget for stepping through a model. `steps` is the trace so far, and can be stored and passed back in."""
 
     def __init__(self, model: Model[Any], steps: tuple[NamedStep, ...] = ()) -> None:
-        self.game = Simulator(model)
-        self.steps = steps or tuple(moment.taken for moment in self.game.follow(()).states)
+        self.game = Simulator(model).for_steps(steps)
+        self.steps = steps
         super().__init__()
         self._show()
 
@@ -49,8 +49,10 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
     @restart_if_outgrown
     def _show(self) -> None:
         if not self.game.is_current():
-            self.game = Simulator(self.game.model)
-        moments = self.game.follow(self.steps).states
+            self.game = Simulator(self.game.model, self.game.is_tabulated)
+        played = self.game.follow(self.steps)
+        moments = played.states
+        self.steps = self.steps if played.refused else tuple(moment.taken for moment in moments)
         run = trace_of(self.game.system.declaration, [moment.move for moment in moments], "behaviour")
         last = moments[-1]
         rows = "".join(

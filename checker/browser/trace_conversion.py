@@ -19,13 +19,19 @@ from checker.result.codec import decode_recorded, encode
 from checker.result.trace import Step, Trace
 from checker.result.why.named_steps import find_step
 from checker.traces.recorded import RecordedTrace, parse, read_trace
+from checker.traces.tabulated import find_start, list_steps, require_tabulated
 
 SUFFIX = ".run.json"
 
 
 def steps_of_file(game: Simulator, recorded: RecordedTrace) -> tuple[NamedStep, ...]:
     """Return the steps of a saved trace."""
-    kind = game.system.declaration.state
+    game = game.for_steps(list_steps(recorded))
+    declaration = game.system.declaration
+    if declaration.tabulation is not None:
+        require_tabulated(declaration, recorded)
+        return _find_tabulated_start(game, recorded), *list_steps(recorded)
+    kind = declaration.state
 
     def state(number: int) -> State:
         return decode_recorded(recorded.steps[number]["state"], kind, f"steps[{number}].state", bounded=False)
@@ -67,10 +73,10 @@ def steps_of_property(game: Simulator, model: Model[Any], name: str) -> tuple[Na
 def steps_of_trace(game: Simulator, trace: Trace) -> tuple[NamedStep, ...]:
     """Return the steps of a trace of this model, without any final stuttering."""
     first, *others = trace.steps
-    return (
-        _find_initial_step(game, first.state),
-        *(encode_trace_step(step) for step in others if step.action is not None),
-    )
+    steps = [encode_trace_step(step) for step in others if step.action is not None]
+    if (tables := getattr(first.state, "__quorate_tables__", None)) is not None:
+        return ("start", {"number": tables.initial().index(first.state)}), *steps
+    return _find_initial_step(game, first.state), *steps
 
 
 def encode_trace_step(step: Step) -> NamedStep:
@@ -83,12 +89,24 @@ def _find_initial_step(game: Simulator, state: State) -> NamedStep:
     """Return the initial-state function and the arguments that produce `state`."""
     step = next((moment.taken for moment in game.starts(None) if moment.state == state), None)
     if step is None:
-        raise CallError(
-            "explore/no-beginning",
-            "the first state of the trace is not an initial state of this spec",
-            instead="`quorate replay` shows the differences.",
-        )
+        raise _no_beginning_error()
     return step
+
+
+def _find_tabulated_start(game: Simulator, recorded: RecordedTrace) -> NamedStep:
+    starts = list(game.starts(None))
+    index = find_start(game.system.declaration, [start.state for start in starts], recorded)
+    if index is None:
+        raise _no_beginning_error()
+    return starts[index].taken
+
+
+def _no_beginning_error() -> CallError:
+    return CallError(
+        "explore/no-beginning",
+        "the first state of the trace is not an initial state of this spec",
+        instead="`quorate replay` shows the differences.",
+    )
 
 
 def _infer_step(game: Simulator, before: State, after: State, number: int) -> NamedStep:

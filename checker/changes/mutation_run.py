@@ -29,6 +29,7 @@ from checker.changes.survival import (
     refuted,
 )
 from checker.changes.survival import tried as as_tried
+from checker.checking.lowered_only import require_lowered
 from checker.checking.selection import select
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.frontend.declarations import declare
@@ -104,6 +105,8 @@ def mutate(
     start = time.monotonic()
     request = _with_pinned_constants(request)
     cls = find(request.spec)
+    if any(role.kind == "process" for _, role in marked_methods(cls).values()):
+        require_lowered(instantiate(cls, request.constants), "Mutation testing")
 
     def should_stop() -> bool:
         return request.budget.is_over or (stopped is not None and stopped())

@@ -19,6 +19,8 @@ from checker.checking.verdicts import build_result
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import Meter
 from checker.explore.options import CheckOptions
+from checker.frontend.declarations import declare_tabulated
+from checker.lang.errors import Problem
 from checker.lang.model import Model, identify
 from checker.result.result import Result
 from checker.temporal.refinement.check import RefinementCheck, refining
@@ -34,10 +36,16 @@ class RandomBehaviours:
     warnings: tuple[Diagnostic, ...]
 
     @classmethod
-    def of(cls, model: Model[Any], options: CheckOptions, meter: Meter | None = None) -> RandomBehaviours:
+    def of(
+        cls,
+        model: Model[Any],
+        options: CheckOptions,
+        meter: Meter | None = None,
+        obstacles: tuple[Problem, ...] = (),
+    ) -> RandomBehaviours:
         """Prepare a simulation. Raises SpecError for an error in the spec and CallError for invalid arguments."""
         meter = meter or options.start_meter()
-        declaration = declare_for(model, options)
+        declaration = declare_tabulated(model, obstacles) if obstacles else declare_for(model, options)
         warnings = lint_warnings(declaration)
         chosen = only_safety(
             select(declaration, options.properties, options.deadlock, lemmas=options.lemmas),

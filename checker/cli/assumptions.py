@@ -40,7 +40,7 @@ def run(
     properties: tuple[str, ...],
     max_states: int,
     timeout: float | None,
-    engine: Literal["auto", "python", "native"],
+    engine: Literal["auto", "python", "native", "tables"],
     workers: int | None,
     ray: str | None,
     form: str,

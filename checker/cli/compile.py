@@ -44,18 +44,18 @@ def run(
     no_symmetry: bool,
 ) -> None:
     """Compile as `quorate check` does, and print the result. Unlike a check, the IR also includes the lemmas."""
+    from checker.checking.lowered_only import require_lowered
     from checker.cli.output import Destination
     from checker.compiler.compile_model import compile_model
     from checker.compiler.ir.passes.pipeline import optimise
     from checker.compiler.ir.printer import format_program
-    from checker.frontend.declarations import declare
     from checker.frontend.lowering.lowered import lowering_of
     from checker.library.constants import instantiate
     from checker.library.discovery import find
 
     if plain and what != "ir":
         raise click.UsageError("--plain requires --show ir")
-    declaration = declare(instantiate(find(spec), constants))
+    declaration = require_lowered(instantiate(find(spec), constants), "The compiler")
     if what == "python":
         if (lowering := lowering_of(declaration.model)) is None:
             raise click.UsageError(

@@ -126,7 +126,7 @@ def _write_site(spec: str | None, folder: Path, pyodide: Path | None, includes: 
 
 def _find_initial_link(explorer: Explorer, trace_file: str | None, name: str | None) -> str:
     """Return the link to the trace that --load-trace or --property selects, or "" for none."""
-    from checker.cli.replay import read_trace_file
+    from checker.traces.trace_files import read_trace_file
 
     if trace_file is not None:
         return explorer.link_of_file(read_trace_file(trace_file, name))

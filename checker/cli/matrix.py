@@ -49,7 +49,7 @@ def run(
     properties: tuple[str, ...],
     max_states: int,
     timeout: float | None,
-    engine: Literal["auto", "python", "native"],
+    engine: Literal["auto", "python", "native", "tables"],
     workers: int | None,
     strict: bool,
     strict_bounds: bool,

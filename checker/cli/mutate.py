@@ -79,7 +79,7 @@ def run(
     baseline: str | None,
     times: int,
     timeout: float | None,
-    engine: Literal["auto", "python", "native"],
+    engine: Literal["auto", "python", "native", "tables"],
     jobs: int | None,
     ray: str | None,
     form: str,

@@ -12,7 +12,6 @@ from checker.cli.streams import Command, reports
 if TYPE_CHECKING:
     from checker.frontend.declarations import Declaration
     from checker.result.trace import Trace
-    from checker.traces.recorded import RecordedTrace
     from checker.traces.replay import Replay
 
 
@@ -58,11 +57,12 @@ def run(
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable, write_file
     from checker.cli.streams import wants_colour, width_of
-    from checker.frontend.declarations import declare, lift_caps
+    from checker.frontend.declarations import declare
     from checker.library.constants import instantiate_recorded
     from checker.library.discovery import find
     from checker.report.replay import render
     from checker.traces.replay import replay
+    from checker.traces.trace_files import read_trace_file
 
     if output is not None:
         if form == "text":
@@ -71,9 +71,9 @@ def run(
     cls = find(spec)
     recorded = read_trace_file(trace, name)
     model = instantiate_recorded(cls, recorded.constants, constants)
-    declaration = declare(model)
-    result = replay(declaration, recorded)
-    declaration = lift_caps(declaration)  # the replay may have widened a guess
+    result = replay(declare(model), recorded)
+    declaration = result.declaration
+    assert declaration is not None
     shown = (
         _build_trace(declaration, result, recorded.property)
         if show and form == "text" and result.behaviour
@@ -121,49 +121,3 @@ def _draw_diagram(declaration: Declaration, result: Replay, name: str | None, fo
     title = identify(type(declaration.model)) + (f": {name}" if name else "")
     diagram = Run(title, _build_trace(declaration, result, name))
     return mermaid(diagram) if form == "mermaid" else picture(diagram)
-
-
-def read_trace_file(file: str, name: str | None) -> RecordedTrace:
-    """Read a saved trace. If the file holds a whole result, `name` selects the property whose trace is read."""
-    from checker.files.limits import OverLimit
-    from checker.files.text import read_text
-    from checker.lang.errors import CallError, Location
-    from checker.library.discovery import on_command_line
-    from checker.traces.log_values import with_location
-    from checker.traces.recorded import parse, read_trace
-
-    instead = "Give a file that `quorate check --save-trace FILE.json` wrote."
-    try:
-        text = read_text(file, "replay/no-file", instead)
-    except CallError as error:
-        raise with_location(error, on_command_line(file)) from error
-    try:
-        data = parse(text)
-    except OverLimit as error:
-        raise CallError(
-            "replay/not-json", f"the file `{file}` exceeds a limit: {error}", instead=instead
-        ) from error
-    except ValueError as error:
-        raise CallError(
-            "replay/not-json",
-            f"the file `{file}` is not JSON: {getattr(error, 'msg', error)}",
-            why=_describe_invalid_json(text, error),
-            instead=instead,
-            at=Location(file, getattr(error, "lineno", 1), getattr(error, "colno", 1)),
-        ) from error
-    return read_trace(data, name)
-
-
-def _describe_invalid_json(text: str, error: Exception) -> str:
-    """Describe what a file that is not valid JSON appears to contain; "" if that is unclear."""
-    from checker.files.kinds import describe_json, describe_text
-    from checker.traces.recorded import parse
-
-    if text.lstrip()[:1] not in ("{", "["):
-        return f"It looks like {describe_text(text)}."
-    position = getattr(error, "pos", 0)
-    if position >= len(text.rstrip()):
-        return "The text ends there, so the file is truncated."
-    if getattr(error, "msg", "") == "Extra data":
-        return f"It begins with {describe_json(parse(text[:position]))}, followed by extra data."
-    return ""

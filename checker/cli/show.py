@@ -108,22 +108,39 @@ def write_graph(declaration: Declaration, file: str, max_states: int | None) -> 
 
 def build_sections(declaration: Declaration) -> list[Section]:
     """Group a model's declarations into sections, omitting empty ones."""
-    from checker.display.process_view import ProcessView
+    from checker.changes.written import as_written
+    from checker.display.process_view import ProcessView, format_place
     from checker.display.show import show
     from checker.frontend.declarations import describe
+    from checker.frontend.marks import marked_methods
     from checker.lang.claims import find_claims, format_claim
     from checker.report.text import Section
 
     view = ProcessView(declaration)
     actions = [action for action in declaration.actions if action.name not in view.steps]
     steps = [(view.names_of(a.name)[0], a.name) for a in declaration.actions if a.name in view.steps]
+    fields, initial = view.state_type.fields, [(_format_signature(a), a.doc) for a in declaration.initial]
+    final, run = declaration.final, {}
+    if declaration.tabulation is not None:
+        written = as_written(declaration)
+        fields, actions, final = written.state.fields, list(written.actions), written.final
+        marked = marked_methods(type(declaration.model))
+        initial = [(name, "") for name, (_, role) in marked.items() if role.kind == "initial"]
+        run = {
+            "processes, run as they are": [(instance.name, "") for instance in view.instances],
+            "not lowered to actions": [
+                (format_place(each.at) if each.at else "", each.what)
+                for each in declaration.tabulation.obstacles
+            ],
+        }
+    temporal = "temporal or refinement, not checked" if run else "temporal, in every fair behaviour"
     rows = {
         "constants": [(f"{c.name} = {show(c.value)}", describe(c.type)) for c in declaration.constants],
         "also claims to hold with": [
             (format_claim(claim), "") for claim in find_claims(type(declaration.model))[1]
         ],
-        f"state: {declaration.state}": [(name, _format_type(kind)) for name, kind in view.state_type.fields],
-        "initial states": [(_format_signature(a), a.doc) for a in declaration.initial],
+        f"state: {declaration.state}": [(name, _format_type(kind)) for name, kind in fields],
+        "initial states": initial,
         "actions": [(_format_signature(a), a.doc) for a in actions],
         **{
             f"process {process.name}{f'({process.identity})' if process.identity else ''}": list(
@@ -133,13 +150,14 @@ def build_sections(declaration: Declaration) -> list[Section]:
             )
             for process in (view.lowering.processes if view.lowering else ())
         },
+        **run,
         "always": [(p.name, p.doc) for p in declaration.properties if p.kind == "always"],
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
         "sometimes": [(p.name, p.doc) for p in declaration.properties if p.kind == "sometimes"],
-        "temporal, in every fair behaviour": [(_format_signature(p), p.doc) for p in declaration.temporal],
+        temporal: [(_format_signature(p), p.doc) for p in declaration.temporal],
         "fair behaviours": _list_fairness(declaration),
         "lemmas": [(p.name, p.doc) for p in declaration.lemmas],
-        "may end where": [(p.name, p.doc) for p in declaration.final],
+        "may end where": [(p.name, p.doc) for p in final],
         "explored within": [(p.name, p.doc) for p in declaration.boundary],
         "refines": [(_format_refinement(r), r.doc) for r in declaration.refinements],
     }

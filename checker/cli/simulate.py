@@ -80,7 +80,7 @@ def run(
     timeout: float | None,
     memory: float | None,
     deadlock: bool,
-    engine: Literal["auto", "python", "native"],
+    engine: Literal["auto", "python", "native", "tables"],
     workers: int | None,
     ray: str | None,
     show: bool,
@@ -95,6 +95,7 @@ def run(
     from checker.api import simulate
     from checker.cli.output import Destination
     from checker.cli.watch import watching
+    from checker.lang.guesses import restart_if_outgrown
     from checker.library.constants import instantiate
     from checker.library.discovery import find
 
@@ -125,14 +126,16 @@ def run(
             lemmas=lemmas,
             timeout_s=timeout,
             memory_gib=memory,
-            engine="python" if show else engine,
+            engine="python" if show and engine != "tables" else engine,
             workers=workers,
             deadlock=deadlock,
             progress=watch.sink,
             stopped=watch.stopped,
         )
     if show:
-        return _write_with_behaviour(destination, result, first_behaviour(model, depth, seed), seed)
+        draw = restart_if_outgrown(first_behaviour)
+        behaviour = draw(model, depth, seed, is_tabulated=result.engine == "tables")
+        return _write_with_behaviour(destination, result, behaviour, seed)
     return destination.write(result)
 
 
@@ -144,7 +147,7 @@ def _reject_conflicts(
         raise click.UsageError("--show requires a text report on standard output, or --format mermaid or svg")
     if show and engine == "native":
         raise click.UsageError("--show needs the reference engine: omit --engine native")
-    if ray is not None and (show or workers is not None or engine == "python"):
+    if ray is not None and (show or workers is not None or engine in ("python", "tables")):
         raise click.UsageError(
             "--ray uses native code on all processors of the cluster: omit --show, --workers and --engine python"
         )
@@ -188,16 +191,16 @@ def _draw(trace: Trace, title: str, form: str, output: str | None) -> None:
         write_file(output, drawing)
 
 
-def first_behaviour(model: Model[Any], depth: int, seed: int) -> Trace:
+def first_behaviour(model: Model[Any], depth: int, seed: int, *, is_tabulated: bool = False) -> Trace:
     """Return the first random behaviour of a seed, without checking any property."""
     from checker.checking.verdicts import trace_of
     from checker.explore.budget import Budget, Meter
     from checker.explore.reference.system import ReferenceSystem
     from checker.explore.search import Checks
     from checker.explore.simulate import Simulation
-    from checker.frontend.declarations import declare
+    from checker.frontend.declarations import declare, declare_tabulated
 
-    declaration = declare(model)
+    declaration = declare_tabulated(model) if is_tabulated else declare(model)
     system = ReferenceSystem(declaration)
     walk = Simulation(system, Checks(deadlock=False), Meter(Budget()), 1, depth, seed).run()
     return trace_of(declaration, walk.last, "behaviour")

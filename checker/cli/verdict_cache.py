@@ -116,9 +116,13 @@ class VerdictCache:
 
 
 def is_reproducible(result: Result) -> bool:
-    """True if a result is reproducible: no budget ran out, and the native engine was available if needed."""
+    """True if a result is reproducible: no budget ran out, and the native engine was available if needed.
+
+    Coroutines that are run may use any package or a real server, and so their results never count as reproducible.
+    """
     return (
         result.exit_code in (0, 1)
+        and result.engine != "tables"
         and result.stopped is None
         and result.not_native is None
         and not any(attempt.outcome == "sampled" and attempt.said for attempt in result.larger_bounds)

@@ -25,7 +25,18 @@ def render(replay: Replay, shown: Trace | None = None, *, width: int = 100, colo
         lines += [line()] * bool(lines) + [*trace_lines(shown, width, brief=True)]
     if shown is not None or replay.divergence is not None:
         lines.append(line())
+    lines += _format_reproduction(replay, width)
     return render_escaped([*lines, _format_verdict(replay)], width=width, colour=colour)
+
+
+def _format_reproduction(replay: Replay, width: int) -> list[Line]:
+    """Say whether real code still has the bug. Only its steps were compared, so the verdict does not tell."""
+    if replay.reproduced is None or replay.declaration is None or replay.declaration.tabulation is None:
+        return []
+    text = f"the violation of `{replay.name}` is reproduced"
+    if not replay.reproduced:
+        text = f"the violation of `{replay.name}` is not reproduced by this schedule; `quorate check` tries all others"
+    return wrapped(text, width, 0, "bold")
 
 
 def _format_verdict(replay: Replay) -> Line:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from itertools import pairwise
-from math import isinf
+from math import inf, isinf
 from typing import Any
 
 from attrs import evolve, frozen
@@ -76,11 +76,13 @@ def summarise_unfinished(
 ) -> Unfinished:
     """Summarise a search that ran out of budget. `symmetry` and `temporal` say whether it used those features."""
     depth = exploration.complete_depth
-    sorts = () if symmetry else exchangeable_sorts(declaration)
+    sorts = () if symmetry or declaration.tabulation else exchangeable_sorts(declaration)
     levels, cheaper = exploration.levels[:depth], cheaper_constants(declaration)
     if exploration.counts_boxes:
         cheaper = tuple(constant for constant in cheaper if constant.name != "max_in_flight")
-    return Unfinished(depth, levels, cheaper, sorts, temporal, exploration.saved_in)
+    return Unfinished(
+        depth, levels, cheaper, sorts, temporal and not declaration.tabulation, exploration.saved_in
+    )
 
 
 def exchangeable_sorts(declaration: Declaration) -> tuple[str, ...]:
@@ -95,7 +97,7 @@ def cheaper_constants(declaration: Declaration) -> tuple[Cheaper, ...]:
 
     Constants that would become 0 come last, because that often removes all interesting behaviour.
     """
-    original = magnitude(declaration.state)
+    original = inf if declaration.tabulation else magnitude(declaration.state)
     suggestions = []
     for constant in declaration.constants:
         if isinstance(constant.value, bool) or not isinstance(constant.value, int):
@@ -112,6 +114,7 @@ def _magnitude_with(model: Any, constant: str, value: int) -> float | None:
     the value.
     """
     try:
-        return magnitude(declare(evolve(model, **{constant: value})).state)
+        declaration = declare(evolve(model, **{constant: value}))
+        return inf if declaration.tabulation else magnitude(declaration.state)
     except Exception:  # a model may reject a constant with any exception
         return None

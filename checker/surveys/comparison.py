@@ -46,7 +46,7 @@ def compare(
         if stopped is not None and stopped():
             return evolve(row, cells=tuple(map(undecided, selected or available)), stopped=INTERRUPTED)
         try:
-            result = budget.check(declaration, selected, progress, stopped)
+            result = budget.check(declaration.model, selected, progress, stopped)
         except SpecError as error:
             return evolve(row, error=f"{error.problem.code}: {error.problem.what}")
         return evolve(

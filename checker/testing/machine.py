@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import Any, ClassVar
 
-from hypothesis import event
+from hypothesis import assume, event
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, precondition, rule
 
@@ -63,6 +63,8 @@ class SpecMachine(RuleBasedStateMachine):
         super().__init__()
         self._enabled: Successors = {}
         self._outside = False
+        self._first = 0
+        self._steps: list[tuple[int, Arguments]] = []
 
     # -- preconditions and choices --
 
@@ -98,6 +100,10 @@ class SpecMachine(RuleBasedStateMachine):
         """Take a step, and check the step properties and the new state."""
         before = self.current
         self.calls = (*self.calls, self.system.describe(action, arguments))
+        self._steps.append((action, arguments))
+        if self.declaration.tabulation is not None:
+            self._follow_steps()
+            return
         after = self._enabled[action][arguments]
         for predicate in self.checks.steps:
             self._assert_holds(predicate, before, after)
@@ -120,6 +126,25 @@ class SpecMachine(RuleBasedStateMachine):
             self._check_and_expand(state if is_same else self.declaration.freeze(entered.thaw(state)))
 
         attempt()
+
+    def begin_tabulated(self, number: int) -> None:
+        """Start in the initial state with this index."""
+        self._first = number
+        self._follow_steps()
+
+    @restart_if_outgrown
+    def _follow_steps(self) -> None:
+        """Check the last step and state of a tabulated model. No state survives new tables, but the steps do."""
+        self._update_types()
+        before, state = None, [*self.system.initial()][self._first]
+        self.calls = self.calls or (f"start in {show(self.system.processes.visible(state))}",)
+        for action, arguments in self._steps:
+            before, state = state, self.system.apply(action, state, arguments)
+            assume(state is not None)  # new tables may have other steps
+        self.current = state
+        for predicate in self.checks.steps if self._steps else ():
+            self._assert_holds(predicate, before, state)
+        self._check_and_expand(state)
 
     @classmethod
     def _update_types(cls) -> None:
@@ -213,11 +238,23 @@ def state_machine(
 
 def _initial_choices(system: ReferenceSystem) -> list[Choice]:
     """Return the initial states as Python values, which stay valid when a guessed type is widened."""
+    if system.declaration.tabulation is not None:
+        return _list_tabulated_starts(system.declaration)
     thaw, visible = system.declaration.thaw, system.processes.visible
     return [Choice(thaw(state), f"start({show(visible(state))})") for state in system.initial()]
 
 
+@restart_if_outgrown
+def _list_tabulated_starts(declaration: Declaration) -> list[Choice]:
+    system = ReferenceSystem(redeclare(declaration))
+    states = map(system.processes.visible, system.initial())
+    return [Choice(number, f"start({show(state)})") for number, state in enumerate(states)]
+
+
 def _start(self: SpecMachine, choice: Choice) -> None:
+    if self.declaration.tabulation is not None:
+        self.begin_tabulated(choice.value)
+        return
     self._update_types()
     self.begin(self.declaration.freeze(choice.value))
 

@@ -21,8 +21,9 @@ import attrs
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
+from checker.checking.lowered_only import require_lowered
 from checker.display.process_view import ProcessView
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.guesses import Observed
@@ -72,7 +73,7 @@ def values(model: Model[Any] | Declaration | Resolver, annotation: Any) -> Value
     except SpecError:
         if isinstance(model, Resolver) or not (isinstance(annotation, type) and is_record_class(annotation)):
             raise
-        declaration = declare(model)  # this guesses the bounds that the fields leave out
+        declaration = require_lowered(model, "Guessing the bounds of a field")
         kind = resolver(declaration.model).resolve(annotation, place, seen=Observed())
         kind = ProcessView(declaration).state_type if kind == declaration.state else kind
     return strategy(kind).map(lambda value: thaw(kind, value)) if is_plain(kind) else strategy(kind)

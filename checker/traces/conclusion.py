@@ -16,11 +16,13 @@ from checker.explore.reference.hangs import (
 )
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
+from checker.explore.system import Predicate, State
 from checker.frontend.declarations import Declaration
 from checker.temporal.recorded_lasso import describe_lasso_verdict
 from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.fairness import as_temporal
 from checker.temporal.refinement.mapping import Mapping
+from checker.traces.tabulated import hangs_in
 
 
 def conclusion(
@@ -49,10 +51,7 @@ def _evaluate_at_end(
     """Describe the value of a state property in the last state, or of a step property on the last step."""
     last = behaviour[-1].state
     if name == DEADLOCK:
-        stuck = is_deadlock(system, last) or (
-            may_hide_deadlock(declaration)
-            and HangDetector(system).classify(last) in (Activity.DEADLOCKED, Activity.RETRYING)
-        )
+        stuck = _is_stuck(system, last)
         return (f"the last state is {'a deadlock' if stuck else 'not a deadlock in this spec'}",)
     properties = (*declaration.properties, *declaration.lemmas)
     prop = next((prop for prop in properties if prop.name == name), None)
@@ -63,12 +62,49 @@ def _evaluate_at_end(
         if len(behaviour) < 2:
             return ()
         return (f"`{name}` is {_format_bool(predicate.holds(behaviour[-2].state, last))} for the last step",)
+    return (f"`{name}` is {_format_bool(_holds_at_end(system, predicate, last))} in the last state",)
+
+
+def is_violated(declaration: Declaration, behaviour: Sequence[Move], name: str | None) -> bool | None:
+    """True if a behaviour violates a safety property at any point. None if the model has none of that name."""
+    system, states = ReferenceSystem(declaration), [move.state for move in behaviour]
+    if name == DEADLOCK:
+        return bool(states) and system.fault(states[-1], None) is None and _is_stuck(system, states[-1])
+    prop = next((prop for prop in (*declaration.properties, *declaration.lemmas) if prop.name == name), None)
+    if prop is None or prop.kind == "sometimes":
+        return None
+    (predicate,) = system.predicates([prop.name])
+    if prop.kind == "step":
+        return not all(
+            before == after or predicate.holds(before, after) for before, after in pairwise(states)
+        )
+    return bool(states) and not (
+        all(map(predicate.holds, states[:-1])) and _holds_at_end(system, predicate, states[-1])
+    )
+
+
+def _is_stuck(system: ReferenceSystem, state: State) -> bool:
+    if is_deadlock(system, state):
+        return True
+    if system.declaration.tabulation is not None:
+        return hangs_in(system.declaration, state, DEADLOCK)
+    stuck = (Activity.DEADLOCKED, Activity.RETRYING)
+    return may_hide_deadlock(system.declaration) and HangDetector(system).classify(state) in stuck
+
+
+def _holds_at_end(system: ReferenceSystem, predicate: Predicate, state: State) -> bool:
+    """Evaluate a property in a state. If daemons only poll there, the processes count as ended."""
+    declaration, name = system.declaration, predicate.name
+    if (tabulation := declaration.tabulation) is not None:
+        return predicate.holds(state) and not (
+            name in tabulation.at_end and hangs_in(declaration, state, name)
+        )
     if (
         list_hidden_properties(declaration, [name])
-        and HangDetector(system, daemons=True).classify(last) in POLLING
+        and HangDetector(system, daemons=True).classify(state) in POLLING
     ):
-        last = system.processes.end_daemons(last)
-    return (f"`{name}` is {_format_bool(predicate.holds(last))} in the last state",)
+        state = system.processes.end_daemons(state)
+    return predicate.holds(state)
 
 
 def _evaluate_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> str:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from itertools import pairwise
 from typing import Any
 
-from attrs import frozen
+from attrs import field, frozen
 
 from checker.display.changes import Change, changes
 from checker.explore.exploration import Move
@@ -18,11 +18,10 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Declaration, declare_tabulated, lift_caps
-from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import CallError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_guessed
-from checker.result.codec import decode_recorded, encode, require_in_bounds
+from checker.result.codec import decode_recorded, require_in_bounds
 from checker.result.why.named_steps import (
     StepRefused,
     decode_arguments,
@@ -31,7 +30,7 @@ from checker.result.why.named_steps import (
     find_step,
     take_step,
 )
-from checker.traces.conclusion import conclusion
+from checker.traces.conclusion import conclusion, is_violated
 from checker.traces.migration import migrate
 from checker.traces.partial_values import PartialText
 from checker.traces.recorded import RESULT_SCHEMA as RESULT_SCHEMA
@@ -39,6 +38,15 @@ from checker.traces.recorded import RUN_SCHEMA as RUN_SCHEMA
 from checker.traces.recorded import TRACE_SCHEMA as TRACE_SCHEMA
 from checker.traces.recorded import RecordedTrace as RecordedTrace
 from checker.traces.recorded import read_trace as read_trace
+from checker.traces.tabulated import (
+    MAX_ADDED_STEPS,
+    RUNS_ON,
+    align_step,
+    find_start,
+    list_steps,
+    needs_tables,
+    require_tabulated,
+)
 
 
 @frozen
@@ -63,6 +71,9 @@ class Replay:
     trace's property at its end.
 
     For a lasso, `loop` is the index at which the loop starts, and `round` describes the loop's steps.
+
+    `reproduced` says whether the replayed part violates the safety property `name`, and is None for any other
+    trace. The states of `behaviour` are those of `declaration`.
     """
 
     model: str
@@ -73,6 +84,9 @@ class Replay:
     loop: int | None = None
     round: tuple[str, ...] = ()
     behaviour: tuple[Move, ...] = ()
+    name: str | None = None
+    reproduced: bool | None = None
+    declaration: Declaration | None = field(default=None, eq=False, repr=False)
 
     def __bool__(self) -> bool:
         return self.divergence is None
@@ -85,18 +99,12 @@ class Replay:
 @restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
-    is_tabulated = any("step" in step.get("arguments", ()) for step in recorded.steps[1:])
-    if is_tabulated and lowering_of(declaration.model) is not None and not _has_step_parameter(declaration):
+    if needs_tables(declaration, list_steps(recorded)):
         declaration = declare_tabulated(declaration.model)
     declaration = lift_caps(declaration)
     if declaration.tabulation is not None:
         return _Replayer(declaration, recorded).run_tabulated()
     return _Replayer(declaration, migrate(declaration, recorded)).run()
-
-
-def _has_step_parameter(declaration: Declaration) -> bool:
-    """True if an action has the parameter by which the steps of tabulated processes are recognised."""
-    return any(parameter.name == "step" for action in declaration.actions for parameter in action.parameters)
 
 
 class _Replayer:
@@ -129,20 +137,33 @@ class _Replayer:
 
     def run_tabulated(self) -> Replay:
         """Follow the steps alone. Another version of the code may store other values, and still have the bug."""
-        first, *steps = self.recorded.steps
+        require_tabulated(self.declaration, self.recorded)
         initial = list(self.system.initial())
-        fitting = [state for state in initial if encode(state, self.declaration.state) == first.get("state")]
-        if len(initial) > 1 and not fitting:
+        if (start := find_start(self.declaration, initial, self.recorded)) is None:
             return self._finish(Divergence(0, "the recorded state is not an initial state"))
-        self.behaviour.append(Move((fitting or initial)[0]))
-        for number, step in enumerate(steps, start=1):
-            if step["action"] is None:
-                return self._finish(
-                    Divergence(number, "the step has no action, and its state has no processes")
-                )
-            if (divergence := self._replay_step(number, step, None)) is not None:
-                return self._finish(divergence)
+        self.behaviour.append(Move(initial[start]))
+        has_whole_turns = all(data.get("step") != RUNS_ON for _, data in list_steps(self.recorded))
+        for number, step in enumerate(self.recorded.steps[1:], start=1):
+            moves = align_step(
+                self.system, self.behaviour[-1].state, step["action"], step.get("arguments", {})
+            )
+            if moves is None:
+                return self._finish(self._replay_step(number, step, None))
+            for index, arguments in moves:
+                if (divergence := self._take(number, index, arguments, None)) is not None:
+                    return self._finish(divergence)
+            if has_whole_turns and moves:
+                self._finish_turn(*moves[-1])
         return self._finish(None)
+
+    def _finish_turn(self, index: int, arguments: Arguments) -> None:
+        """Let the process of a step run on until it waits."""
+        step = index, (*arguments[:-1], RUNS_ON)
+        for _ in range(MAX_ADDED_STEPS):
+            successors = self.system.successors(self.behaviour[-1].state)
+            self.behaviour += [
+                Move(after, index, own) for action, own, after in successors if (action, own) == step
+            ]
 
     def _widen_guesses(self, step: Mapping[str, Any]) -> None:
         """Raise Outgrown unless the types hold whatever the spec can do in a step. Only then can it be decoded."""
@@ -155,10 +176,13 @@ class _Replayer:
                     self.system.fault(after, before)
 
     def _finish(self, divergence: Divergence | None) -> Replay:
+        steps, followed = len(self.recorded.steps) - 1, len(self.behaviour) - 1
+        if self.declaration.tabulation is not None:  # steps may have been added or dropped
+            followed = steps if divergence is None else divergence.step - 1
         return Replay(
             self.declaration.name,
-            len(self.recorded.steps) - 1,
-            max(len(self.behaviour) - 1, 0),
+            steps,
+            max(followed, 0),
             divergence,
             ()
             if divergence
@@ -166,6 +190,9 @@ class _Replayer:
             self.loop,
             () if divergence else self._describe_loop(),
             tuple(self.behaviour),
+            self.recorded.property,
+            is_violated(self.declaration, self.behaviour, self.recorded.property),
+            self.declaration,
         )
 
     def _match_initial(self, state: State | None) -> Divergence | None:
@@ -196,8 +223,6 @@ class _Replayer:
             index = find_action(self.declaration, str(name))
             action = self.declaration.actions[index]
             arguments = decode_arguments(action, step.get("arguments", {}), f"steps[{number}].arguments.")
-            if (tabulation := self.declaration.tabulation) is not None:
-                arguments = tabulation.match_arguments(self.behaviour[-1].state, index, arguments)
             return self._take(number, index, arguments, state)
         except StepRefused as refusal:
             available = describe_enabled_steps(self.system, self.behaviour[-1].state)

@@ -11,12 +11,13 @@ from typing import Any
 
 from attrs import evolve, frozen
 
+from checker.checking.lowered_only import require_lowered
 from checker.checking.verdicts import trace_of
 from checker.explore.budget import Meter
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import Watchdog
 from checker.explore.system import OutOfBudget
-from checker.frontend.declarations import Declaration, declare, lift_caps
+from checker.frontend.declarations import Declaration, lift_caps
 from checker.lang.errors import CallError, suggestion
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
@@ -102,7 +103,7 @@ def _check_format(log: Log) -> None:
 def _validate(request: ValidationRequest) -> Validation:
     spec = request.spec
     model = spec if isinstance(spec, Model) else instantiate_from_logs(spec, request.logs, request.constants)
-    declaration = lift_caps(declare(model))
+    declaration = lift_caps(require_lowered(model, "Validating a log"))
     if request.final and not declaration.final:
         raise CallError(
             "call/no-final-state",

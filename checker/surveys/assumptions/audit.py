@@ -6,8 +6,8 @@ from collections.abc import Callable, Iterable, Sequence
 from itertools import takewhile
 from typing import Any
 
+from checker.checking.selection import names_of
 from checker.explore.budget import INTERRUPTED, ProgressSink
-from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, identify
 from checker.result.assumptions import AssumptionKind, Audit, WithoutOne
@@ -40,8 +40,7 @@ def audit(
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     budget = limits or Limits()
-    declaration = declare(model)
-    first = budget.check(declaration, properties, progress, stopped)
+    first = budget.check(model, properties, progress, stopped)
     selected = [
         prop
         for prop in first.properties
@@ -80,7 +79,12 @@ def check_without(
     """Check the named properties with one assumption dropped."""
     label = (assumption.kind, assumption.name, assumption.without)
     try:
-        return _build_row(label, names, limits.check(assumption.declaration, names, progress, stopped))
+        declaration = assumption.declaration
+        subject = (
+            declaration.model if assumption.kind == "constant" else declaration
+        )  # a model may change engines
+        known = [name for name in names if name in names_of(declaration)]
+        return _build_row(label, names, limits.check(subject, known, progress, stopped))
     except SpecError as error:
         return _undecided_row(assumption, names, error=f"{error.problem.code}: {error.problem.what}")
 
@@ -88,9 +92,10 @@ def check_without(
 def _build_row(
     label: tuple[AssumptionKind | None, str, str], names: Sequence[str], result: Result
 ) -> WithoutOne:
+    checked = {prop.name: prop for prop in result.properties}
     return WithoutOne(
         *label,
-        tuple(cell_of(result[name]) for name in names),
+        tuple(cell_of(checked[name]) if name in checked else undecided(name) for name in names),
         None if result.states is None else result.states.distinct,
         result.stopped,
         warnings=result.warnings,

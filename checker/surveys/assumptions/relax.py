@@ -69,7 +69,7 @@ def assumptions_of(model: Model[Any]) -> list[Assumption]:
         *_constants(model, declaration),
         *_fairness_of_actions(declaration),
         *_fairness_of_methods(declaration),
-        *_premises(model, declaration),
+        *(() if declaration.tabulation else _premises(model, declaration)),  # liveness is not checked
         *_durable(model, declaration),
     ]
     names: set[str] = set()

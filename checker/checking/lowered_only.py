@@ -1,0 +1,22 @@
+"""The refusal of a tool that analyses actions, for a model whose processes cannot be lowered."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from checker.frontend.declarations import Declaration, declare_lowered, has_processes
+from checker.frontend.processes import is_lowering_obstacle
+from checker.lang.errors import SpecError
+from checker.lang.model import Model
+
+
+def require_lowered(model: Model[Any], tool: str) -> Declaration:
+    """Declare a model. Raises SpecError with each obstacle to lowering, and a note that `tool` needs it."""
+    try:
+        return declare_lowered(model)
+    except SpecError as error:
+        if is_lowering_obstacle(error) and has_processes(model):
+            error.add(
+                f"{tool} needs the processes translated into actions. `quorate check` runs them as they are."
+            )
+        raise

@@ -1,0 +1,67 @@
+"""The commands on processes that cannot be lowered: each works, or names the obstacle."""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, run, write
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize("command", ["compile", "mutate", "prove"])
+def test_refusal_names_the_obstacle(tmp_path: Path, command: str) -> None:
+    result = run(command, write(tmp_path / "spec.py", FIXED))
+    assert result.exit_code == 2
+    assert "needs the processes translated" in result.output
+    assert "create_task" in result.output
+
+
+def test_show(tmp_path: Path) -> None:
+    spec = write(tmp_path / "spec.py", LIVENESS, *LEARNS)
+    text = run("show", spec).output
+    assert all(part in text for part in ("Store", "client2", "not lowered to actions", "not checked"))
+    assert run("show", spec, "--graph", str(tmp_path / "graph.json")).exit_code == 0
+
+
+@pytest.mark.parametrize("command", ["check", "simulate", "matrix", "assumptions"])
+def test_obstacle_that_only_a_step_shows(tmp_path: Path, command: str) -> None:
+    assert run(command, write(tmp_path / "racy.py", *LATE)).exit_code == 1
+    assert run(command, write(tmp_path / "fixed.py", FIXED, *LATE)).exit_code == 3 * (command == "simulate")
+
+
+@pytest.mark.parametrize("command", ["simulate", "matrix", "assumptions"])
+def test_engine_option(tmp_path: Path, command: str) -> None:
+    assert run(command, write(tmp_path / "spec.py", LOWERED), "--engine", "tables").exit_code == 1
+
+
+@pytest.mark.parametrize("edits", [LEARNS, LATE])
+def test_simulation_shows_a_behaviour(tmp_path: Path, edits: tuple[tuple[str, str], ...]) -> None:
+    assert "client2 has ended" in run("simulate", write(tmp_path / "spec.py", *edits, FIXED), "--show").output
+
+
+@pytest.mark.parametrize("command", ["check", "matrix", "assumptions"])
+def test_liveness_never_passes(tmp_path: Path, command: str) -> None:
+    assert run(command, write(tmp_path / "spec.py", FIXED, LIVENESS)).exit_code == 3
+
+
+@pytest.mark.parametrize("form", ["markdown", "json", "junit", "sarif", "github", "mermaid", "svg"])
+def test_formats(tmp_path: Path, form: str) -> None:
+    result = run("check", write(tmp_path / "spec.py"), "--format", form)
+    assert (result.exit_code, "counted" in result.output) == (1, True)
+
+
+def test_unfinished_search_suggests_only_what_applies(tmp_path: Path) -> None:
+    text = run("check", write(tmp_path / "spec.py", FIXED, LIVENESS), "--max-states", "3").output
+    assert "to try: -c clients=1; more --max-states." in text
+
+
+def test_verdict_is_not_cached(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("QUORATE_NO_CACHE")
+    spec = write(tmp_path / "spec.py", FIXED, LOWERED, ("import asyncio\n", ""))
+    for _ in range(2):
+        result = run("check", spec, "--engine", "tables", "--format", "json")
+        assert json.loads(result.output)["from_cache"] is None
