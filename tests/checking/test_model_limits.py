@@ -372,7 +372,7 @@ class SetsInLoop(Model[Batches]):
 @pytest.mark.slow
 def test_a_subclass_can_set_times_to_live_in_a_loop():
     result = check(SetsInLoop())
-    assert (result.holds, limits(result)) == (True, [WarningCode.MODEL_LIMIT])
+    assert (result.engine, [prop.name for prop in result.violated]) == ("tables", ["expire_together"])
 
 
 class Gateway(Service):

@@ -10,7 +10,7 @@ from typing import Annotated, Any, Literal, NamedTuple
 import pytest
 
 from checker.api import check, prove, simulate
-from checker.diagnostics import NoteCode
+from checker.diagnostics import NoteCode, WarningCode
 from checker.explore.storage import DiskOptions
 from checker.frontend import declarations, outside_state, probe
 from checker.frontend.declarations import declare
@@ -57,6 +57,7 @@ from checker.library.discovery import find
 from checker.report.as_json import trace_file
 from checker.traces.recorded import read_trace
 from checker.traces.replay import replay
+from tests.processes.comparisons import check_lowered
 
 DRAFTS = Path(__file__).parent / "drafts"
 
@@ -73,10 +74,10 @@ def violated(result: Any) -> list[str]:
     return [prop.name for prop in result.violated]
 
 
-def refusal(model: Model[Any]) -> tuple[str, str]:
+def refusal(model: Model[Any], command: Any = run) -> tuple[str, str]:
     """The code of the only error, and the line that it points at."""
     with pytest.raises(SpecError) as raised:
-        run(model)
+        command(model)
     (problem,) = raised.value.problems
     assert problem.at is not None
     assert problem.instead
@@ -750,8 +751,10 @@ def test_an_action_cannot_call_a_service_or_wait() -> None:
 
 
 def test_processes_may_not_share_or_lose_an_object() -> None:
-    assert refusal(Sharing()) == ("state/shared-object", "s.backup = s.store.items")
-    assert refusal(Replacing()) == ("state/replaced", "s.store = Store()")
+    assert refusal(Sharing(), check_lowered) == ("state/shared-object", "s.backup = s.store.items")
+    assert refusal(Replacing(), check_lowered) == ("state/replaced", "s.store = Store()")
+    assert WarningCode.MODEL_LIMIT in [warning.code for warning in run(Sharing()).warnings]
+    assert refusal(Replacing())[0] == "state/replaced"
 
 
 # -- node protocols --

@@ -10,11 +10,14 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.checking.one_check import run_check
 from checker.explore.exploration import Move
+from checker.explore.options import CheckOptions
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.twin.paths import compare_path
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import Declaration, declare_lowered
 from checker.lang.guesses import restart_if_outgrown
+from checker.result.result import Result
 
 HEADER = """\
 import asyncio, functools, itertools, logging, random, time
@@ -40,6 +43,11 @@ def load(text: str, folder: Any) -> ModuleType:
     return module
 
 
+def check_lowered(model: Any, **options: Any) -> Result:
+    """Search the lowered model, and raise whatever would make `check` run the coroutines instead."""
+    return run_check(declare_lowered(model), CheckOptions(**{"engine": "python", **options}))
+
+
 @frozen
 class StateGraph:
     """The states that were expanded, each with its transitions, and a shortest trace to every state found."""
@@ -56,7 +64,7 @@ class StateGraph:
 @restart_if_outgrown
 def state_graph(model: Any, limit: int = 5000) -> StateGraph:
     """Expand up to `limit` states, breadth first."""
-    system = ReferenceSystem(declare(model))
+    system = ReferenceSystem(declare_lowered(model))
     traces, moves = {state: [Move(state)] for state in system.initial()}, {}
     queue = list(traces)
     for state in itertools.islice(queue, limit):

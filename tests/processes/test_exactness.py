@@ -7,11 +7,10 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check
 from checker.compiler.compile_model import compile_model
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import SpecError
-from tests.processes.comparisons import HEADER, compare_everywhere, load, state_graph
+from tests.processes.comparisons import HEADER, check_lowered, compare_everywhere, load, state_graph
 
 SURROUNDINGS = """
 import enum
@@ -136,13 +135,14 @@ RAISES = [
     "await asyncio.sleep(0.5 * s.limit * random.random())",
     "delay = 0.5 if s.n else None\nawait step()\nawait asyncio.sleep(delay)",
     "for attempt in range(3):\n    await asyncio.sleep(BACKOFF[attempt])",
-    "await asyncio.wait_for(step(), s.n)",
-    "await asyncio.wait_for(step(), 0.5 * s.n)",
     "table = {1: 1}\nfor key in table.keys(): await update(table, 2)",
     "table = {1: 1}\nsame = table\nfor key in table.values(): await step(); same.clear()",
 ]
 
 INEXACT = [
+    "await asyncio.wait_for(step(), s.n)",
+    "await asyncio.wait_for(step(), 0.5 * s.n)",
+    "for key in iter([1, 2]): await step()",
     "(result,) = await asyncio.gather(attempt(s.db))\ns.n = result.errno or 0",
     FAILED + "s.n = results[0].errno or 0",
     FAILED + "s.n = sum('lost' in str(result) for result in results)",
@@ -216,10 +216,10 @@ def build_model(body, folder):
 
 @pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.full)])
 @pytest.mark.parametrize(("code", "body"), [(code, body) for code in ERRORS for body in ERRORS[code]])
-def test_the_search_reports_the_last_line(code, body, engine, monkeypatch, tmp_path):
+def test_the_lowered_search_reports_the_last_line(code, body, engine, monkeypatch, tmp_path):
     monkeypatch.setattr("checker.explore.twin.coverage.MAX_TRANSITIONS", 0)
     with pytest.raises(SpecError) as raised:
-        check(build_model(body, tmp_path), engine=engine, larger_bounds=0)
+        check_lowered(build_model(body, tmp_path), engine=engine)
     problem = raised.value.problem
     if engine == "python" or not problem.code.startswith("subset/"):
         assert (problem.code, problem.at.line) == (code, len((HEADER + SURROUNDINGS + body).splitlines()))

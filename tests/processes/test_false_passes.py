@@ -79,11 +79,10 @@ items.append(1)
     "a division of constants": "try:\n    share = 1 // self.zero\nexcept ZeroDivisionError:\n    s.bad = True",
 }
 
-REFUSED = {
-    "a choice in a method that is not inlined": ("s.bad = s.jobs[0].pick() == 50", "nondeterministic"),
-    "a choice in a comprehension": ("s.bad = [flip() for _ in s.jobs] == [50]", "nondeterministic"),
-    "a class attribute without an annotation": ("await s.db.record()", "nondeterministic"),
-    "a global that a helper changes": ("s.left = [1]\nremember(PEERS)", "nondeterministic"),
+RUN = {
+    "a choice in a method that is not inlined": "s.bad = s.jobs[0].pick() == 49",
+    "a choice in a comprehension": "s.bad = [flip() for _ in s.jobs] == [49]",
+    "a global that a helper changes": "s.left = [1]\nremember(PEERS)\nawait step()\ns.bad = 3 in PEERS",
 }
 
 
@@ -102,12 +101,16 @@ def test_the_violation_is_found(case, tmp_path):
     assert [prop.name for prop in check_body(VIOLATED[case], tmp_path).violated] == ["is_fine"]
 
 
-@pytest.mark.parametrize("case", REFUSED)
-def test_code_that_cannot_be_checked_is_refused(case, tmp_path):
-    body, code = REFUSED[case]
-    with pytest.raises(SpecError) as raised:
-        check_body(body, tmp_path)
-    assert [problem.code for problem in raised.value.problems] == [f"action/{code}"]
+@pytest.mark.parametrize("case", RUN)
+def test_the_violation_is_found_in_code_that_the_lowered_search_gives_up_on(case, tmp_path):
+    result = check_body(RUN[case], tmp_path)
+    assert (result.engine, [prop.name for prop in result.violated]) == ("tables", ["is_fine"])
+
+
+def test_a_service_cannot_change_a_class_attribute_without_an_annotation(tmp_path):
+    with pytest.raises(SpecError, match="history") as raised:
+        check_body("await s.db.record()", tmp_path)
+    assert raised.value.problem.code == "process/global"
 
 
 LABELS = """

@@ -1,4 +1,4 @@
-"""Designs with known verdicts and counts, unusual code that must keep its meaning, and code that is refused."""
+"""Designs with known verdicts and counts, unusual code that must keep its meaning, and code that cannot be lowered."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import pytest
 
 from checker.api import check
 from checker.explore.symmetry.named_members import order_dependent_choices
-from checker.frontend.declarations import declare
+from checker.frontend.declarations import declare, declare_lowered
 from checker.lang.errors import SpecError
 from checker.report.text import render
 from checker.result.result import Evidence
@@ -634,62 +634,62 @@ s.db.put(1)  # not-awaited
 await s.n  # await
 await s.db.gett()  # name
 await s.db.put()  # arguments
-asyncio.create_task(s.db.get())  # asyncio
-time.sleep(1)  # asyncio
-await asyncio.wait_for(step(), 0)  # asyncio
-await asyncio.wait_for(step(), -1)  # asyncio
+asyncio.create_task(s.db.get())  # not-lowered
+time.sleep(1)  # not-lowered
+await asyncio.wait_for(step(), 0)  # not-lowered
+await asyncio.wait_for(step(), -1)  # not-lowered
 s.n = int(time.time())  # outside
 LOG.append(1)  # global
-async with MUTEX:  # global
+async with MUTEX:  # not-lowered
     pass
 await until(s.n > 0)  # until
 await step(str(s.n))  # label
-s.items.append(ValueError())  # object
-s.n = len([choose([k, 1]) for k in s.items])  # expression
-import os  # syntax
-await asyncio.gather(*[s.db.put(k) for k in s.items], Job(s.db, s.items.pop()).run())  # gather
-await asyncio.gather(*[s.db.put(s.items.pop()) for _ in range(2)], s.db.put(len(s.items)))  # gather
+s.items.append(ValueError())  # not-lowered
+s.n = len([choose([k, 1]) for k in s.items])  # not-lowered
+import os  # not-lowered
+await asyncio.gather(*[s.db.put(k) for k in s.items], Job(s.db, s.items.pop()).run())  # not-lowered
+await asyncio.gather(*[s.db.put(s.items.pop()) for _ in range(2)], s.db.put(len(s.items)))  # not-lowered
 try:
     await step()
-except Policy(s.n).retry_on:  # exception
+except Policy(s.n).retry_on:  # not-lowered
     pass
 Store()  # service
 await s.db.slow()
 await descend(s.db)
-for node in self.every(Node):  # order
+for node in self.every(Node):  # not-lowered
     await step()
-for name in {"a", "b"}:  # order
+for name in {"a", "b"}:  # not-lowered
     await step()
-later = asyncio.gather(s.db.get())  # gather
-await asyncio.wait_for(asyncio.gather(tidy(s)), 1)  # gather
-[(last := 1) for _ in s.items]  # expression
+later = asyncio.gather(s.db.get())  # not-lowered
+await asyncio.wait_for(asyncio.gather(tidy(s)), 1)  # not-lowered
+[(last := 1) for _ in s.items]  # not-lowered
 reply = s.db.get()
 for _ in range(2):
     await reply  # await
 def double(x):
-    y = 2 * x  # expression
-    return y  # expression
-s.n = sum(double(x) for x in s.items)  # expression
+    y = 2 * x  # not-lowered
+    return y  # not-lowered
+s.n = sum(double(x) for x in s.items)  # not-lowered
 both = [s.db.get(), s.db.get()]
 for _ in range(2):
     await asyncio.gather(*both)  # await
-calls = [s.db.put(s.n) for _ in range(2)]  # gather
+calls = [s.db.put(s.n) for _ in range(2)]  # not-lowered
 with suppress(TimeoutError):
     await step()
     await asyncio.gather(*calls)
 job = Job(s.db, 1)
 async def use():
     await step()
-    await job.run()  # object
+    await job.run()  # not-lowered
 async def close():
     nonlocal job
     job = None
 await asyncio.gather(use(), close())
 error = None
 if s.n:
-    error = Rejected(True)  # exception
+    error = Rejected(True)  # not-lowered
 s.n = int(error is None)
-async with asyncio.timeout(1):  # exception
+async with asyncio.timeout(1):  # not-lowered
     with suppress(asyncio.CancelledError):
         await step()
     await step()
@@ -700,20 +700,20 @@ def problems_of(text, name, folder):
     """Return the line and the code of every problem that one run reports."""
     module = load(text, folder)
     with pytest.raises(SpecError) as raised:
-        declare(getattr(module, name)())
+        declare_lowered(getattr(module, name)())
     assert {problem.at.file for problem in raised.value.problems} == {module.__file__}
-    assert all(problem.instead for problem in raised.value.problems)
+    assert all(problem.instead for problem in raised.value.problems if problem.code != "process/not-lowered")
     lines = (HEADER + text).splitlines()
     return {(lines[problem.at.line - 1].strip(), problem.code) for problem in raised.value.problems}
 
 
-def test_one_run_reports_every_refusal_at_its_line(tmp_path):
+def test_one_run_reports_every_obstacle_at_its_line(tmp_path):
     expected = {
         (line.strip(), f"process/{line.split('# ')[1]}") for line in REFUSED.splitlines() if "#" in line
     }
     expected |= {
         ("await step()  # in a service", "process/service"),
-        ("await descend(store)  # recursive", "process/recursion"),
+        ("await descend(store)  # recursive", "process/not-lowered"),
     }
     assert problems_of(SURROUNDINGS + indent(REFUSED, " " * 8), "Spec", tmp_path) == expected
 
@@ -758,12 +758,12 @@ def test_mistakes_in_a_model_and_in_each_of_its_processes(tmp_path):
     assert problems_of(MODELS, "Several", tmp_path) == {
         ("crashes: bool = True", "process/fault"),
         ("def plain(self, s): ...", "process/signature"),
-        ("await hidden(s)", "process/no-source"),
-        ("while choose([0, 1]):", "process/choose"),
+        ("await hidden(s)", "process/not-lowered"),
+        ("while choose([0, 1]):", "process/not-lowered"),
     }
 
 
 def test_a_step_that_is_too_large(monkeypatch, tmp_path):
     monkeypatch.setattr("checker.frontend.lowering.steps.MAX_LINES", 2)
     text = SURROUNDINGS + indent("await step()\n" + "s.n = 1\n" * 3, " " * 8)
-    assert problems_of(text, "Spec", tmp_path) == {("s.n = 1", "process/too-large")}
+    assert problems_of(text, "Spec", tmp_path) == {("s.n = 1", "process/not-lowered")}

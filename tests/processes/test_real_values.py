@@ -1,4 +1,4 @@
-"""A spec that relies on order or identity keeps its verdict only if Python agrees in every behaviour."""
+"""A spec that relies on order or identity gets the verdict of Python, an error or a warning."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ import pytest
 from checker.api import check
 from checker.diagnostics import WarningCode
 from checker.lang.errors import SpecError
-from tests.processes.comparisons import load
+from tests.processes.comparisons import check_lowered, load
 
 SPEC = """
 from typing import NamedTuple
@@ -57,11 +57,11 @@ ACTION = "@action\n    def main(self, s, key: Literal[1, 2])"
 SAME = "list(s.a) == list(s.b)"
 
 
-def decide(folder, header, body, holds="s.n < 9"):
+def decide(folder, header, body, holds="s.n < 9", command=check):
     """Return the code of the error or the warning, or else whether the properties hold."""
     text = SPEC.format(header=header, body=body, holds=holds, kind="always" if header is ACTION else "at_end")
     try:
-        result = check(load(text, folder).Spec(), engine="python", deadlock=False)
+        result = command(load(text, folder).Spec(), engine="python", deadlock=False)
     except SpecError as error:
         return error.problem.code
     ignored = (WarningCode.NO_SOMETIMES, WarningCode.SUSPICIOUS_CODE)
@@ -73,8 +73,8 @@ def decide(folder, header, body, holds="s.n < 9"):
     [
         (PAIR, "s.a[key] = s.b[key] = 1", SAME, True),
         (PAIR, "s.a[key] = s.b[key] = 1", f"not {SAME}", False),
-        (PAIR, "s.a[key] = 1; await step(); s.b[key] = 1", SAME, "action/order-dependent"),
-        (PAIR, "s.n = 1", "list(s.up) == list(s.down)", "action/order-dependent"),
+        (PAIR, "s.a[key] = 1; await step(); s.b[key] = 1", SAME, False),
+        (PAIR, "s.n = 1", "list(s.up) == list(s.down)", False),
         (ACTION, "s.a[key] = s.b[key] = 1", SAME, True),
         (ACTION, "s.a.pop(key, 0); s.a[key] = s.b[key] = 1", SAME, "action/order-dependent"),
         (ACTION, "s.n = 1", "list(s.up) == list(s.down)", "action/order-dependent"),
@@ -82,10 +82,10 @@ def decide(folder, header, body, holds="s.n < 9"):
             ALONE,
             "old = s.config; await step(); s.config = Config(1); s.n += s.config is old",
             "s.n == 0",
-            True,
+            "model-limit",
         ),
-        (ALONE, "old = s.config; await step(); s.n += s.config is old", "s.n == 0", "process/inexact"),
-        (ALONE, "s.n += s.config is FIRST", "s.n == 0", "process/inexact"),
+        (ALONE, "old = s.config; await step(); s.n += s.config is old", "s.n == 0", False),
+        (ALONE, "s.n += s.config is FIRST", "s.n == 0", "model-limit"),
     ],
 )
 def test_order_and_identity(header, body, holds, outcome, tmp_path):
@@ -110,7 +110,13 @@ def test_order_and_identity(header, body, holds, outcome, tmp_path):
     ],
 )
 def test_first_lines_of_a_task(header, body, outcome, tmp_path):
-    assert decide(tmp_path, header, body) == outcome
+    assert decide(tmp_path, header, body, command=check_lowered) == outcome
+    assert decide(tmp_path, header, body) is True
+
+
+def test_another_process_can_run_before_the_first_lines_of_a_task(tmp_path):
+    body = "s.lists[0].append(1); n = len(s.lists[0]); assert [n] == await asyncio.gather(count(s.lists[0]))"
+    assert decide(tmp_path, PAIR, body) is False
 
 
 @pytest.mark.parametrize(

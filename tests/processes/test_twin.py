@@ -13,7 +13,7 @@ from checker.explore.twin.replay import replay_trace
 from checker.frontend.lowering import assembly
 from checker.frontend.lowering.lowered import Outcome
 from checker.lang.errors import SpecError
-from tests.processes.comparisons import compare_everywhere, load, state_graph
+from tests.processes.comparisons import check_lowered, compare_everywhere, load, state_graph
 
 ACCOUNT = """
 class Bank(Service):
@@ -131,13 +131,20 @@ def test_a_fault_in_generated_code_is_found(old, new, message, monkeypatch, tmp_
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", [check, prove, simulate])
+@pytest.mark.parametrize("command", [check_lowered, prove])
 def test_no_command_passes_a_model_that_differs(command, monkeypatch, tmp_path):
     seed_fault(monkeypatch, "old = reply", "old = 0")
     module = load(ACCOUNT, tmp_path)
     with pytest.raises(SpecError) as raised:
         command(module.Account(timeouts=0, crashes=0))
     assert (raised.value.problem.code, raised.value.problem.at.file) == ("process/inexact", module.__file__)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [check, simulate])
+def test_the_coroutines_are_run_if_the_model_differs(command, monkeypatch, tmp_path):
+    seed_fault(monkeypatch, "old = reply", "old = 0")
+    assert command(load(ACCOUNT, tmp_path).Account(timeouts=0, crashes=0)).engine == "tables"
 
 
 SAFETY = """
@@ -162,7 +169,7 @@ def test_every_counterexample_is_replayed(prop, engine, monkeypatch, tmp_path):
     seed_fault(monkeypatch, "s.notes = old", "s.notes = 2")
     text = f"from quorate import leads_to, temporal\n{ACCOUNT}{prop}"
     with pytest.raises(SpecError, match="is 1 in CPython, but 2"):
-        check(load(text, tmp_path).Account(timeouts=0, crashes=0), engine=engine)
+        check_lowered(load(text, tmp_path).Account(timeouts=0, crashes=0), engine=engine)
 
 
 LIMITS = """

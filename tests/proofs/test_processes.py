@@ -263,7 +263,9 @@ def test_a_constant_may_guard_an_await_that_needs_a_fault(tmp_path: Path) -> Non
 
 def test_a_property_cannot_name_an_await_without_a_label(tmp_path: Path) -> None:
     with pytest.raises(SpecError, match="only a lemma"):
-        declare(counter(tmp_path, OWN, mark="always"))
+        prove(counter(tmp_path, OWN, mark="always"))
+    with pytest.raises(SpecError, match="waits_at"):
+        check(counter(tmp_path, OWN, mark="always"))
 
 
 def test_found_lemmas_can_be_pasted(tmp_path: Path) -> None:

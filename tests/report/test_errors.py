@@ -78,6 +78,8 @@ def codes() -> set[str]:
                 found |= _texts(node.args[1])
             elif file.parent.name == "lowering" and (code := _refusal(node)):
                 found.add(f"process/{code}")
+            elif isinstance(node, ast.Constant) and re.search(r"/coroutines/|/tabulated_", file.as_posix()):
+                found |= set(re.findall(r"^[a-z]+/[a-z-]+$", str(node.value)))
     return found
 
 

@@ -1,0 +1,156 @@
+"""Code that stands in the way of lowering gets the verdict of plain asyncio, and a mistake stays an error."""
+
+from __future__ import annotations
+
+import asyncio
+from textwrap import indent
+
+import pytest
+
+from checker.api import check, prove
+from checker.diagnostics import WarningCode
+from checker.lang.errors import SpecError
+from tests.processes import test_exactness, test_lowering
+from tests.processes.comparisons import load
+
+pytestmark = pytest.mark.slow
+
+ENDING = """
+
+    @at_end
+    def agrees_with_asyncio(self, s):
+        return s.n == EXPECTED
+"""
+
+NOT_LOWERED = [
+    "task = asyncio.create_task(s.db.put(2))\nawait task\ns.n = s.db.value",
+    "later = asyncio.gather(s.db.put(2))\nawait step()\nawait later\ns.n = s.db.value",
+    "LOG.append(1)\nawait step()\ns.n = len(LOG)",
+    "async with MUTEX:\n    s.n = int(MUTEX.locked())",
+    "await step(str(s.n))\ns.n = 1",
+    "import os\ns.n = len(os.sep)",
+    "s.n = len([choose([k, 1]) for k in s.items])",
+    "[(last := k) for k in s.items]\ns.n = last",
+    "def double(x):\n    y = 2 * x\n    return y\ns.n = sum(double(x) for x in s.items)",
+    "r = await asyncio.gather(*[s.db.put(k) for k in s.items], Job(s.db, s.items.pop()).run())\ns.n = sum(r[2:])",
+    "await asyncio.gather(*[first(s.items.pop()) for _ in range(2)], s.db.put(3 + len(s.items)))\ns.n = s.db.value",
+    "calls = [s.db.put(s.n + 1) for _ in range(2)]\ns.n = 5\nawait step()\nawait asyncio.gather(*calls)\ns.n = s.db.value",
+    "try:\n    raise TimeoutError\nexcept Policy(s.n).retry_on:\n    s.n = 1",
+    "error = None\nif not s.n:\n    error = Rejected(True)\nawait step()\ns.n = int(error.retry)",
+    "try:\n    await asyncio.wait_for(step(), 0)\nexcept TimeoutError:\n    s.n = 1",
+    "try:\n    await asyncio.wait_for(step(), s.n)\nexcept TimeoutError:\n    s.n = 1",
+    "for key in iter([1, 2]):\n    await step()\n    s.n += key",
+    "async def down(k):\n    await step()\n    return k and k + await down(k - 1)\ns.n = await down(3)",
+    "call = s.db.get()\nawait call\ntry:\n    await call\nexcept RuntimeError:\n    s.n = 1",
+]
+
+INEXACT = [
+    *(body for body in test_exactness.INEXACT if "s.n = " in body),
+    "await asyncio.gather(deposit(s.accounts[0]))\ns.n = s.accounts[0].balance",
+    "seen = []\nawait asyncio.gather(*[visit(seen, k) for k in (1, 1) if k not in seen])\ns.n = len(seen)",
+    "seen = []\nawait asyncio.gather(*(visit(seen, len(seen)) for _ in range(2)))\ns.n = 1 + sum(seen)",
+    "seen = []\nawait asyncio.gather(count(s, seen), visit(seen, 1))",
+    "before = s.row\nawait step()\ns.row = Row(1)\nawait step()\ns.n = int(s.row is not before)",
+    "a, b = {1: 0, 2: 0}, {2: 0, 1: 0}\nawait step()\ns.n = int(list(a) != list(b))",
+]
+
+
+def load_body(body, folder, surroundings=test_lowering.SURROUNDINGS, ending=""):
+    return load(surroundings + indent(body, " " * 8) + ending, folder)
+
+
+def run_in_asyncio(module):
+    """Return the final `s.n` of one ordinary execution."""
+    state = module.State(db=module.Store())
+    asyncio.run(module.Spec().main(state))
+    return state.n
+
+
+@pytest.mark.parametrize("body", [*NOT_LOWERED, *INEXACT])
+def test_the_result_is_that_of_asyncio(body, tmp_path):
+    surroundings = (test_exactness if body in INEXACT else test_lowering).SURROUNDINGS
+    module = load_body(body, tmp_path, surroundings, ENDING)
+    module.EXPECTED = run_in_asyncio(load_body(body, tmp_path, surroundings))
+    result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
+    assert (result.engine, result.holds) == ("tables", True)
+
+
+FAILURES = {
+    TimeoutError: "await asyncio.wait_for(step(), -1)",
+    RuntimeError: "both = [s.db.get(), s.db.get()]\nfor _ in range(2):\n    await asyncio.gather(*both)",
+    AttributeError: """
+job = Job(s.db, 1)
+async def use():
+    await step()
+    await job.run()
+async def close():
+    nonlocal job
+    job = None
+await asyncio.gather(use(), close())
+""",
+}
+
+
+@pytest.mark.parametrize("cls", FAILURES)
+def test_an_exception_in_asyncio_is_a_violation(cls, tmp_path):
+    with pytest.raises(cls):
+        run_in_asyncio(load_body(FAILURES[cls], tmp_path))
+    result = check(load_body(FAILURES[cls], tmp_path).Spec(timeouts=0), engine="python")
+    assert [prop.name for prop in result.violated] == ["no_process_fails"]
+
+
+MISTAKES = {
+    "s.db.put(1)": "process/not-awaited",
+    "s.n = 1 if s.db.get() else 0": "process/not-awaited",
+    "await s.n": "process/await",
+    "await s.db.gett()": "process/name",
+    "with suppress(Exception):\n    await s.db.gett()": "process/name",
+    "s.n = missing": "process/name",
+    "await s.db.put()": "process/arguments",
+    "await until(s.n > 0)": "process/until",
+    "await s.db.slow()": "process/service",
+    "s.items.append(ValueError())": "state/wrong-type",
+    "s.n = 'one'": "state/wrong-type",
+}
+
+
+@pytest.mark.parametrize("before", ["", "import os\nawait step()\n"], ids=["alone", "after an obstacle"])
+@pytest.mark.parametrize("body", MISTAKES)
+def test_a_mistake_is_an_error_in_the_users_file(body, before, tmp_path):
+    module = load_body(before + body, tmp_path)
+    with pytest.raises(SpecError) as raised:
+        check(module.Spec(timeouts=0), engine="python")
+    assert (MISTAKES[body], module.__file__) in [(p.code, p.at and p.at.file) for p in raised.value.problems]
+
+
+def test_a_misspelt_field_does_not_pass(tmp_path):
+    with pytest.raises(SpecError, match="nn"):
+        check(load_body("s.nn = 1", tmp_path).Spec(timeouts=0), engine="python")
+    result = check(load_body("import os\ns.nn = 1", tmp_path).Spec(timeouts=0), engine="python")
+    assert [prop.name for prop in result.violated] == ["no_process_fails"]
+
+
+@pytest.mark.parametrize("before", ["", "import os\n"], ids=["alone", "after an obstacle"])
+def test_a_misspelt_label_is_an_error(before, tmp_path):
+    ending = "\n\n    @always\n    def stays_out(self, s):\n        return not s.at('insde')\n"
+    with pytest.raises(SpecError, match="label"):
+        check(
+            load_body(before + "await step('inside')", tmp_path, ending=ending).Spec(timeouts=0),
+            engine="python",
+        )
+
+
+@pytest.mark.parametrize(
+    ("items", "last"),
+    [("self.every(Node)", "min(self.every(Node))"), ("{'a', 'b'}", "'a'"), ("{'a', 'b'}", "'b'")],
+)
+def test_a_loop_over_a_set_does_not_pass_on_one_order(items, last, tmp_path):
+    body = f"for item in {items}:\n    await step()\nassert item == {last}"
+    result = check(load_body(body, tmp_path).Spec(timeouts=0), engine="python")
+    assert result.violated or WarningCode.ORDER_DEPENDENT_CHOICE in [each.code for each in result.warnings]
+
+
+def test_a_proof_names_the_obstacle(tmp_path):
+    with pytest.raises(SpecError, match=r"asyncio\.create_task") as raised:
+        prove(load_body(NOT_LOWERED[0], tmp_path).Spec())
+    assert raised.value.problem.code == "process/not-lowered"
