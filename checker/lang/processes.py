@@ -174,7 +174,6 @@ def choose(options: Collection[T], *, default: T | None = None) -> T:
     """Return any of the options, which must be hashable. The checker explores each.
 
     If there are none, the checker does not take the step. Plain asyncio takes `default`, or else a random option.
-    So does the checker, with a warning, in a method of a service that chooses in a loop.
     """
     if (current := scheduler.get()) is not None:
         return cast(T, current.choose(options, default))
