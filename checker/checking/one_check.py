@@ -42,7 +42,7 @@ from checker.frontend.declarations import Declaration, declare, declare_tabulate
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import is_lowering_obstacle
 from checker.lang.errors import Problem, SpecError
-from checker.lang.guesses import restart_if_outgrown
+from checker.lang.guesses import cap_level, restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.result import Result
 from checker.temporal.check import liveness_of
@@ -69,34 +69,33 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     start_meter = cache(options.start_meter)  # all attempts share one budget
-    attempts = count()
-
-    obstacles: list[Problem] = []
+    attempts, obstacles = count(), list[Problem]()
+    needs_native = options.engine == "native" or bool(options.disk or options.ray or options.compact_bits)
 
     @restart_if_outgrown
     def attempt(start_meter: Callable[[], Meter]) -> Result:
+        number = next(attempts)
         if isinstance(model, Declaration):
-            return check(redeclare(model), start_meter, may_tabulate=False)
+            return check(redeclare(model), start_meter, number)
         declaration = declare_tabulated(model, tuple(obstacles)) if obstacles else declare_for(model, options)
-        is_lowered = lowering_of(declaration.model) is not None
-        is_free = (
-            is_lowered
-            and options.engine != "native"
-            and not (options.disk or options.ray or options.compact_bits)
-        )
+        if lowering_of(declaration.model) is None or needs_native:
+            return check(declaration, start_meter, number)
+        may_tabulate = options.engine == "auto" and _loses_nothing(declaration, options)
         try:
-            return check(
-                declaration, start_meter, may_tabulate=is_free and _loses_nothing(declaration, options)
-            )
+            if may_tabulate and number == 1 and not cap_level.get():
+                _require_compilable(declaration)  # each further restart would cost more than finding out now
+            return check(declaration, start_meter, number, may_tabulate=may_tabulate)
         except SpecError as error:
-            if not (is_free and (is_lowering_obstacle(error) or is_native_obstacle(error))):
+            if not (is_lowering_obstacle(error) or is_native_obstacle(error)):
                 raise
             obstacles.extend(error.problems)
-        return check(declare_tabulated(model, tuple(obstacles)), start_meter, may_tabulate=False)
+        return check(declare_tabulated(model, tuple(obstacles)), start_meter, number)
 
-    def check(declaration: Declaration, start_meter: Callable[[], Meter], *, may_tabulate: bool) -> Result:
+    def check(
+        declaration: Declaration, start_meter: Callable[[], Meter], number: int, *, may_tabulate: bool = False
+    ) -> Result:
         disk = options.disk
-        if next(attempts) > 0 and disk is not None and disk.resume:
+        if number > 0 and disk is not None and disk.resume:
             from checker.native.partitions import checkpoint
 
             if not checkpoint.exists(disk.folder):  # a search that outgrows a guess deletes its states
@@ -113,6 +112,12 @@ def declare_for(model: Model[Any], options: CheckOptions) -> Declaration:
     """Declare a model for the engine that the options name."""
     is_requested = options.engine == "tables" and has_processes(model)
     return declare_tabulated(model) if is_requested else declare(model)
+
+
+def _require_compilable(declaration: Declaration) -> None:
+    from checker.compiler.compile_model import compile_model  # small models never need this import
+
+    compile_model(declaration.without_lemmas())
 
 
 def _loses_nothing(declaration: Declaration, options: CheckOptions) -> bool:
