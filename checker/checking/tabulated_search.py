@@ -115,6 +115,9 @@ def _list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnos
     yield Diagnostic(NoteCode.COROUTINES_RUN, f"the processes were run as they are, {reason}.", first.at)
     if (sharing := context.facts.sharing) and (sharing.code is NoteCode.ONE_HEAP or has_failed):
         yield Diagnostic(NoteCode.ONE_HEAP, sharing)
+    if context.has_object_sets and not has_failed:
+        text = "a set of tasks or objects, such as those that a TaskGroup cancels, is iterated in only one order."
+        yield Diagnostic(NoteCode.REPLACED, text)
     if context.private and len(tabulation.tables.machines) > 1:
         text = f"each process has its own copy of the state that packages keep: {', '.join(context.private)}."
         yield Diagnostic(NoteCode.REPLACED, text)

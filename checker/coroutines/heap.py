@@ -87,7 +87,7 @@ class Serialiser:
     ) -> None:
         self.held: dict[Path, Any] = {}
         self.opaque: type[Any] | None = None
-        self.iterates_set = False
+        self.iterates_set = self.has_object_set = False
         self.visited: dict[int, Any] = {}
         self._statics, self._places, self._constants = statics, places, constants
 
@@ -127,6 +127,10 @@ class Serialiser:
             self.iterates_set |= any(
                 len(members := [*each]) > 1 and not all(isinstance(m, int | Sort) for m in members)
                 for each in sources
+            )
+        if type(value) is set and len(value) > 1:
+            self.has_object_set |= any(
+                type(member).__dictoffset__ and not isinstance(member, Enum | Sort) for member in value
             )
         queue.append(value)
         return (len(queue),)

@@ -240,6 +240,7 @@ class Machine:
             )
         if (heap := self._heaps.get(key)) is not None:
             return heap
+        context.has_object_sets |= serialiser.has_object_set
         if serialiser.iterates_set:
             at = next((at for at, _ in _describe(run, mover).tasks), None)
             context.warn(

@@ -34,7 +34,7 @@ from checker.display.process_view import format_locals, format_place
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
-from checker.lang.processes import Service, scheduler
+from checker.lang.processes import Service, is_always_true, scheduler
 
 MAX_ITERATIONS = 16
 """A step ends after this many iterations of the loop, so that spinning on `sleep(0)` is a cycle of states."""
@@ -326,7 +326,9 @@ class Run(Step):
         if not callable(condition):
             why = "The checker must evaluate it again in every state."
             self.abort(refuse("`until` needs a function", why, "Write until(lambda: ...).", "process/until"))
-        await self._add_wait(WaitKind.UNTIL, condition, label)
+        await self._add_wait(
+            WaitKind.SLEEP if condition is is_always_true else WaitKind.UNTIL, condition, label
+        )
 
     def _add_wait(self, kind: WaitKind, subject: Any, label: str = "") -> asyncio.Future[Any]:
         future = self.loop.create_future()

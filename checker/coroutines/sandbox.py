@@ -11,6 +11,7 @@ import datetime
 import functools
 import gc
 import hashlib
+import importlib
 import io
 import itertools
 import logging
@@ -22,6 +23,7 @@ import time
 import uuid
 from collections.abc import Callable, Iterator, MutableSequence, Sequence
 from contextlib import contextmanager
+from importlib.util import resolve_name
 from types import BuiltinFunctionType, FrameType
 from typing import Any, NoReturn, Protocol, TypeVar
 
@@ -54,6 +56,9 @@ class Host(Protocol):
 
     def pick(self, name: str, options: Sequence[T], *, is_sample: bool) -> T:
         """Return any of the options."""
+
+    def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
+        """Unless that has been tried, end the step, import outside any run, and restart."""
 
     def abort(self, error: BaseException) -> NoReturn:
         """End the step with an error that the user's code cannot catch."""
@@ -279,20 +284,35 @@ def _now(host: Host, tz: Any = None) -> datetime.datetime:
     return _DATETIME.fromtimestamp(float(_read_wall(host, "datetime.now")), tz)
 
 
-_DATETIME, _IMPORT = datetime.datetime, builtins.__import__
+_DATETIME, _IMPORT, _IMPORT_MODULE = datetime.datetime, builtins.__import__, importlib.import_module
 
 
-def _import(*arguments: Any, **keywords: Any) -> Any:
-    """Import outside the sandbox: a module is executed only once, and may read files."""
+def _import(name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0) -> Any:
+    load = functools.partial(_IMPORT, name, globals, locals, fromlist, level)
+    if _active.host is None:
+        return load()
+    module = "." * level + name
+    return _load(resolve_name(module, globals.get("__package__")) if level else name, fromlist or (), load)
+
+
+def _import_module(name: str, package: str | None = None) -> Any:
+    load = functools.partial(_IMPORT_MODULE, name, package)
+    return load() if _active.host is None else _load(resolve_name(name, package), (), load)
+
+
+def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
+    """Import outside the sandbox. A module is executed only once, and what it registers must not be undone."""
     host, hooks = _active.host, (sys.gettrace(), sys.getprofile())
-    name = arguments[0] if arguments else ""
-    if host is None or (name in sys.modules and not any(arguments[3:4])):
-        return _IMPORT(*arguments, **keywords)
+    assert host is not None
+    if name in sys.modules and all(member in vars(sys.modules[name]) for member in members):
+        return load()
+    if name.partition(".")[0] not in sys.stdlib_module_names:
+        host.preload((name, *members), load)
     _active.host = None
     sys.settrace(None)
     sys.setprofile(None)
     try:
-        return _IMPORT(*arguments, **keywords)
+        return load()
     finally:
         _active.host = host
         sys.setprofile(hooks[1])
@@ -330,6 +350,7 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield datetime, "datetime", _stand_in(datetime.datetime, readers)
     yield datetime, "date", _stand_in(datetime.date, {"today": lambda host: _now(host).date()})
     yield builtins, "__import__", _import
+    yield importlib, "import_module", _import_module
     yield threading.Thread, "start", _start_thread
     yield from ((sys, name, _Sink()) for name in ("stdout", "stderr"))
 

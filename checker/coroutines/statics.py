@@ -253,6 +253,8 @@ class Statics:
                     type.__setattr__(cls, name, item)
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write)
+        if cls.__hash__ is object.__hash__ and not issubclass(cls, type):
+            self._replace_hash(cls)
         self._follow(cls.__bases__, cls.__name__, is_users)
         for name, item in list(vars(cls).items()):
             follow = functools.partial(self._follow, [item], f"{cls.__name__}.{name}", is_users)
@@ -260,6 +262,20 @@ class Statics:
                 self._defer(name, follow)
             elif not name.endswith("__"):
                 follow()
+
+    def _replace_hash(self, cls: type[Any]) -> None:
+        """Make the order of a set of new instances depend on how it was filled, and not on their addresses."""
+
+        def write(contents: list[Any]) -> None:
+            type.__delattr__(cls, "__hash__") if contents[0] is None else type.__setattr__(
+                cls, "__hash__", contents[0]
+            )
+
+        def compute(instance: object) -> int:
+            return object.__hash__(instance) if id(instance) in self.objects else 0
+
+        self._faked.append(Cell(cls.__name__, False, list, write, [vars(cls).get("__hash__")], [compute]))
+        write([compute])
 
     def _visit_function(self, function: types.FunctionType, name: str, is_users: bool) -> None:
         owner = owner_of(function.__code__.co_filename)

@@ -9,7 +9,7 @@ import ast
 import sys
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any, NoReturn, TypeVar, cast
@@ -59,6 +59,7 @@ class Facts:
     clock_sites: frozenset[Site] = frozenset()
     sharing: Diagnostic | None = None
     live: frozenset[str] = frozenset()
+    imports: frozenset[tuple[str, ...]] = frozenset()
 
     @property
     def reads_clock(self) -> bool:
@@ -82,6 +83,8 @@ class Context:
     warnings: dict[str, Diagnostic] = field(factory=dict)
     private: dict[str, None] = field(factory=dict)
     """The globals of packages that a process has changed."""
+    pending_import: Callable[[], object] | None = None
+    has_object_sets: bool = False
     labels: set[str] = field(factory=set)
     tested_labels: dict[str, None] = field(factory=dict)
 
@@ -229,11 +232,18 @@ class Step:
         """Enter the sandbox. Changes to globals are undone at the end."""
         statics = self.context.statics
         with ExitStack() as stack:
+            stack.callback(self._import_pending)
             stack.enter_context(sandbox.confine(self))
             stack.callback(statics.uninstall)
             stack.callback(statics.undo_changes)
             statics.install()
             yield
+
+    def _import_pending(self) -> None:
+        load, self.context.pending_import = self.context.pending_import, None
+        if load is not None:
+            with suppress(Exception):  # the code will meet the error again
+                load()
 
     def _call_confined(self, function: Callable[[], T], *, is_new: bool = True) -> T:
         """Call the user's code. If it `is_new`, watch what it names. Stack walks end at this frame."""
@@ -303,6 +313,12 @@ class Step:
             self.context.learn(**facts)
         except BaseException as outgrown:
             self.abort(outgrown)
+
+    def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
+        """Restart after an import that has not been tried yet."""
+        if key not in self.context.facts.imports:
+            self.context.pending_import = load
+            self.learn(imports=self.context.facts.imports | {key})
 
     @property
     def time(self) -> Time:

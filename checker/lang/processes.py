@@ -165,9 +165,14 @@ async def wait_until(condition: Callable[[], object], label: str = "") -> None:
         await asyncio.sleep(POLL_S)
 
 
+def is_always_true() -> bool:
+    """The condition of `step`."""
+    return True
+
+
 async def step(label: str = "") -> None:
     """End the current step, so that other processes can run. Properties can test the label with `s.at(...)`."""
-    await wait_until(lambda: True, label)
+    await wait_until(is_always_true, label)
 
 
 def choose(options: Collection[T], *, default: T | None = None) -> T:

@@ -62,8 +62,13 @@ def lower(cls: type[Model[Any]]) -> type[Model[Any]]:
     if lowering_of(cls) is not None:
         return cls
     if cls not in _lowered or not _lowered[cls][1].is_current():
-        assembly = _Assembly(cls)
-        _lowered[cls] = assembly.build(), assembly.globals
+        try:
+            assembly = _Assembly(cls)
+            _lowered[cls] = assembly.build(), assembly.globals
+        except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
+            # The analysis inspects whatever a package defines, and running the code needs none of it.
+            what = f"the code of the processes cannot be analysed ({type(error).__name__}: {error})"
+            raise SpecError("process/no-source", what, at=source.at_class(cls)) from error
     return _lowered[cls][0]
 
 
