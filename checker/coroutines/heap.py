@@ -37,7 +37,7 @@ Parts = Callable[[Any], Iterable[Any]]
 _ATOMS = frozenset({int, str, bytes, float, bool, type(None)})
 
 _CONSTANTS = (
-    *(Enum, Sort, types.ModuleType, types.CodeType, logging.Logger, contextvars.ContextVar, re.Pattern),
+    *(Enum, Sort, types.ModuleType, types.CodeType, logging.Logger, re.Pattern),
     *(
         types.MethodDescriptorType,
         types.WrapperDescriptorType,
@@ -213,7 +213,13 @@ def _native_readers() -> dict[type[Any], Parts]:
         types.MethodWrapperType: read_bound,
         re.Match: lambda match: (match.re, match.string, match.regs),
         weakref.ReferenceType: lambda reference: (weakref.ReferenceType.__call__(reference),),
-        contextvars.Context: lambda context: chain(*sorted(context.items(), key=lambda pair: id(pair[0]))),
+        contextvars.Context: lambda context: chain(
+            *sorted(context.items(), key=lambda pair: _name_of(pair[0]))
+        ),
+        contextvars.ContextVar: lambda var: (
+            _name_of(var),
+            *(p for p in gc.get_referents(var) if p is not var.name),
+        ),
         native_base(random.Random): lambda generator: (marshal.dumps(generator.getstate(), 2),),
         threading.local: lambda local: read_pairs(local.__dict__),
         type(threading.Lock()): lambda lock: (lock.locked(),),
@@ -221,6 +227,10 @@ def _native_readers() -> dict[type[Any], Parts]:
         native_base(asyncio.Future): _read_future,
         native_base(asyncio.Task): _read_task,
     }
+
+
+def _name_of(variable: contextvars.ContextVar[Any]) -> str:
+    return re.sub(r"\d{9,}|0x\w+", "", variable.name)  # some packages name a variable after an address
 
 
 def _sort(members: list[Any]) -> list[Any]:

@@ -48,8 +48,7 @@ class Waiting(NamedTuple):
 
 
 class Status(NamedTuple):
-    """One process in a heap. `tasks` has the line and the locals of each task, `position` the set of the
-    instructions at which their frames wait, and `size` the number of frames.
+    """One process in a heap. `tasks` has the line and the locals of each task, and `position` their instructions.
 
     It `is_endless` if a task is inside a loop that has no exit.
     """
@@ -60,8 +59,7 @@ class Status(NamedTuple):
     is_ready: bool = False
     is_mid_iteration: bool = False
     tasks: tuple[tuple[Location, str], ...] = ()
-    position: frozenset[Any] = frozenset()
-    size: int = 0
+    position: tuple[Any, ...] = ()
     is_endless: bool = False
     failure: str = ""
 
@@ -267,7 +265,12 @@ class Machine:
         """Bound a loop whose heap never repeats, because it counts, draws ids or reads the clock."""
         status = heap.statuses[mover]
         own = (origin.parent.statuses[mover] for origin in heap.history() if origin.event.member == mover)
-        repeats = sum(earlier.position == status.position and earlier.size <= status.size for earlier in own)
+        instructions = {*status.position}
+        repeats = sum(  # the same frames, or more and more of them
+            earlier.position == status.position
+            or (len(earlier.position) < len(status.position) and {*earlier.position} == instructions)
+            for earlier in own
+        )
         if repeats < self.max_repeats:
             return None
         places = ", ".join(dict.fromkeys(format_place(at) for at, _ in status.tasks))
@@ -299,8 +302,7 @@ def _describe(run: Run, index: int) -> Status:
         is_ready,
         is_ready and own.remaining > 0,
         tuple(filter(None, map(describe_stack, stacks))),
-        frozenset([*instructions, len(own.ready)]),
-        len(instructions),
+        (len(own.ready), *instructions),
         any(_is_in_endless_loop(frame.f_code, frame.f_lineno) for stack in stacks[:1] for frame in stack),
     )
 

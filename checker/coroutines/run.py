@@ -416,6 +416,10 @@ class Run(Step):
                 with suppress(Exception, Abort):  # it ignores the cancellation
                     task.get_coro().close()
             asyncio._unregister_task(task)
+        for holder in (self.loop.tasks, self.loop.waits, self.members, self._crashed, self.abandoned):
+            holder.clear()
+        self.loop.current = Member(-1)
+        gc.collect(0)  # finalisers run now, where their effects are undone
 
 
 def _frames(awaited: Any) -> Iterator[FrameType]:

@@ -15,6 +15,7 @@ import types
 from ast import literal_eval
 from collections import deque
 from collections.abc import Callable, Iterable
+from contextvars import ContextVar
 from enum import Enum
 from operator import is_
 from typing import Any
@@ -225,7 +226,14 @@ class Statics:
                 not in _FOREIGN
             ):
                 self._visit_cache(value, name, is_users)
-        elif cls in (types.MethodType, types.MethodWrapperType, staticmethod, classmethod, property):
+        elif cls in (
+            types.MethodType,
+            types.MethodWrapperType,
+            staticmethod,
+            classmethod,
+            property,
+            ContextVar,
+        ):
             self._follow([part for part in gc.get_referents(value) if type(part) is not dict], name, is_users)
         elif cls is functools.partial:
             self._follow([value.func, value.args, value.keywords], name, is_users)

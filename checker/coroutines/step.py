@@ -261,8 +261,26 @@ class Step:
                     sys.settrace(hooks[0])
                 if self.aborted is not None:
                     raise self.aborted from None
-        _require_awaited(caught)
+        self._require_awaited(caught)
         return result
+
+    def _require_awaited(self, caught: Iterable[warnings.WarningMessage]) -> None:
+        """Report each coroutine that was dropped. It is a mistake, unless the code may have passed it on in vain."""
+        for warning in caught:
+            what, at = str(warning.message).partition("\n")[0], Location(warning.filename, warning.lineno)
+            if "was never awaited" not in what or owner_of(at.file) is not Owner.USER:
+                continue
+            statement = _find_statement(source.module_tree(at.file), at.line)
+            if isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call):
+                why = (
+                    "Calling an `async def` only creates a coroutine, which does nothing until it is awaited."
+                )
+                instead = (
+                    "In a process, write `await` before the call. In an action or a property, use the fields."
+                )
+                raise SpecError("process/not-awaited", what, why=why, instead=instead, at=at)
+            text = f"{what}. It is dropped at {format_place(at)}; is an `await` missing?"
+            self.context.warn(text, at, WarningCode.SUSPICIOUS_CODE)
 
     def execute(self, function: Callable[[], T], *, is_traced: bool = True) -> T:
         """Call a property, an action or the method of a service. Raises Blocked."""
@@ -443,11 +461,15 @@ class Step:
 
 
 @lru_cache(maxsize=4096)
-def is_statement(code: CodeType, line: int, kind: type[ast.stmt]) -> bool:
-    """True if a line belongs to a simple statement of some type."""
-    tree = source.module_tree(code.co_filename)
+def _find_statement(tree: ast.Module | None, line: int) -> ast.stmt | None:
     nodes = source.statements(tree.body) if tree else ()
-    return any(isinstance(node, kind) and node.lineno <= line <= (node.end_lineno or 0) for node in nodes)
+    enclosing = [node for node in nodes if node.lineno <= line <= (node.end_lineno or 0)]
+    return max(enclosing, key=lambda node: (node.lineno, node.col_offset), default=None)
+
+
+def is_statement(code: CodeType, line: int, kind: type[ast.stmt]) -> bool:
+    """True if the innermost statement at a line has some type."""
+    return isinstance(_find_statement(source.module_tree(code.co_filename), line), kind)
 
 
 @lru_cache(maxsize=4096)
@@ -456,16 +478,3 @@ def _is_at_first_statement(code: CodeType, line: int) -> bool:
     if not isinstance(node, ast.AsyncFunctionDef):
         return True
     return line <= (node.body[ast.get_docstring(node) is not None].end_lineno or line)
-
-
-def _require_awaited(caught: Iterable[warnings.WarningMessage]) -> None:
-    """Raise SpecError if a step has dropped a coroutine that it never awaited."""
-    for warning in caught:
-        if "was never awaited" in str(warning.message) and owner_of(warning.filename) is Owner.USER:
-            raise SpecError(
-                "process/not-awaited",
-                str(warning.message).partition("\n")[0],
-                why="Calling an `async def` only creates a coroutine, which does nothing until it is awaited.",
-                instead="In a process, write `await` before the call. In an action or a property, use the fields.",
-                at=Location(warning.filename, warning.lineno),
-            )
