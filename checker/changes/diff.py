@@ -43,7 +43,7 @@ from checker.changes.same_property import Match, PropertyMatcher, method_name, p
 from checker.changes.searching import UNBOUNDED, CannotLower, Scope, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.shared_steps import SharedSteps
-from checker.changes.tabulated import find_smaller_budgets
+from checker.changes.tabulated import find_smaller_budgets, reject_late_imports
 from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes, role_in, state_type
@@ -145,6 +145,9 @@ class _Comparison:
         self.free = unassigned_constants(self.new_model, (*request.constants, *old_constants))
         self.old_model = self._old_with({})
         self.declared = self.searching.declare(self.old_model), self.searching.declare(self.new_model)
+        for version, declaration in zip((old, new), self.declared, strict=True):
+            if version.modules is not None:
+                reject_late_imports(declaration)
         self.matcher = PropertyMatcher(*self.declared)
         self.faults = FaultModel(self.matcher.code[0]), FaultModel(self.matcher.code[1])
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals

@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import dis
+import sys
 from collections.abc import Iterator
 from contextlib import suppress
+from importlib.util import find_spec
 from types import FunctionType
 from typing import TYPE_CHECKING, Any, cast
 
+from checker.frontend.bytecode import nested_code
 from checker.frontend.declarations import Declaration
 from checker.frontend.methods import steps_of
 from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
 from checker.frontend.references import content
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
+from checker.lang.errors import CallError
 
 if TYPE_CHECKING:
     from checker.coroutines.faults import Budget
@@ -58,6 +63,33 @@ class ReachedCode(Walker):
 def is_own(file: str) -> bool:
     """True for a file that two versions can differ in: the user's or the library's."""
     return owner_of(file) in (Owner.USER, Owner.LIBRARY)
+
+
+def reject_late_imports(declaration: Declaration) -> None:
+    """Raise CallError if a step imports one of the user's modules. It would not get its own version of it."""
+    for function in ReachedCode(declaration).functions if declaration.tabulation else ():
+        instructions = (
+            each for code in nested_code(function.__code__) for each in dis.get_instructions(code)
+        )
+        for name in (each.argval for each in instructions if each.opname == "IMPORT_NAME"):
+            if not _is_common(name.partition(".")[0]):
+                raise CallError(
+                    "call/late-import",
+                    f"`{function.__name__}` imports `{name or '.'}` while a process runs",
+                    why="The processes are run as they are, and both versions would get the same module.",
+                    instead="Import it at the top of the file.",
+                    at=source.at_function(function),
+                )
+
+
+def _is_common(package: str) -> bool:
+    """True for a package of Python or an installed one, of which there is only one version."""
+    if package in sys.stdlib_module_names:
+        return True
+    with suppress(ImportError, ValueError):
+        spec = find_spec(package)
+        return spec is not None and spec.origin is not None and not is_own(spec.origin)
+    return False
 
 
 def list_budgets(declaration: Declaration) -> list[Budget]:

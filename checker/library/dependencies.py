@@ -16,7 +16,8 @@ from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, partial
 from importlib.abc import MetaPathFinder
 from importlib.util import resolve_name
-from types import CodeType, ModuleType
+from traceback import walk_stack
+from types import CodeType, FrameType, ModuleType
 from typing import Any
 
 from attrs import define, field
@@ -199,6 +200,8 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
     importing = caller.f_code.co_filename.startswith("<frozen importlib")
     frame = spec_frame(caller)
     if frame is None and not (importing and _loads_spec(event, args)):
+        if importing and event == "exec" and _is_preloaded(args[0].co_filename, caller):
+            dependencies.add(Aspect.CONTENT, args[0].co_filename)
         return
     match event, args:
         case "open", (path, _, flags):
@@ -235,6 +238,14 @@ def _loads_spec(event: str, args: tuple[Any, ...]) -> bool:
     if event == "exec":
         return is_spec_code(args[0].co_filename)
     return event == "open" and isinstance(args[0], str) and is_spec_code(args[0])
+
+
+def _is_preloaded(file: str, caller: FrameType) -> bool:
+    """True for a module of a package that a running coroutine needs. The engine imports it between two runs."""
+    modules = (frame.f_globals.get("__name__", "") for frame, _ in walk_stack(caller))
+    return owner_of(file) is Owner.INSTALLED and any(
+        name.startswith("checker.coroutines.") for name in modules
+    )
 
 
 def _record_open(dependencies: Dependencies, path: Any, flags: int) -> None:

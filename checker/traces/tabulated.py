@@ -34,20 +34,20 @@ MAX_ADDED_STEPS = 4
 RUNS_ON = "runs on"
 """The step that continues a turn of an event loop, if processes share a heap."""
 
-_OWN_PARAMETERS = frozenset({"step", "choice", "number"})
-"""The parameters that tabulation gives to processes, actions and initial states."""
-
 
 def needs_tables(declaration: Declaration, steps: Iterable[tuple[Any, Mapping[str, Any]]]) -> bool:
     """True if a model is lowered, but the steps, each an action and its arguments, come from running its coroutines."""
-    if lowering_of(declaration.model) is None:
+    if (lowering := lowering_of(declaration.model)) is None:
         return False
-    own = {
+    marks = {("start", "number")}
+    marks |= {(process.name + suffix, "step") for process in lowering.processes for suffix in ("", "_fault")}
+    marks |= {(action.name, "choice") for action in declaration.actions if action.name not in lowering.steps}
+    marks -= {
         (action.name, parameter.name)
         for action in (*declaration.initial, *declaration.actions)
         for parameter in action.parameters
     }
-    return any((name, key) not in own for name, arguments in steps for key in _OWN_PARAMETERS & {*arguments})
+    return any((name, key) in marks for name, arguments in steps for key in arguments)
 
 
 def list_steps(recorded: RecordedTrace) -> list[tuple[Any, Mapping[str, Any]]]:
@@ -58,7 +58,9 @@ def list_steps(recorded: RecordedTrace) -> list[tuple[Any, Mapping[str, Any]]]:
 def require_tabulated(declaration: Declaration, recorded: RecordedTrace) -> None:
     """Raise CallError if a tabulated model cannot read the steps of a trace, which then says nothing about it."""
     assert declaration.tabulation is not None
-    if recorded.loop is None and all(_OWN_PARAMETERS & {*arguments} for _, arguments in list_steps(recorded)):
+    names = {action.name for action in declaration.actions}
+    fits = ("step" in data or ("choice" in data and name in names) for name, data in list_steps(recorded))
+    if recorded.loop is None and all(fits):
         return
     obstacle = declaration.tabulation.obstacles[0]
     where = f" ({format_place(obstacle.at)})" if obstacle.at else ""

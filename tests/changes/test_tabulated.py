@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Difference, Obstacle
 from tests.changes.comparing import compare, outcomes
@@ -117,6 +118,11 @@ def test_fix_is_rechecked_with_a_larger_aimed_budget(tmp_path: Path) -> None:
 def test_liveness_is_not_decided(tmp_path: Path) -> None:
     difference = diff(tmp_path, [LIVENESS], [LIVENESS, FIXED])
     assert (difference.exit_code, outcomes(difference)["ends"]) == (3, "undecided")
+
+
+def test_own_module_that_a_process_imports_is_refused(tmp_path: Path) -> None:
+    with pytest.raises(CallError, match="imports `helper` while a process runs"):
+        diff(tmp_path, (), [("s.done += 1", "import json, helper\n        s.done += helper.STEP")])
 
 
 def test_revision(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

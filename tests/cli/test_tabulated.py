@@ -7,7 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, run, write
+from checker.api import check
+from checker.library.dependencies import Dependencies, recording
+from checker.library.inputs import Aspect, Input
+from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, load, run, write
 
 pytestmark = pytest.mark.slow
 
@@ -57,6 +60,17 @@ def test_formats(tmp_path: Path, form: str) -> None:
 def test_unfinished_search_suggests_only_what_applies(tmp_path: Path) -> None:
     text = run("check", write(tmp_path / "spec.py", FIXED, LIVENESS), "--max-states", "3").output
     assert "to try: -c clients=1; more --max-states." in text
+
+
+def test_package_that_a_process_imports_is_watched(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    package = tmp_path / "site-packages" / "imported_late.py"
+    package.parent.mkdir()
+    package.write_text("STEP = 1")
+    monkeypatch.syspath_prepend(package.parent)
+    lazy = ("s.done += 1", "import imported_late\n        s.done += imported_late.STEP")
+    with recording(Dependencies()) as dependencies:
+        assert check(load(tmp_path / "spec.py", FIXED, lazy))
+    assert Input(Aspect.CONTENT, str(package)) in dependencies.inputs
 
 
 def test_verdict_is_not_cached(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
