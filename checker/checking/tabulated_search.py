@@ -165,11 +165,12 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
             )
     marks = {type(budget.mark) for budget in tables.budgets if budget.limit}
     advice = "declare the constant `timeouts: int = 1`"
-    for at in mover.unexpired:
-        text = f"the timeout{f' at {format_place(at)}' if at else ''} never interrupts a call. Nothing times out; {advice}."
+    unexpired = [at for at, has_passed in mover.deadlines.items() if not has_passed]
+    for at in unexpired:
+        text = f"the timeout{f' at {format_place(at)}' if at else ''} never interrupts the waits inside it. No fault is aimed at it; {advice}."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
     for name in ("TimeoutError", "ConnectionError") if mover.calls and Timeouts not in marks else ():
-        if (code := context.statics.user_names.get(name)) is not None and not mover.unexpired:
+        if (code := context.statics.user_names.get(name)) is not None and not unexpired:
             text = f"`{code.co_name}` expects a {name}, which is never injected. No call fails; {advice}."
             yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
     for name in dict.fromkeys(
@@ -212,7 +213,7 @@ def _check_services(tables: Tables) -> Iterator[Diagnostic]:
             stopped |= {
                 path: None for path, each in find_services(value, CLOCK, name) if each.now >= each.horizon
             }
-    has_tick = any(code.co_name == "tick" for code in tables.context.statics.codes)
+    has_tick = any(code.co_name == "tick" for code in tables.context.statics.codes.values())
     for path in () if has_tick else expiring:
         text = f"the keys of `{path}` never expire. Add an action that calls `s.{path}.tick()`."
         yield Diagnostic(WarningCode.NO_EXPIRY, text)

@@ -270,7 +270,8 @@ def _read_task(task: Any) -> Iterable[Any]:
     running = (
         () if task.done() else (task.get_coro(), task._fut_waiter, task._must_cancel, task._cancel_message)
     )
-    return task.cancelling(), *running, *_read_future(task)
+    name = re.sub(r"^Task-\d+$", "", task.get_name())
+    return name, task.cancelling(), *running, *_read_future(task)
 
 
 def _read_frame(generator: Any) -> Iterable[Any]:

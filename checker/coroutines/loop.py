@@ -123,6 +123,7 @@ class Loop(asyncio.AbstractEventLoop):
         self.current = Member(-1)
         self.tasks: dict[int, asyncio.Task[Any]] = {}
         self.inherit: Callable[[contextvars.Context], object] = lambda context: None
+        self.on_error: Callable[[dict[str, Any]], None] = lambda details: None
         self._host, self._now, self._created = host, now, 0
         self._factory: Any = None
 
@@ -219,10 +220,14 @@ class Loop(asyncio.AbstractEventLoop):
         """Set the task factory."""
         self._factory = factory
 
-    def _ignore(self, *_: Any, **__: Any) -> None:
-        """No signal arrives, and the run itself finds the exceptions that nothing retrieves."""
+    def call_exception_handler(self, context: dict[str, Any]) -> None:
+        """Pass on what asyncio would log."""
+        self.on_error(context)
 
-    call_exception_handler = set_exception_handler = get_exception_handler = set_debug = _ignore
+    def _ignore(self, *_: Any, **__: Any) -> None:
+        """No signal arrives, and no handler can excuse a lost exception."""
+
+    set_exception_handler = get_exception_handler = set_debug = _ignore
     _timer_handle_cancelled = _ignore
     add_signal_handler = remove_signal_handler = _ignore  # type: ignore[assignment]
 

@@ -121,8 +121,8 @@ class Mover:
         self.used: set[int] = set()
         self.expired: set[int] = set()
         """The budgets that the code's own deadlines spend."""
-        self.unexpired: dict[Location | None, None] = {}
-        """The deadlines that no budget is aimed at."""
+        self.deadlines: dict[Location | None, bool] = {}
+        """For each deadline that needs a fault to pass, whether a budget has ever let it."""
 
     def intern(
         self, heap: Heap, calls: tuple[Pending | None, ...], late: Sequence[tuple[int, Call]]
@@ -255,15 +255,14 @@ class Mover:
                 yield Offer(event._replace(payload=_fail(budget)), part, number, True)
             return
         part = Part(f"leaves `{wait.label}`" if wait.label else _TEMPLATES[wait.kind], at=wait.at)
-        if wait.kind is not WaitKind.DEADLINE or wait.is_due:
+        if wait.kind is not WaitKind.DEADLINE:
             yield Offer(event, part, is_disruptive=wait.kind in _DISRUPTIVE)
             return
-        if not any(each.limit and each.mark == Timeouts(*each.mark.targets) for each in self._budgets):
-            self.unexpired.setdefault(wait.at)
-        for number, budget in self._list_budgets(move, Timeouts):
-            if budget.mark.raises is TimeoutError:
-                self.expired.add(number)
-                yield Offer(event, part, number, is_disruptive=True)
+        numbers = [n for n, each in self._list_budgets(move, Timeouts) if each.mark.raises is TimeoutError]
+        if not wait.is_due:
+            self.expired.update(numbers)
+            self.deadlines[wait.at] = self.deadlines.get(wait.at, False) or bool(numbers)
+        yield from (Offer(event, part, n, is_disruptive=True) for n in ([None] if wait.is_due else numbers))
 
     def _rows(self, move: Move, event: Event) -> tuple[Row, ...]:
         heap = move.local.heap

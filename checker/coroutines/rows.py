@@ -154,8 +154,10 @@ class Machine:
                 again, _ = self._compute(heap, event, view, Script(script.given), reads)
                 if (row and row[:4]) != (again and again[:4]):
                     raise self._nondeterministic(heap, event)
-            if row is not None and found.setdefault(row[:4], row) is row and order_site is not None:
-                self.context.warn_of_order(order_site)
+            if row is not None:
+                if order_site is not None and all(row[:4] != other[:4] for other in found.values()):
+                    self.context.warn_of_order(order_site)
+                found.setdefault(row[:-1], row)
         return memo.put(view, frozenset(reads), tuple(found.values()))
 
     @contextmanager
@@ -248,13 +250,14 @@ class Machine:
                 WarningCode.ORDER_DEPENDENT_CHOICE,
             )
         held = {path: value for path, value in serialiser.held.items() if path}
+        wiring = {(context.layout.names[index],) for index in context.layout.wiring}
         names = {
-            path[0] for path, value in held.items() if not isinstance(value, Service)
-        } | context.layout.live
+            path[0] for path, value in held.items() if not isinstance(value, Service) and path not in wiring
+        }
+        names |= context.layout.live
         waits = (Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w)) for w in run.loop.waits)
         statuses = {index: _describe(run, index) for index in self.instances}
         exposed = {context.layout.indices[name] for name in names}
-        exposed -= context.layout.wiring
         heap = Heap(
             self, origin, tuple(waits), statuses, origin.parent.seeds, frozenset(held), tuple(sorted(exposed))
         )

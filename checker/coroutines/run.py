@@ -25,11 +25,12 @@ from attrs import frozen
 
 from checker.coroutines.heap import Serialiser
 from checker.coroutines.liveness import list_live_locals
-from checker.coroutines.loop import Callback, Loop, Member, Wait, WaitKind, member
+from checker.coroutines.loop import Callback, Future, Loop, Member, Wait, WaitKind, member
 from checker.coroutines.sandbox import locate, refuse
 from checker.coroutines.shared_state import View
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
 from checker.coroutines.step import Abort, Blocked, Context, Script, Step, is_statement
+from checker.diagnostics import WarningCode
 from checker.display.process_view import format_locals, format_place
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
@@ -114,6 +115,7 @@ class Run(Step):
         self.instances, self.state.wiring = instances, context.layout.wiring
         self.loop = Loop(self, self.now)  # type: ignore[abstract]
         self.loop.inherit = lambda context: context.run(scheduler.set, self)
+        self.loop.on_error, self._is_new = self._report, False
         self.members = {index: Member(index) for index in instances}
         self.loop.waits += [Wait(WaitKind.START, each) for each in self.members.values()]
         self.abandoned: list[Wait] = []
@@ -150,7 +152,7 @@ class Run(Step):
     ) -> Progress:
         """Take a step. `held` are the fields that the heap refers into. `count` repeats an earlier step exactly."""
         self.begin(view, script)
-        before = list(self.loop.waits)
+        before, self._is_new = list(self.loop.waits), count is None
         self.loop.current = self.members[event.member]
         for index in held:
             self.state.read(index)
@@ -241,7 +243,7 @@ class Run(Step):
             return
         try:
             entry.context.run(entry.function, *entry.arguments)
-        except (Exception, SystemExit) as raised:
+        except (Exception, SystemExit, asyncio.CancelledError) as raised:
             self._fail(raised, " in a callback")
         if self.aborted is not None:
             raise Abort
@@ -366,19 +368,36 @@ class Run(Step):
         for wait in self.loop.waits:
             subject = wait.subject if wait.timer is None or self.context.facts.reads_clock else None
             roots += [wait.kind, wait.member, wait.future, wait.timer, wait.label, self.is_due(wait)]
+            # A deadline is compared with later timers, and another task may set a deadline beside this timer.
+            is_compared = wait.kind is WaitKind.DEADLINE or len(self.list_stacks(wait.member.index)) > 1
+            roots.append(round(wait.delay, 6) if is_compared else None)
             roots.append(subject if wait.kind is not WaitKind.CALL else None)
         roots += [each for reference in self._generators if (each := reference()) and each.ag_frame]
         key = serialiser.serialise([*roots, *((number, contents) for number, _, contents in changes)])
-        for own in self.members.values():
-            is_idle = not own.ready and not any(wait.member is own for wait in self.loop.waits)
-            has_ended = is_idle and own.main is not None and own.main.done() and len(self.members) == 1
-            for task in () if own.has_crashed else list(own.tasks.values()):
-                is_lost = (
-                    task.done() and task is not own.main and (has_ended or id(task) not in serialiser.visited)
-                )
-                if is_lost and (error := task._exception) is not None and task._log_traceback:
-                    self._fail(error, " in a task that nothing awaits")
+        members = [own for own in self.members.values() if not own.has_crashed]
+        has_ended = not self.loop.waits and all(
+            own.main and own.main.done() and not own.ready for own in members
+        )
+        for own in members:
+            for task in list(own.tasks.values()):
+                if task.done() and task is not own.main and (has_ended or id(task) not in serialiser.visited):
+                    self._check_retrieved(task)
         return key, serialiser
+
+    def _check_retrieved(self, task: Any) -> None:
+        if task._log_traceback:
+            self._fail(task._exception, " in a task that nothing awaits")
+
+    def _report(self, details: dict[str, Any]) -> None:
+        """Handle what asyncio would log. Code often gives an exception to a plain future in case something waits."""
+        error, future = details.get("exception"), details.get("future")
+        if not isinstance(error, Exception) or self._is_closing or not self._is_new:
+            return
+        if type(future) is not Future:
+            self._fail(error, " in a task that nothing awaits")
+        else:
+            text = f"a future gets a {type(error).__name__} that nothing retrieves. asyncio only logs that."
+            self.context.warn(text, None, WarningCode.SUSPICIOUS_CODE)
 
     def is_due(self, wait: Wait) -> bool:
         """True for a deadline that passes without a fault: nothing that its process waits for comes sooner."""
@@ -409,11 +428,11 @@ class Run(Step):
                 for _ in range(len(own.ready) + 2 * len(pending)):
                     if own.ready:
                         entry = own.ready.popleft()
-                        with suppress(Exception, Abort, SystemExit):
+                        with suppress(Exception, Abort, SystemExit, asyncio.CancelledError):
                             entry.handle.cancelled() or entry.context.run(entry.function, *entry.arguments)
         for task in self.loop.tasks.values():
             if not task.done():
-                with suppress(Exception, Abort):  # it ignores the cancellation
+                with suppress(Exception, Abort, asyncio.CancelledError):  # it ignores the cancellation
                     task.get_coro().close()
             asyncio._unregister_task(task)
         for holder in (self.loop.tasks, self.loop.waits, self.members, self._crashed, self.abandoned):

@@ -6,6 +6,7 @@ them defers to the original.
 
 from __future__ import annotations
 
+import asyncio
 import builtins
 import datetime
 import functools
@@ -24,7 +25,7 @@ import uuid
 from collections.abc import Callable, Iterator, MutableSequence, Sequence
 from contextlib import contextmanager
 from importlib.util import resolve_name
-from types import BuiltinFunctionType, FrameType
+from types import BuiltinFunctionType, CodeType, FrameType
 from typing import Any, NoReturn, Protocol, TypeVar
 
 from checker.frontend.owners import Owner, file_of, owner_of
@@ -60,6 +61,12 @@ class Host(Protocol):
     def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
         """Unless that has been tried, end the step, import outside any run, and restart."""
 
+    def watch(self, module: object) -> None:
+        """Watch a module that a function has imported."""
+
+    def arrange(self, members: list[T]) -> list[T]:
+        """Return the members of a set in some order."""
+
     def abort(self, error: BaseException) -> NoReturn:
         """End the step with an error that the user's code cannot catch."""
 
@@ -94,7 +101,15 @@ def find_user_frame(frame: FrameType | None, *, or_package: bool = False) -> Fra
 
 def locate(frame: FrameType | None) -> Location | None:
     """Return the location of the instruction that a frame is at."""
-    return frame and source.at_instruction(frame.f_code, frame.f_lasti, frame.f_lineno)
+    return frame and _locate_instruction(
+        frame.f_code.co_filename, frame.f_code, frame.f_lasti, frame.f_lineno
+    )
+
+
+@functools.lru_cache(maxsize=4096)
+def _locate_instruction(file: str, code: CodeType, offset: int, line: int) -> Location:
+    """Equal code objects can come from different files."""
+    return source.at_instruction(code, offset, line)
 
 
 def refuse(what: str, why: str, instead: str, code: str = "process/outside") -> SpecError:
@@ -305,6 +320,7 @@ def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
     host, hooks = _active.host, (sys.gettrace(), sys.getprofile())
     assert host is not None
     if name in sys.modules and all(member in vars(sys.modules[name]) for member in members):
+        host.watch(sys.modules[name])
         return load()
     if name.partition(".")[0] not in sys.stdlib_module_names:
         host.preload((name, *members), load)
@@ -317,6 +333,25 @@ def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
         _active.host = host
         sys.setprofile(hooks[1])
         sys.settrace(hooks[0])
+
+
+class _Finished(set[Any]):
+    """The finished tasks of `asyncio.wait`. Their order depends on addresses, so it is a choice."""
+
+    def __iter__(self) -> Iterator[Any]:
+        members, host = sorted(set.__iter__(self), key=hash), _active.host
+        return iter(members if host is None or len(members) < 2 else host.arrange(members))
+
+    def pop(self) -> Any:
+        for member in self:
+            self.remove(member)
+            return member
+        return super().pop()
+
+
+async def _wait(*arguments: Any, original: Any = asyncio.wait, **keywords: Any) -> tuple[set[Any], set[Any]]:
+    done, pending = await original(*arguments, **keywords)
+    return _Finished(done), pending
 
 
 def _start_thread(thread: threading.Thread, start: Callable[..., None] = threading.Thread.start) -> None:
@@ -351,6 +386,7 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield datetime, "date", _stand_in(datetime.date, {"today": lambda host: _now(host).date()})
     yield builtins, "__import__", _import
     yield importlib, "import_module", _import_module
+    yield asyncio, "wait", _wait
     yield threading.Thread, "start", _start_thread
     yield from ((sys, name, _Sink()) for name in ("stdout", "stderr"))
 
@@ -381,7 +417,20 @@ def substitute(value: Any) -> Any:
 _FORBIDDEN = {
     **dict.fromkeys(("connect", "bind", "sendto", "sendmsg", "getaddrinfo", "gethostbyname"), "socket"),
     **dict.fromkeys(
-        ("system", "exec", "fork", "posix_spawn", "kill", "remove", "rename", "mkdir", "rmdir"), "os"
+        (
+            "system",
+            "exec",
+            "fork",
+            "posix_spawn",
+            "kill",
+            "putenv",
+            "unsetenv",
+            "remove",
+            "rename",
+            "mkdir",
+            "rmdir",
+        ),
+        "os",
     ),
     "Popen": "subprocess",
 }

@@ -7,7 +7,7 @@ wait at. A result is memoised under only those parts of the view that it has rea
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager
 from functools import cached_property
 from operator import itemgetter
@@ -202,8 +202,13 @@ class RealState:
     """
 
     def __init__(
-        self, layout: Layout, iteration: Iteration, is_at: Callable[[object, str | None], bool]
+        self,
+        layout: Layout,
+        statics: Container[int],
+        iteration: Iteration,
+        is_at: Callable[[object, str | None], bool],
     ) -> None:
+        self._statics = statics
         self.layout, self.iteration, self.is_at = layout, iteration, is_at
         self.root: Any = object.__new__(layout.observed)
         object.__setattr__(self.root, _OBSERVER, self)
@@ -249,7 +254,7 @@ class RealState:
 
     def _freeze(self, index: int) -> tuple[Snapshot, Freezer]:
         name, was_idle, self._is_idle = self.layout.names[index], self._is_idle, True
-        freezer = Freezer(lenient=name in self.layout.live)
+        freezer = Freezer(self._statics, lenient=name in self.layout.live)
         try:
             snapshot = freezer.freeze(object.__getattribute__(self.root, name), (name,))
         except Unstorable as error:

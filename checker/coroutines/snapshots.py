@@ -14,7 +14,7 @@ import pathlib
 import re
 import uuid
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Container, Iterable
 from contextlib import suppress
 from enum import Enum, IntEnum
 from types import (
@@ -35,6 +35,7 @@ from checker.frontend.owners import Owner, owner_of_class
 from checker.lang.hints import memoize
 from checker.lang.introspection import is_named_tuple
 from checker.lang.plain import build, field_names, record_class
+from checker.lang.records import is_frozen
 from checker.lang.thawed import Iteration, ThawedFrozenSet, ThawedSet, class_of, members_of
 from checker.lang.values import Bag, Map, Sort
 
@@ -123,17 +124,18 @@ def _form_of(cls: type[Any]) -> Form | None:
 @memoize
 def _is_frozen(cls: type[Any]) -> bool:
     is_frozen_dataclass = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-    is_frozen_attrs = attrs.has(cls) and cls.__hash__ is not None
-    return is_frozen_dataclass or is_frozen_attrs or issubclass(cls, BaseException | frozenset | Map)
+    return is_frozen_dataclass or is_frozen(cls) or issubclass(cls, BaseException | frozenset | Map)
 
 
 class Freezer:
     """Takes snapshots. `places` has the path of each mutable object by id, and `shared` those that occur twice.
 
-    A `lenient` one stores a placeholder for whatever is unstorable, which is only good for display.
+    A `lenient` one stores a placeholder for whatever is unstorable, which is only good for display. Given the
+    `statics`, it takes the snapshot of a state, in which code relies on identity: of a sentinel, a key or a closure.
     """
 
-    def __init__(self, *, lenient: bool = False) -> None:
+    def __init__(self, statics: Container[int] | None = None, *, lenient: bool = False) -> None:
+        self._statics = statics
         self.places: dict[int, tuple[Path, Any]] = {}
         self.shared: list[Path] = []
         self._lenient = lenient
@@ -146,9 +148,17 @@ class Freezer:
         if cls is Reading:
             return (Form.ATOM, Placeholder, Placeholder("<time>")) if self._lenient else value.use()
         form = _form_of(cls)
-        if form is Form.ATOM:
-            return form, cls, value
-        if form is not Form.TUPLE and form is not Form.FUNCTION and not _is_frozen(cls):
+        has_identity = (
+            self._statics is not None and cls.__eq__ is object.__eq__ and not isinstance(value, BaseException)
+        )
+        is_static = self._statics is not None and id(value) in self._statics
+        if form is Form.ATOM or (has_identity and is_static and cls.__hash__ is not None):
+            return Form.ATOM, cls, value
+        if has_identity and (None in path[-1:] or (form is Form.FUNCTION and value.__closure__)):
+            form = None
+        elif is_static and form is not None and not _is_frozen(cls):
+            self.shared.append(path)
+        if form is not None and form is not Form.TUPLE and form is not Form.FUNCTION and not _is_frozen(cls):
             first = self.places.setdefault(id(value), (path, value))[0]
             if first is not path:
                 self.shared.append(path)
@@ -283,7 +293,9 @@ def _thaw_dict(cls: type[Any], contents: Any, iteration: Iteration, old: Any) ->
     if cls is Map:
         return Map(pairs)
     value = cls() if old is None else old
-    if list(before) != list(pairs):
+    for key in before.keys() - pairs.keys():  # as little as possible, since a process may be iterating
+        del value[key]
+    if list(value) != list(pairs)[: len(value)]:
         value.clear()
     for key, item in pairs.items():
         value[key] = item

@@ -14,7 +14,7 @@ import threading
 import types
 from ast import literal_eval
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from contextvars import ContextVar
 from enum import Enum
 from operator import is_
@@ -66,19 +66,37 @@ class Cell:
         return self.name if " " in self.name else f"`{self.name}`"
 
 
-class Counter:
-    """Stands in for a global `itertools.count`, which cannot be set back."""
+class Cursor:
+    """Stands in for a global iterator, which cannot be set back. `fetch` returns the item at a position."""
 
-    def __init__(self, original: Any) -> None:
-        arguments: list[Any] = literal_eval(f"[{repr(original)[len('count(') : -1]}, 1]")
-        self.value, self.step = arguments[:2]
+    def __init__(self, fetch: Callable[[int], Any]) -> None:
+        self.fetch, self.position = fetch, 0
 
-    def __iter__(self) -> Counter:
+    def __iter__(self) -> Cursor:
         return self
 
     def __next__(self) -> Any:
-        self.value += self.step
-        return self.value - self.step
+        item = self.fetch(self.position)
+        self.position += 1
+        return item
+
+
+_fetched: dict[int, tuple[Iterator[Any], list[Any]]] = {}
+"""The items that have been taken from each global iterator, by its id. Every later check starts with them."""
+
+
+def _make_cursor(iterator: Iterator[Any]) -> Cursor:
+    if type(iterator) is itertools.count:  # it can stay as it is
+        start, step, *_ = literal_eval(f"[{repr(iterator)[len('count(') : -1]}, 1]")
+        return Cursor(lambda position: start + position * step)
+    items = _fetched.setdefault(id(iterator), (iterator, []))[1]
+
+    def fetch(position: int) -> Any:
+        if position == len(items):
+            items.append(next(iterator))
+        return items[position]
+
+    return Cursor(fetch)
 
 
 class Statics:
@@ -86,7 +104,7 @@ class Statics:
 
     def __init__(self, substitute: Callable[[Any], Any]) -> None:
         self.objects: dict[int, Any] = {}
-        self.codes: set[types.CodeType] = set()
+        self.codes: dict[int, types.CodeType] = {}  # by id, since code from two files can be equal
         self.user_names: dict[str, types.CodeType] = {}
         self._substitute = substitute
         self._cells: list[Cell] = []
@@ -94,7 +112,7 @@ class Statics:
         self._names: set[str] = set()
         self._slots: set[tuple[int, str]] = set()
         self._deferred: dict[str, list[Callable[[], None]]] = {}
-        self._counters: dict[int, tuple[Any, Counter]] = {}
+        self._cursors: dict[int, tuple[Any, Cursor]] = {}
         self._pending: list[tuple[Any, str, bool]] = []
 
     # -- runs --
@@ -128,7 +146,7 @@ class Statics:
     def watch_frame(self, frame: types.FrameType) -> None:
         """Watch what the function of a frame can name."""
         code = frame.f_code
-        self.codes.add(code)
+        self.codes[id(code)] = code
         owner = owner_of(file_of(frame))
         if owner is Owner.QUORATE:
             return
@@ -185,11 +203,14 @@ class Statics:
         self._follow(self._add(name, is_users, read, write).saved, name, is_users)
 
     def _replace(self, value: Any) -> Any:
-        counter = value.__self__ if type(value) is types.MethodWrapperType else value
-        if type(counter) is not itertools.count:
+        source = value.__self__ if type(value) is types.MethodWrapperType else value
+        cls = type(source)
+        if not (cls.__module__ in ("builtins", "itertools") and hasattr(cls, "__next__")):
             return self._substitute(value)
-        fake = self._counters.setdefault(id(counter), (counter, Counter(counter)))[1]
-        return fake if counter is value else getattr(fake, value.__name__)
+        if id(source) not in self._cursors:
+            self._cursors[id(source)] = source, _make_cursor(source)
+        cursor = self._cursors[id(source)][1]
+        return cursor if source is value else getattr(cursor, value.__name__)
 
     def _watch_slot(self, names: dict[str, Any], name: str, is_users: bool) -> None:
         if (id(names), name) in self._slots:
@@ -215,6 +236,13 @@ class Statics:
         elif issubclass(cls, type):
             if owner_of_class(value) not in _FOREIGN and not issubclass(value, Enum | Sort):
                 self._visit_class(value)
+            elif owner_of_class(value) not in _FOREIGN and issubclass(value, Enum):
+                parts = (
+                    item for each in value for key, item in vars(each).items() if not key.startswith("_")
+                )
+                self._follow(
+                    parts, f"a member of {value.__name__}", owner_of_class(value) is not Owner.INSTALLED
+                )
         elif cls is types.FunctionType:
             self._visit_function(value, name, is_users)
         elif issubclass(cls, Model):
@@ -334,7 +362,7 @@ class Statics:
         elif issubclass(cls, random.Random) and cls.getstate is random.Random.getstate:
             cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
             cell.is_same = tuple.__eq__
-        is_foreign = owner_of_class(cls) in _FOREIGN and cls is not Counter
+        is_foreign = owner_of_class(cls) in _FOREIGN and cls is not Cursor
         if is_foreign and not cls.__module__.startswith(_STATEFUL_MODULES):
             return
         self._follow([cls], cls.__name__, is_users)

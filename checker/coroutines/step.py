@@ -8,7 +8,7 @@ from __future__ import annotations
 import ast
 import sys
 import warnings
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, Sized
 from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from types import CodeType, FrameType
@@ -187,12 +187,31 @@ def list_scripts() -> Iterator[Script]:
         script = script.advance()
 
 
+class _StrictIteration(Iteration):
+    """As in Python, a set must not change its size while code iterates over it."""
+
+    def iterate(self, source: Sized, members: list[Any]) -> Iterator[Any]:
+        return _iterate(source, len(source), members)
+
+
+def _iterate(source: Sized, size: int, members: list[Any]) -> Iterator[Any]:
+    for member in members:
+        yield member
+        if len(source) != size:
+            raise RuntimeError("Set changed size during iteration")
+
+
 class Step:
     """The host and the scheduler of the user's code. `notes` describe the choices of the current step."""
 
     def __init__(self, context: Context, is_at: Callable[[object, str | None], bool] | None = None) -> None:
         self.context = context
-        self.state = RealState(context.layout, Iteration(self._arrange), is_at or self._refuse_labels)
+        self.state = RealState(
+            context.layout,
+            context.statics.objects,
+            _StrictIteration(self.arrange),
+            is_at or self._refuse_labels,
+        )
         self.aborted: BaseException | None = None
         self.failure: tuple[str, Location | None] | None = None
         self.script = Script()
@@ -287,7 +306,7 @@ class Step:
         return self._call_confined(function, is_new=is_traced)
 
     def _trace_call(self, frame: FrameType, event: str, argument: Any) -> Any:
-        if frame.f_code not in self.context.statics.codes:
+        if id(frame.f_code) not in self.context.statics.codes:
             self.context.statics.watch_frame(frame)
         if owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY) or self._read_sites:
             frame.f_trace_lines = False
@@ -331,6 +350,10 @@ class Step:
             self.context.learn(**facts)
         except BaseException as outgrown:
             self.abort(outgrown)
+
+    def watch(self, module: object) -> None:
+        """Watch a module that a function has imported."""
+        self.context.statics.watch(module, "a module")
 
     def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
         """Restart after an import that has not been tried yet."""
@@ -410,8 +433,8 @@ class Step:
             why = "A property and an initial state must be the same each time."
             self.abort(refuse(f"this calls `{name}`", why, "Call it in a process.", "process/choose"))
 
-    def _arrange(self, members: list[Any]) -> list[Any]:
-        """Give the sets of the state their order in this step: ascending, or descending."""
+    def arrange(self, members: list[Any]) -> list[Any]:
+        """Give a set its order in this step: ascending, or descending."""
         frame = find_user_frame(sys._getframe(1), or_package=True)
         if not self.may_choose or frame is None:
             return members

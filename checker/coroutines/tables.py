@@ -140,7 +140,9 @@ class Tables:
         layout, values = self.context.layout, []
         for index, name in enumerate(layout.names):
             try:
-                snapshot = Freezer(lenient=name in layout.live).freeze(getattr(state, name), (name,))
+                snapshot = Freezer(self.context.statics.objects, lenient=name in layout.live).freeze(
+                    getattr(state, name), (name,)
+                )
             except Unstorable as error:
                 self.context.make_live(error.args[0], name)
             values.append(layout.intern(index, snapshot, None))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import copy
 import sys
-from collections.abc import Callable, Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator, Sized
 from types import CodeType
 from typing import Any
 
@@ -69,6 +69,10 @@ class Iteration:
         self.parts.append(part)
         return part
 
+    def iterate(self, source: Sized, members: list[Any]) -> Iterator[Any]:
+        """Return an iterator over the arranged members of a set."""
+        return iter(members)
+
     def record(self, size: int) -> bool:
         """Record the code that has called a container's method, which calls this. True if it is `only_at`."""
         frame = sys._getframe(1)
@@ -115,7 +119,7 @@ class _Members:
         members = sorted(members_of(self), key=order)
         if len(members) > 1 and (self.iteration.record(len(members)) or self.iteration.only_at is None):
             members = self.iteration.arrange(members)
-        return iter(members)
+        return self.iteration.iterate(self, members)
 
     def __repr__(self: Any) -> str:
         return "{" + ", ".join(map(repr, self)) + "}" if self else "set()"
