@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
@@ -24,10 +25,11 @@ from checker.explore.reference.vacuity import untested_properties
 from checker.explore.search import Search
 from checker.explore.simulate import Simulation
 from checker.explore.system import OutOfBudget
+from checker.frontend.owners import Owner, owner_of
 from checker.frontend.processes import REQUESTED
 from checker.lang import source
-from checker.lang.bounds import Crashes, Timeouts
-from checker.lang.errors import SpecError, suggestion
+from checker.lang.bounds import Crashes
+from checker.lang.errors import Location, SpecError, suggestion
 from checker.lang.processes import Service
 from checker.lang.thawed import Iteration
 
@@ -71,7 +73,7 @@ def search_tables(task: Task) -> Explored:
         return Explored(
             exploration, "tables", (), (*notes, *_list_replacements(tabulation.tables, as_notes=True))
         )
-    warnings += _list_warnings(tabulation.tables, exploration)
+    warnings += dict.fromkeys(_list_warnings(tabulation.tables, exploration))
     replacements = list(_list_replacements(tabulation.tables, as_notes=False))
     notes += (each for each in replacements if isinstance(each.code, NoteCode))
     warnings += (each for each in replacements if isinstance(each.code, WarningCode))
@@ -154,7 +156,9 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
     yield from _check_services(tables)
     yield from _check_labels(tables) if exploration.complete else ()
     for problem in context.obstacles:
-        if problem.code == "process/inexact" and re.search(r"`[^`]*\bis\b|identity", problem.what):
+        if problem.code == "process/inexact" and re.search(
+            r"`[^`]*\bis\b|identity|real process has uncaught", problem.what
+        ):
             text = f"the state does not store which equal values are one object. This may matter: {problem.what}."
             yield Diagnostic(WarningCode.MODEL_LIMIT, text, problem.at)
     for number, budget in enumerate(tables.budgets) if exploration.complete else ():
@@ -169,15 +173,34 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
     for at in unexpired:
         text = f"the timeout{f' at {format_place(at)}' if at else ''} never interrupts the waits inside it. No fault is aimed at it; {advice}."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
-    for name in ("TimeoutError", "ConnectionError") if mover.calls and Timeouts not in marks else ():
-        if (code := context.statics.user_names.get(name)) is not None and not unexpired:
-            text = f"`{code.co_name}` expects a {name}, which is never injected. No call fails; {advice}."
-            yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
+    yield from _check_handlers(tables) if mover.calls and not unexpired else ()
     for name in dict.fromkeys(
         each.process for each in tables.instances if each.restart and Crashes not in marks
     ):
         text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
+
+
+def _check_handlers(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of each handler for a failed call, in the user's code that has run, whose errors nothing raises."""
+    raised = {base.__name__ for cls in tables.mover.errors for base in cls.__mro__}
+    for code in tables.context.statics.codes.values():
+        node = source.code_node(code) if owner_of(code.co_filename) is Owner.USER else None
+        for handler in (
+            (each for each in ast.walk(node) if isinstance(each, ast.ExceptHandler)) if node else ()
+        ):
+            names = {
+                getattr(each, "id", None) or getattr(each, "attr", "")
+                for each in ast.walk(handler.type or ast.Pass())
+            }
+            if (expected := sorted(names & {"TimeoutError", "ConnectionError"})) and names.isdisjoint(raised):
+                at, name = Location(code.co_filename, handler.lineno), expected[-1]
+                if name != "TimeoutError" or not tables.mover.has_deadlines:
+                    text = (
+                        f"the handler for {name} at {format_place(at)} never runs for a fault. Declare a constant "
+                        f"such as `faults: Annotated[int, Timeouts(raises={name})] = 1`."
+                    )
+                    yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
 
 
 def _check_labels(tables: Tables) -> Iterator[Diagnostic]:

@@ -121,6 +121,9 @@ class Mover:
         self.used: set[int] = set()
         self.expired: set[int] = set()
         """The budgets that the code's own deadlines spend."""
+        self.errors: set[type[Any]] = set()
+        """The classes of the exceptions that calls have raised."""
+        self.has_deadlines = False
         self.deadlines: dict[Location | None, bool] = {}
         """For each deadline that needs a fault to pass, whether a budget has ever let it."""
 
@@ -185,6 +188,8 @@ class Mover:
     def _answer(self, move: Move, index: int, outcome: Outcome, reply: Reply, part: Part) -> Move:
         local = move.local
         assert part.call is not None
+        if reply.is_error:
+            self.errors.add(reply.value[1])
         calls = (*local.calls[:index], (part.call, reply), *local.calls[index + 1 :])
         after, view = self.intern(local.heap, calls, local.late), apply_writes(move.view, outcome.writes)
         self._context.require_unmoved(outcome.replaced, [local.heap.held], is_process=False)
@@ -259,6 +264,7 @@ class Mover:
             yield Offer(event, part, is_disruptive=wait.kind in _DISRUPTIVE)
             return
         numbers = [n for n, each in self._list_budgets(move, Timeouts) if each.mark.raises is TimeoutError]
+        self.has_deadlines = True
         if not wait.is_due:
             self.expired.update(numbers)
             self.deadlines[wait.at] = self.deadlines.get(wait.at, False) or bool(numbers)

@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 import ast
+import os
 import sys
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, Sized
@@ -83,7 +84,7 @@ class Context:
     warnings: dict[str, Diagnostic] = field(factory=dict)
     private: dict[str, None] = field(factory=dict)
     """The globals of packages that a process has changed."""
-    pending_import: Callable[[], object] | None = None
+    pending_import: tuple[Callable[[], object], str] | None = None
     has_object_sets: bool = False
     labels: set[str] = field(factory=set)
     tested_labels: dict[str, None] = field(factory=dict)
@@ -259,10 +260,14 @@ class Step:
             yield
 
     def _import_pending(self) -> None:
-        load, self.context.pending_import = self.context.pending_import, None
-        if load is not None:
+        pending, self.context.pending_import = self.context.pending_import, None
+        if pending is not None:
+            load, folder = pending
+            added = [folder] * (bool(folder) and folder not in sys.path)  # as while the spec was loaded
+            sys.path += added
             with suppress(Exception):  # the code will meet the error again
                 load()
+            sys.path[:] = [each for each in sys.path if each not in added]
 
     def _call_confined(self, function: Callable[[], T], *, is_new: bool = True) -> T:
         """Call the user's code. If it `is_new`, watch what it names. Stack walks end at this frame."""
@@ -358,7 +363,8 @@ class Step:
     def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
         """Restart after an import that has not been tried yet."""
         if key not in self.context.facts.imports:
-            self.context.pending_import = load
+            frame = find_user_frame(sys._getframe())
+            self.context.pending_import = load, os.path.dirname(frame.f_code.co_filename) if frame else ""
             self.learn(imports=self.context.facts.imports | {key})
 
     @property

@@ -16,9 +16,7 @@ from checker.lang.model import Model
 from checker.lang.processes import Service
 from checker.lang.shared import Shared
 
-_MISTAKES = frozenset(
-    {"process/state", "process/signature", "process/fault", "process/until", "type/recursive"}
-)
+_MISTAKES = frozenset({"process/state", "process/signature", "process/fault", "process/until"})
 _LIMITS = (
     "process/",
     "type/",
