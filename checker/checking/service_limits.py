@@ -12,11 +12,12 @@ from checker.lang.types import MapType
 def describe_service_limits(declaration: Declaration) -> list[str]:
     """Return a note for each limit of a service that a searched model uses."""
     texts = []
-    sessions = [dict(table.fields)["open_sessions"] for table in service_types(declaration, TABLE)]
+    tables = [dict(table.fields) for table in service_types(declaration, TABLE)]
+    sessions = [fields["open_sessions"] for fields in tables if "waits" not in fields]  # not a LockingTable
     if any(isinstance(kind, MapType) and kind.key.count() for kind in sessions):  # the keys are inferred
         texts.append(
             "a `Table` has no row locks. In a real database, a transaction hangs if it writes a row and then "
-            "waits for other code that writes the same row; that was not checked."
+            "waits for other code that writes the same row; that was not checked. Use `LockingTable` for that."
         )
     if service_types(declaration, QUEUE) and (
         state := next(iter(ReferenceSystem(declaration).initial()), None)

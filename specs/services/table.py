@@ -6,12 +6,14 @@ Write A -> B if A reads a row that a concurrent transaction B overwrites. Every 
 chain A -> B -> C in which C commits first; B is called the pivot, and A may be C. Whichever of A and B would commit
 last must abort. A transaction may also abort if such a chain exists when each read counts as a read of the whole
 table, which is how PostgreSQL records a sequential scan.
+
+LockingTable adds row locks, and the level READ COMMITTED, at which none of this applies.
 """
 
 from __future__ import annotations
 
 from enum import Enum
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple
 
 from checker.lang import Service, choose, until
 from checker.lang.processes import snapshot
@@ -131,9 +133,10 @@ class Table(Service):
 
     async def tx_get(self, tx: int, key: Any) -> Any:
         """Return a row of a session's snapshot. Raises Conflict."""
+        if tx in self.open_sessions:  # even a read that fails can cause a false conflict
+            self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, {key}, set())
         if self._aborts(tx, {key}, set()):
             raise Conflict
-        self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, {key}, set())
         return self.session_rows[tx].get(key)
 
     async def tx_put(self, tx: int, key: Any) -> None:
@@ -366,6 +369,7 @@ class Request(Enum):
     """Why a statement needs a row lock, and what it does if another transaction holds it."""
 
     WRITE = "write"
+    DELETE = "delete"  # of a row that the transaction has locked
     FOR_UPDATE = "for update"
     NOWAIT = "nowait"
     SKIP_LOCKED = "skip locked"
@@ -384,16 +388,23 @@ class Grant(Enum):
 class LockingTable(Table):
     """A Table with PostgreSQL's row locks, which a write or `get_for_update` holds until its transaction ends.
 
+    At "read committed", PostgreSQL's default, each statement sees the latest committed row, and only a deadlock or
+    `terminate` causes a Conflict. At "serializable", transactions also conflict as those of a Table do.
+
     It is a class of its own because a method of a service can wait only at its start. If the writes of Table
     waited, the methods of its subclasses could not call them.
 
     The server does not notice a crash or a lost commit. A model with faults needs an action that calls `terminate`.
     """
 
+    isolation: Literal["read committed", "serializable"] = "read committed"
     locks: dict[Any, int] = {}  # the session that holds each
     waits: dict[int, Any] = {}  # the key that each blocked session requests
+    # At "read committed", a waiter follows the updates of its row, but does not find a new row with the same key.
+    deleted: set[Any] = set()  # by the holders of their locks, which may have inserted them again
+    missed: dict[int, Any] = {}  # the key of a row that was deleted while the session waited for it
 
-    __quorate_bookkeeping__ = (*Table.__quorate_bookkeeping__, "locks", "waits")  # type: ignore[assignment]
+    __quorate_bookkeeping__ = (*Table.__quorate_bookkeeping__, "locks", "waits", "deleted", "missed")  # type: ignore[assignment]
 
     async def put(self, key: Any, row: Any) -> None:
         """Wait until a row is not locked, and insert or replace it."""
@@ -422,6 +433,8 @@ class LockingTable(Table):
 
     def transaction(self) -> LockingTransaction:
         """Begin a transaction: `async with table.transaction() as tx`."""
+        if self.isolation not in ("read committed", "serializable"):
+            raise ValueError('the isolation of a LockingTable must be "read committed" or "serializable"')
         return LockingTransaction(self)
 
     def terminate(self, key: Any) -> None:
@@ -431,13 +444,20 @@ class LockingTable(Table):
 
     # -- the server's side of a LockingTransaction --
 
+    async def tx_begin(self) -> int:
+        """Return the id of a new session, which has a snapshot only at "serializable"."""
+        tx = await super().tx_begin()
+        if self.isolation == "read committed":
+            self.session_rows[tx] = {}
+        return tx
+
     async def tx_get(self, tx: int, key: Any) -> Any:
-        """Return a row of a session's snapshot, even if it is locked. Raises Conflict."""
+        """Return the committed row that a session sees, even if it is locked. Raises Conflict."""
         if self._aborts(tx, {key}, set()):
             self.tx_abort(tx, is_reading=True)
             raise Conflict
-        self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, {key}, set())
-        return self.session_rows[tx].get(key)
+        self._record(tx, {key}, set())
+        return self._read(tx, key)
 
     async def tx_lock(self, tx: int, key: Any, request: Request) -> tuple[Grant, Any]:
         """Lock a row, and return it to a locking read. Raises Conflict.
@@ -452,12 +472,13 @@ class LockingTable(Table):
                 or _is_deadlocked(dict(self.locks), dict(self.waits), key)
             )
         )
-        is_write = request is Request.WRITE
+        is_write = request in (Request.WRITE, Request.DELETE)
         read, written = (set(), {key}) if is_write else ({key}, set())
-        grant = self._decide(tx, key, request)
+        grant = self._decide(tx, key, request, is_write)
         verdicts = self._list_verdicts(tx, read, written)
         is_victim = grant is Grant.WAIT and self.waits.get(tx) == key
         self.waits.pop(tx, None)
+        self.missed.pop(tx, None)
         if grant is Grant.STALE or is_victim:
             verdicts = [Verdict.ABORT]
         elif grant is Grant.WAIT and is_write and Verdict.ABORT in verdicts:
@@ -471,12 +492,14 @@ class LockingTable(Table):
             self.tx_abort(tx, is_reading=True)
             return grant, None
         if not (is_write and grant is Grant.WAIT):
-            self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, read, written)
+            self._record(tx, read, written)
         if grant is Grant.WAIT:
             self.waits[tx] = key
         if grant is Grant.LOCKED:
             self.locks[key] = tx
-        return grant, self.session_rows[tx].get(key) if grant is Grant.LOCKED and not is_write else None
+            if request is Request.DELETE and self.isolation == "read committed":
+                self.deleted.add(key)
+        return grant, self._read(tx, key) if grant is Grant.LOCKED and not is_write else None
 
     async def tx_commit(self, tx: int, writes: dict[Any, Any], aborted: bool = False) -> None:
         """Apply the writes of a session, unless a statement has aborted it, and close it. Raises Conflict."""
@@ -487,33 +510,61 @@ class LockingTable(Table):
             self.tx_close(tx)
             raise Conflict
         written = self.open_sessions[tx].written
-        self.open_sessions = _after_commit(dict(self.open_sessions), tx)
+        if self.isolation == "serializable":
+            self.open_sessions = _after_commit(dict(self.open_sessions), tx)
+        else:
+            deleted = self.deleted & written
+            self.missed = self.missed | {waiter: key for waiter, key in self.waits.items() if key in deleted}
+            self.waits = {waiter: key for waiter, key in self.waits.items() if key not in deleted}
         self.tx_close(tx)
         await super().commit({}, {key: row for key, row in writes.items() if key in written})
 
     def tx_abort(self, tx: int, is_reading: bool = False) -> None:
         """Release the locks of a session, and fail its later statements. Its id stays in use."""
         self.locks = {key: holder for key, holder in self.locks.items() if holder != tx}
+        self.deleted = {key for key in self.deleted if key in self.locks}
         self.waits.pop(tx, None)
+        self.missed.pop(tx, None)
         self.session_rows.pop(tx, None)
         if tx in self.open_sessions:
-            self.open_sessions = _after_abort(dict(self.open_sessions), tx, is_reading)
+            has_read = is_reading and self.isolation == "serializable"
+            self.open_sessions = _after_abort(dict(self.open_sessions), tx, has_read)
 
     def tx_close(self, tx: int) -> None:
         """Forget a session, and release its locks."""
         self.tx_abort(tx)
         self.open_sessions.pop(tx, None)
 
+    def _read(self, tx: int, key: Any) -> Any:
+        return self.session_rows[tx].get(key) if self.isolation == "serializable" else self.rows.get(key)
+
+    def _record(self, tx: int, read: set[Any], written: set[Any]) -> None:
+        tracked = {key for key in read if self.isolation == "serializable"}
+        self.open_sessions[tx] = _after_access(dict(self.open_sessions), tx, tracked, written)
+
+    def _autocommit(self, read: set[Any], written: set[Any]) -> None:
+        if self.isolation == "serializable":
+            super()._autocommit(read, written)
+
+    def _aborts(self, tx: int, read: set[Any], written: set[Any]) -> bool:
+        verdicts = self._list_verdicts(tx, read, written)
+        return choose(verdicts, default=verdicts[0]) is Verdict.ABORT
+
     def _list_verdicts(self, tx: int, read: set[Any], written: set[Any]) -> list[Verdict]:
+        if self.isolation == "read committed":
+            return [Verdict.PROCEED if tx in self.session_rows else Verdict.ABORT]
         sessions, view = dict(self.open_sessions), self.session_rows.get(tx)
         return _list_verdicts(sessions, tx, read, written, view, dict(self.rows), self.false_conflicts)
 
-    def _decide(self, tx: int, key: Any, request: Request) -> Grant:
+    def _decide(self, tx: int, key: Any, request: Request, is_write: bool) -> Grant:
         if tx not in self.session_rows:
             return Grant.STALE
         if self.locks.get(key) == tx:
             return Grant.LOCKED
-        if request is not Request.WRITE:
+        if not is_write and self.isolation == "read committed":
+            if key not in self.rows or self.missed.get(tx) == key:
+                return Grant.NO_ROW
+        elif not is_write:
             if key not in self.session_rows[tx]:
                 return Grant.NO_ROW
             if key in self.open_sessions[tx].overwritten or self.rows.get(key) != self.session_rows[tx][key]:
@@ -565,7 +616,7 @@ class LockingTransaction(Transaction):
         """Lock a row and return a copy of it, as SELECT ... FOR UPDATE does. A missing row is None, and not locked.
 
         If another transaction holds the lock: wait, or with `nowait` raise LockNotAvailable, or with `skip_locked`
-        return None. Raises Conflict if the row has changed since the snapshot, or to end a deadlock.
+        return None. Raises Conflict to end a deadlock, and at "serializable" if the row has changed since the snapshot.
         """
         if nowait and skip_locked:
             raise ValueError("pass only one of nowait and skip_locked")
@@ -577,6 +628,12 @@ class LockingTransaction(Transaction):
         """Wait for the lock of a row, and insert or replace it. Other transactions see it after the commit."""
         self.writes[key] = snapshot(row)
         await self._lock(key, Request.WRITE)
+
+    async def delete(self, key: Any) -> None:
+        """Wait for the lock of a row, and remove it if it is still there."""
+        if await self.get_for_update(key) is not None:
+            self.writes[key] = None
+            await self._lock(key, Request.DELETE)
 
     async def _lock(self, key: Any, request: Request) -> Any:
         return await self._execute(lambda tx, key: self._acquire(tx, key, request), key)

@@ -3,7 +3,21 @@
 import asyncio
 
 import pytest
-from quorate import Conflict, LockingTable, LockNotAvailable, Model, Shared, action, check, frozen, process
+from quorate import (
+    Conflict,
+    LockingTable,
+    LockNotAvailable,
+    Model,
+    Shared,
+    action,
+    at_end,
+    check,
+    frozen,
+    process,
+)
+
+from checker.checking.service_limits import describe_service_limits
+from checker.frontend.declarations import declare
 
 
 class State(Shared):
@@ -38,6 +52,83 @@ class WaitsForItself(Model[State]):
         async with s.db.transaction() as tx:
             await tx.put("job", "running")
             await s.db.put("job", "done")  # on another connection
+
+
+class Counter(Shared):
+    db: LockingTable = LockingTable(rows={"count": 0})
+
+
+@frozen
+class Increments(Model[Counter]):
+    for_update: bool = True
+
+    @process
+    async def client(self, s: Counter, me: bool) -> None:
+        async with s.db.transaction() as tx:
+            count = await tx.get_for_update("count") if self.for_update else await tx.get("count")
+            await tx.put("count", count + 1)
+
+    @at_end
+    def no_update_is_lost(self, s: Counter) -> bool:
+        return s.db.rows["count"] == 2
+
+
+class Jobs(Shared):
+    db: LockingTable = LockingTable(rows={0: "new", 1: "new"})
+    claimed: list[int]
+
+
+@frozen
+class ClaimsJobs(Model[Jobs]):
+    skip_locked: bool = True
+
+    @process
+    async def worker(self, s: Jobs, me: bool) -> None:
+        async with s.db.transaction() as tx:
+            for job in range(2):
+                row = (
+                    await tx.get_for_update(job, skip_locked=True) if self.skip_locked else await tx.get(job)
+                )
+                if row == "new":
+                    s.claimed.append(job)
+                    await tx.put(job, "claimed")
+                    break
+
+    @at_end
+    def each_job_is_claimed_once(self, s: Jobs) -> bool:
+        return sorted(s.claimed) == [0, 1]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("model", "violated"),
+    [
+        (Increments(), []),
+        (Increments(for_update=False), ["no_update_is_lost"]),
+        pytest.param(ClaimsJobs(), [], marks=pytest.mark.full),
+        pytest.param(ClaimsJobs(skip_locked=False), ["each_job_is_claimed_once"], marks=pytest.mark.full),
+    ],
+    ids=repr,
+)
+def test_read_committed_needs_a_lock_to_read_and_then_write(model, violated):
+    declaration = declare(model)
+    assert [violation.name for violation in check(declaration, engine="python").violated] == violated
+    assert describe_service_limits(declaration) == []
+
+
+@pytest.mark.parametrize(("skip_locked", "claimed"), [(True, [0, 1]), (False, [0, 0])])
+def test_concurrent_workers_skip_locked_jobs(skip_locked, claimed):
+    async def run(model, state):
+        await asyncio.gather(model.worker(state, False), model.worker(state, True))
+
+    state = Jobs()
+    asyncio.run(run(ClaimsJobs(skip_locked=skip_locked), state))
+    assert state.claimed == claimed
+
+
+def test_an_unknown_isolation_level_is_rejected():
+    with pytest.raises(ValueError, match="isolation"):
+        LockingTable(isolation="repeatable read").transaction()
 
 
 @pytest.mark.slow

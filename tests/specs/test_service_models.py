@@ -57,4 +57,6 @@ def test_a_conflict_without_a_changed_value_is_found_natively():
 def test_sessions_stay_finite_and_harmless(model):
     result = check(model, engine="python")
     assert (str(result.verdict), result.exit_code) == ("exhaustive for this size", 0)
-    assert "no row locks" in describe_service_limits(declare(model))[0]
+    (note,) = describe_service_limits(declare(model))
+    assert "no row locks" in note
+    assert "`LockingTable`" in note

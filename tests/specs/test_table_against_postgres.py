@@ -1,6 +1,6 @@
 """`Table` allows every history of a real PostgreSQL server at SERIALIZABLE, and only serializable ones.
 
-`LockingTable` also waits in the same statements.
+`LockingTable` also waits in the same statements, at that level and at READ COMMITTED.
 """
 
 import asyncio
@@ -66,9 +66,14 @@ LOCK_SCHEDULES = {
     "skip locked": "1 skip a, 2 skip a, 2 skip b, 1 commit, 2 skip a, 2 commit",
     "missing rows": "1 lock c, 2 put c 2, 1 nowait c, 0 delete c, 2 commit, 1 lock c, 1 commit",
     "stale and locked": "1 get b, 0 put a 0, 2 lock a, 1 skip a, 1 commit, 2 commit",
+    "lost update": "1 get a, 2 get a, 1 put a 1, 2 put a 2, 1 commit, 2 commit",
+    "holder replaces": "1 delete a, 1 put a 1, 2 lock a, 3 delete a, 1 commit, 2 lock a, 2 commit, 3 commit",
+    "replacement rolls back": "1 delete a, 1 put a 1, 2 lock a, 1 rollback, 3 lock a, 2 put a 2, 2 commit, 3 commit",
     "an error releases": "1 lock b, 2 lock b, 0 put a 1, 1 lock a, 2 commit, 1 rollback",
 }
 """Each has one possible history."""
+
+LEVELS = ["read committed", "serializable"]
 
 DEADLOCKS = {
     "1 lock a, 2 lock b, 1 lock b, 2 lock a, 1 commit, 2 commit": 2,
@@ -204,11 +209,11 @@ def reproduces(history):
 
 @pytest.fixture(scope="module")
 def address():
-    with postgres_server(default_transaction_isolation="serializable", deadlock_timeout="10ms") as server:
+    with postgres_server(deadlock_timeout="10ms") as server:
         yield server
 
 
-async def record_all(address, plan, schedules):
+async def record_all(address, plan, schedules, isolation="serializable"):
     options = (
         f"-c enable_{'seqscan' if plan == 'index' else 'indexscan'}=off -c enable_bitmapscan=off -c jit=off"
     )
@@ -220,6 +225,8 @@ async def record_all(address, plan, schedules):
         for _ in range(5)
     ]
     try:
+        for connection in connections:
+            await connection.execute(f"SET default_transaction_isolation = '{isolation}'")
         await connections[0].execute("DROP TABLE IF EXISTS t; CREATE TABLE t (k text PRIMARY KEY, v int)")
         async with asyncio.timeout(300):
             return [await record(connections, schedule) for schedule in schedules]
@@ -236,6 +243,15 @@ def test_the_model_allows_every_history_of_postgres(address, plan):
     # The reason for `Table.false_conflicts`.
     assert (Conflict in [statement.result for statement in histories["different rows"]]) == (
         plan == "sequential"
+    )
+
+
+def test_a_read_that_fails_can_cause_a_false_conflict():
+    """PostgreSQL sometimes aborts both 1 and 3, because the read of 1 locks the whole table before it fails."""
+    schedule = "1 put a 1, 3 get a, 2 put c 2, 2 commit, 1 get c, 3 delete a, 3 commit, 1 commit"
+    assert any(
+        [statement.client for statement in history if statement.result is Conflict] == [1, 3]
+        for history, _ in outcomes(simulate, schedule)
     )
 
 
@@ -305,9 +321,10 @@ def run_in_own_context(coroutine):
             return end.value
 
 
-def simulate_locks(schedule, false_conflicts=True):
+def simulate_locks(schedule, isolation, false_conflicts=True):
     """Run a schedule on a LockingTable, as `record` does on PostgreSQL."""
-    table, history = LockingTable(rows=dict(ROWS), false_conflicts=false_conflicts), parse(schedule)
+    table = LockingTable(rows=dict(ROWS), isolation=isolation, false_conflicts=false_conflicts)
+    history = parse(schedule)
     execute, clock, final, tasks = connect(table), itertools.count(), Statement(AUTOCOMMIT, "scan", ()), {}
     unsent = [*history]
     while unsent or tasks:
@@ -322,7 +339,8 @@ def simulate_locks(schedule, false_conflicts=True):
             except StopIteration as end:
                 statement.result, statement.end = end.value, next(clock)
     final.result = finish(execute(final))
-    assert (table.open_sessions, table.locks, table.waits) == ({}, {}, {})
+    assert (table.open_sessions, table.locks, table.waits, table.missed) == ({}, {}, {}, {})
+    assert not table.deleted
     return [*history, final]
 
 
@@ -333,35 +351,42 @@ def observe(history):
     )
 
 
-@pytest.mark.parametrize("plan", ["index", "sequential"])
-def test_the_model_waits_for_row_locks_as_postgres_does(address, plan):
+@pytest.mark.parametrize(
+    ("isolation", "plan"),
+    [("read committed", "index"), ("serializable", "index"), ("serializable", "sequential")],
+)
+def test_the_model_waits_for_row_locks_as_postgres_does(address, isolation, plan):
     schedules = [
+        *(SCHEDULES.values() if isolation == "read committed" else ()),
         *LOCK_SCHEDULES.values(),
         *DEADLOCKS,
         "1 lock a, 2 put a 2, 1 delete a, 1 commit, 2 commit",
         "1 lock a, 2 lock b, 3 lock a, 2 lock a, 1 lock b, 1 commit, 2 commit, 3 commit",
         *(draw_schedule(seed, locks=True) for seed in range(100)),
     ]
-    for schedule, history in zip(schedules, asyncio.run(record_all(address, plan, schedules)), strict=True):
-        assert observe(history) in map(observe, outcomes(simulate_locks, schedule)), schedule
+    histories = asyncio.run(record_all(address, plan, schedules, isolation))
+    for schedule, history in zip(schedules, histories, strict=True):
+        assert observe(history) in map(observe, outcomes(simulate_locks, schedule, isolation)), schedule
 
 
+@pytest.mark.parametrize("isolation", LEVELS)
 @pytest.mark.parametrize("name", LOCK_SCHEDULES)
-def test_row_locks_allow_no_other_history(name):
-    first, *others = map(observe, outcomes(simulate_locks, LOCK_SCHEDULES[name], False))
+def test_row_locks_allow_no_other_history(name, isolation):
+    first, *others = map(observe, outcomes(simulate_locks, LOCK_SCHEDULES[name], isolation, False))
     assert all(other == first for other in others)
 
 
+@pytest.mark.parametrize("isolation", LEVELS)
 @pytest.mark.parametrize(("schedule", "length"), DEADLOCKS.items())
-def test_any_one_transaction_is_the_victim_of_a_deadlock(schedule, length):
+def test_any_one_transaction_is_the_victim_of_a_deadlock(schedule, length, isolation):
     victims = {
         tuple(statement.client for statement in history if statement.result is Conflict)
-        for history in outcomes(simulate_locks, schedule)
+        for history in outcomes(simulate_locks, schedule, isolation)
     }
     assert victims == {(client + 1,) for client in range(length)}
 
 
 def test_transactions_with_row_locks_are_serializable():
     for schedule in (draw_schedule(seed, locks=True) for seed in range(100)):
-        for *history, final in outcomes(simulate_locks, schedule):
+        for *history, final in outcomes(simulate_locks, schedule, "serializable"):
             assert is_serializable(history, final.result or {}), schedule
