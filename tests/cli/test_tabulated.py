@@ -57,6 +57,17 @@ def test_formats(tmp_path: Path, form: str) -> None:
     assert (result.exit_code, "counted" in result.output) == (1, True)
 
 
+def test_larger_bounds_are_tried(tmp_path: Path) -> None:
+    edits = [
+        ("done: int = 0", 'done: Annotated[int, Between(0, "most")] = 0'),
+        ("#model", "most: int = 1"),
+        ("clients: Size[Client] = 2", "clients: Size[Client] = 3"),
+        ("s.store.value >= s.done", "s.done < 3"),
+    ]
+    result = run("check", write(tmp_path / "spec.py", FIXED, *edits))
+    assert (result.exit_code, "most=2" in result.output) == (1, True)
+
+
 def test_unfinished_search_suggests_only_what_applies(tmp_path: Path) -> None:
     text = run("check", write(tmp_path / "spec.py", FIXED, LIVENESS), "--max-states", "3").output
     assert "to try: -c clients=1; more --max-states." in text
