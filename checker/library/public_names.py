@@ -61,6 +61,8 @@ SOURCES = {
     "Result": "checker.result.result:Result",
     "Verdict": "checker.result.result:Verdict",
     "Trace": "checker.result.trace:Trace",
+    "replay": "checker.replay_api:replay",
+    "ReplayResult": "checker.replay_api:ReplayResult",
     "validate_log": "checker.log_api:validate_log",
     "ValidationResult": "checker.log_api:ValidationResult",
     "state_machine": "checker.testing.machine:state_machine",
