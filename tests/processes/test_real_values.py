@@ -57,11 +57,11 @@ ACTION = "@action\n    def main(self, s, key: Literal[1, 2])"
 SAME = "list(s.a) == list(s.b)"
 
 
-def decide(folder, header, body, holds="s.n < 9", command=check):
+def decide(folder, header, body, holds="s.n < 9", command=check, engine="python"):
     """Return the code of the error or the warning, or else whether the properties hold."""
     text = SPEC.format(header=header, body=body, holds=holds, kind="always" if header is ACTION else "at_end")
     try:
-        result = command(load(text, folder).Spec(), engine="python", deadlock=False)
+        result = command(load(text, folder).Spec(), engine=engine, deadlock=False)
     except SpecError as error:
         return error.problem.code
     ignored = (WarningCode.NO_SOMETIMES, WarningCode.SUSPICIOUS_CODE)
@@ -111,12 +111,12 @@ def test_order_and_identity(header, body, holds, outcome, tmp_path):
 )
 def test_first_lines_of_a_task(header, body, outcome, tmp_path):
     assert decide(tmp_path, header, body, command=check_lowered) == outcome
-    assert decide(tmp_path, header, body) is True
+    assert decide(tmp_path, header, body, engine="auto") is True
 
 
 def test_another_process_can_run_before_the_first_lines_of_a_task(tmp_path):
     body = "s.lists[0].append(1); n = len(s.lists[0]); assert [n] == await asyncio.gather(count(s.lists[0]))"
-    assert decide(tmp_path, PAIR, body) is False
+    assert decide(tmp_path, PAIR, body, engine="auto") is False
 
 
 @pytest.mark.parametrize(

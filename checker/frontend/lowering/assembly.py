@@ -68,7 +68,7 @@ def lower(cls: type[Model[Any]]) -> type[Model[Any]]:
         except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
             # The analysis inspects whatever a package defines, and running the code needs none of it.
             what = f"the code of the processes cannot be analysed ({type(error).__name__}: {error})"
-            raise SpecError("process/no-source", what, at=source.at_class(cls)) from error
+            raise SpecError("process/not-lowered", what, at=source.at_class(cls)) from error
     return _lowered[cls][0]
 
 
