@@ -56,6 +56,7 @@ SOURCES = {
     "SpecError": "checker.lang.errors:SpecError",
     "LogEvent": "checker.lang.logged_node:Event",
     "LoggedNode": "checker.lang.logged_node:LoggedNode",
+    "RedisServer": "checker.redis_service.service:RedisServer",
     "Evidence": "checker.result.result:Evidence",
     "PropertyResult": "checker.result.result:PropertyResult",
     "Result": "checker.result.result:Result",
