@@ -6,6 +6,7 @@ import ast
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
+from types import CodeType
 from typing import Any, cast
 
 from attrs import evolve
@@ -13,7 +14,7 @@ from attrs import evolve
 from checker.checking.task import Explored, Task
 from checker.coroutines.declaration import Tabulation
 from checker.coroutines.hangs import HangFinder
-from checker.coroutines.snapshots import thaw
+from checker.coroutines.snapshots import has_immutable_part, thaw
 from checker.coroutines.step import PAUSE_DAYS
 from checker.coroutines.tables import Tables
 from checker.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
@@ -118,7 +119,7 @@ def _list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnos
     if (sharing := context.facts.sharing) and (sharing.code is NoteCode.ONE_HEAP or has_failed):
         yield Diagnostic(NoteCode.ONE_HEAP, sharing)
     if context.has_object_sets and not has_failed:
-        text = "a set of tasks or objects, such as those that a TaskGroup cancels, is iterated in only one order."
+        text = "a set outside the state, such as the tasks that a TaskGroup cancels, has only one order."
         yield Diagnostic(NoteCode.REPLACED, text)
     if context.private and len(tabulation.tables.machines) > 1:
         text = f"each process has its own copy of the state that packages keep: {', '.join(context.private)}."
@@ -154,13 +155,11 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
     ):
         yield context.facts.sharing
     yield from _check_services(tables)
+    for path, fault in context.layout.misfits.items():
+        text = f"`{path}` is declared as `{fault.expected}`, but holds a `{fault.value.__name__}`."
+        yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text)
     yield from _check_labels(tables) if exploration.complete else ()
-    for problem in context.obstacles:
-        if problem.code == "process/inexact" and re.search(
-            r"`[^`]*\bis\b|identity|real process has uncaught", problem.what
-        ):
-            text = f"the state does not store which equal values are one object. This may matter: {problem.what}."
-            yield Diagnostic(WarningCode.MODEL_LIMIT, text, problem.at)
+    yield from _check_identity_tests(tables)
     for number, budget in enumerate(tables.budgets) if exploration.complete else ():
         if budget.limit and budget.mark.targets and number not in mover.used:
             text = f"`{budget.name}` injects no fault. No step fits {', '.join(budget.mark.targets)}."
@@ -181,14 +180,37 @@ def _list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnos
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
 
 
+def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of `is` on a field that holds immutable values, of which the state keeps no identity."""
+    layout = tables.context.layout
+    for code, node in _list_user_nodes(tables):
+        if isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.Is | ast.IsNot):
+            sides = [ast.unparse(side) for side in (node.left, node.comparators[0])]
+            is_singleton = any(
+                re.search(r"(^|\.)(None|True|False|_*[A-Z][A-Z_\d]*)$", side) for side in sides
+            )
+            fields = {name for side in sides for name in re.findall(r"\.(\w+)", side)} & layout.indices.keys()
+            snapshots = (
+                snapshot for name in fields - layout.live for snapshot in layout.values[layout.indices[name]]
+            )
+            if not is_singleton and any(map(has_immutable_part, snapshots)):
+                at = Location(code.co_filename, node.lineno)
+                text = f"{format_place(at)} tests identity. The state does not store which equal values are one object."
+                yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+
+
+def _list_user_nodes(tables: Tables) -> Iterator[tuple[CodeType, ast.AST]]:
+    """Yield the syntax of the user's functions that have run."""
+    for code in tables.context.statics.codes.values():
+        node = source.code_node(code) if owner_of(code.co_filename) is Owner.USER else None
+        yield from ((code, each) for each in (ast.walk(node) if node else ()))
+
+
 def _check_handlers(tables: Tables) -> Iterator[Diagnostic]:
     """Warn of each handler for a failed call, in the user's code that has run, whose errors nothing raises."""
     raised = {base.__name__ for cls in tables.mover.errors for base in cls.__mro__}
-    for code in tables.context.statics.codes.values():
-        node = source.code_node(code) if owner_of(code.co_filename) is Owner.USER else None
-        for handler in (
-            (each for each in ast.walk(node) if isinstance(each, ast.ExceptHandler)) if node else ()
-        ):
+    for code, handler in _list_user_nodes(tables):
+        if isinstance(handler, ast.ExceptHandler):
             names = {
                 getattr(each, "id", None) or getattr(each, "attr", "")
                 for each in ast.walk(handler.type or ast.Pass())

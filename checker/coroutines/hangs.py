@@ -49,6 +49,9 @@ class HangFinder:
         pending, warnings = [name for name in self.names if name not in decided], dict[str, Diagnostic]()
         for component in self._list_components() if pending and self._may_cycle() else ():
             state, writes = component[0], self._writes(component)
+            if all(map(self._tables.find_unretrieved, component)):
+                text = f"the other tasks go on forever after an {self._tables.find_unretrieved(state)}. Await it."
+                warnings.setdefault(text, Diagnostic(WarningCode.MODEL_LIMIT, text))
             if self._tables.have_returned(state):
                 exploration = self._check_end(exploration, component, pending, writes, warnings)
             elif DEADLOCK in pending and (doubt := self._find_doubt(component, writes)) is None:
@@ -128,11 +131,11 @@ class HangFinder:
             s for heap in heaps for index, s in heap.statuses.items() if not tables.instances[index].daemon
         ]
         has_deadline = any(wait.kind is WaitKind.DEADLINE for heap in heaps for wait in heap.waits)
-        is_endless = len({status.position for status in statuses if status.is_endless}) > 0
-        if is_endless and writes:
-            return ""
-        if is_endless:
-            return "the processes can loop forever, with no way to change the state again"
+        waiting = [status for status in statuses if not status.has_returned]
+        if all(status.is_endless for status in waiting):
+            return "" if writes else "the processes can loop forever, with no way to change the state again"
+        if any(status.is_endless for status in waiting):
+            return "a process may wait forever, while another goes round an endless loop"
         if tables.context.facts.reads_clock or (has_deadline and not any(component[0][1])):
             return "the processes wait forever unless time runs out"
         return "a loop can repeat forever, with no way to end" if writes and not self._can_end else None

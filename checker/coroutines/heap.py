@@ -100,7 +100,7 @@ class Serialiser:
             try:
                 parts = [type(value), *_reader_of(type(value))(value)]
             except Opaque:
-                self.opaque, parts = type(value), []
+                self.opaque, parts = type(value), gc.get_referents(value)  # they may be in the state
             write(len(parts))
             for part in parts:
                 if type(part) in _ATOMS:
@@ -129,9 +129,7 @@ class Serialiser:
                 for each in sources
             )
         if type(value) is set and len(value) > 1:
-            self.has_object_set |= any(
-                type(member).__dictoffset__ and not isinstance(member, Enum | Sort) for member in value
-            )
+            self.has_object_set |= not all(isinstance(member, int | Sort) for member in value)
         queue.append(value)
         return (len(queue),)
 
@@ -236,6 +234,9 @@ def _name_of(variable: contextvars.ContextVar[Any]) -> str:
 def _sort(members: list[Any]) -> list[Any]:
     """Order the members of a set in a way that does not depend on addresses, as far as that is cheap."""
 
+    if all(type(member) in _ATOMS for member in members):
+        return members  # their order depends only on how the set was filled, and code can observe it
+
     def key(member: Any) -> Any:
         if type(member) in _ATOMS or isinstance(member, Enum | Sort | type):
             return repr(member)
@@ -254,8 +255,9 @@ def _read_class(cls: type[Any]) -> Iterable[Any]:
 
 
 def _read_exception(error: BaseException) -> Iterable[Any]:
-    more = [getattr(error, name, None) for name in ("value", "exceptions")]
-    return error.args, error.__cause__, error.__context__, *more
+    own = attributes_of(error)
+    parts = (part for part in gc.get_referents(error) if not isinstance(part, types.TracebackType | type))
+    return error.__cause__, *(part for part in parts if type(part) is not dict or part.keys() != own.keys())
 
 
 def _read_future(future: Any) -> Iterable[Any]:
@@ -287,12 +289,23 @@ def _read_frame(generator: Any) -> Iterable[Any]:
             index = next((index for index, part in enumerate(rest) if part is value), None)
             if index is not None:
                 del rest[index]
-    live = [(name, values[name]) for name in list_live_locals(code, frame.f_lasti) if name in values]
+    names = list_live_locals(code, frame.f_lasti)
+    live = [
+        (name, values[name])
+        for name in code.co_varnames
+        if name in values and (name in names or _has_finaliser(values[name]))
+    ]
     # The function itself matters no more: its code and its cells are listed.
     rest = [part for part in rest if type(part) is not types.FunctionType or part.__code__ is not code]
     while rest and rest[-1] is None:  # without a current exception, its slot is either None or empty
         rest.pop()
     return frame.f_lasti, len(live), *chain.from_iterable(live), *rest
+
+
+def _has_finaliser(value: Any) -> bool:
+    return hasattr(type(value), "__del__") and not issubclass(
+        type(value), asyncio.Future | types.CoroutineType
+    )
 
 
 def _read_reduced(value: Any) -> Iterable[Any]:

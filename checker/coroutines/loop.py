@@ -84,6 +84,7 @@ class Wait:
     subject: Any = None
     label: str = ""
     delay: float = 0
+    task: asyncio.Task[Any] | None = None
 
     @property
     def is_over(self) -> bool:
@@ -101,17 +102,23 @@ class _Numbered:
     def __hash__(self) -> int:
         return self._number
 
+    def __setattr__(self, name: str, value: Any) -> None:
+        """Keep a copy of the program's own attributes, because Python offers no way to list those of a future."""
+        if not hasattr(type(self), name):
+            object.__setattr__(self, "_extras", {**getattr(self, "_extras", {}), name: value})
+        super().__setattr__(name, value)
+
 
 class Future(_Numbered, asyncio.Future[Any]):
     """A future with a repeatable hash."""
 
-    __slots__ = ("_number",)
+    __slots__ = ("_extras", "_number")
 
 
 class Task(_Numbered, asyncio.Task[Any]):
     """A task with a repeatable hash and name, which knows where it was created."""
 
-    __slots__ = ("_number", "_origin")
+    __slots__ = ("_extras", "_number", "_origin")
     _origin: Location | None
 
 
@@ -153,7 +160,9 @@ class Loop(asyncio.AbstractEventLoop):
     def create_task(self, coro: Any, *, name: str | None = None, context: Any = None, **options: Any) -> Any:
         """Create a task."""
         if self._factory is not None:
-            return self._factory(self, coro, context=self._adopt(context))
+            made = self._factory(self, coro, context=self._adopt(context))
+            made.set_name(name or "Task-0")
+            return self.tasks.setdefault(id(made), self.current.tasks.setdefault(id(made), made))
         task: Task = self._number(Task)
         task._origin = self.locate_caller()
         name = name or f"Task-{task._number}"
@@ -191,7 +200,17 @@ class Loop(asyncio.AbstractEventLoop):
         )
         delay = when - UPTIME - self._now()
         self.waits.append(
-            Wait(kind, context[member], self.locate_caller(), None, timer, when - UPTIME, "", delay)
+            Wait(
+                kind,
+                context[member],
+                self.locate_caller(),
+                None,
+                timer,
+                when - UPTIME,
+                "",
+                delay,
+                asyncio.current_task(self),
+            )
         )
         return timer.handle
 

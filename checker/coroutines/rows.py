@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
-from itertools import count
+from itertools import count, takewhile
 from types import CodeType
 from typing import Any, NamedTuple
 
@@ -45,6 +46,7 @@ class Waiting(NamedTuple):
     at: Location | None = None
     label: str = ""
     is_due: bool = False
+    position: tuple[Any, ...] | None = None
 
 
 class Status(NamedTuple):
@@ -61,6 +63,7 @@ class Status(NamedTuple):
     tasks: tuple[tuple[Location, str], ...] = ()
     position: tuple[Any, ...] = ()
     is_endless: bool = False
+    unretrieved: str = ""
     failure: str = ""
 
     @property
@@ -255,7 +258,10 @@ class Machine:
             path[0] for path, value in held.items() if not isinstance(value, Service) and path not in wiring
         }
         names |= context.layout.live
-        waits = (Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w)) for w in run.loop.waits)
+        waits = (
+            Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w), run.identify(w))
+            for w in run.loop.waits
+        )
         statuses = {index: _describe(run, index) for index in self.instances}
         exposed = {context.layout.indices[name] for name in names}
         heap = Heap(
@@ -274,9 +280,16 @@ class Machine:
             or (len(earlier.position) < len(status.position) and {*earlier.position} == instructions)
             for earlier in own
         )
-        if repeats < self.max_repeats:
+        # One task may also go round while the others move on.
+        woken = Counter(
+            each.parent.waits[each.event.wait].position for each in heap.history() if each.event.wait >= 0
+        )
+        looping = [
+            wait.at for wait in heap.waits if wait.position and woken[wait.position] >= self.max_repeats
+        ]
+        if repeats < self.max_repeats and not looping:
             return None
-        places = ", ".join(dict.fromkeys(format_place(at) for at, _ in status.tasks))
+        places = ", ".join(dict.fromkeys(format_place(at) for at in looping or dict(status.tasks) if at))
         title = f"the loop at {places}" if places else f"a loop of `{self.instances[mover].process}`"
         return Fault(title, None, "", f"at most {self.max_repeats} iterations", guess=Guess.CAPPED)
 
@@ -307,15 +320,25 @@ def _describe(run: Run, index: int) -> Status:
         tuple(filter(None, map(describe_stack, stacks))),
         (len(own.ready), *instructions),
         any(_is_in_endless_loop(frame.f_code, frame.f_lineno) for stack in stacks[:1] for frame in stack),
+        run.describe_unretrieved(index),
     )
 
 
 def _is_in_endless_loop(code: CodeType, line: int) -> bool:
     node = source.code_node(code) if owner_of(code.co_filename) in (Owner.USER, Owner.LIBRARY) else None
+    nodes = [each for each in ast.walk(node) if isinstance(each, ast.stmt)] if node else []
+    around = [each for each in nodes if each.lineno <= line <= (each.end_lineno or 0)]  # outermost first
+    # A handler around the loop shows that an exception is meant to end it.
+    unguarded = takewhile(lambda each: not _may_catch(each), around)
     return any(
         isinstance(loop, ast.While)
         and isinstance(loop.test, ast.Constant)
-        and loop.lineno <= line <= (loop.end_lineno or 0)
         and not any(isinstance(inner, ast.Break | ast.Return | ast.Raise) for inner in ast.walk(loop))
-        for loop in (ast.walk(node) if node else ())
+        for loop in unguarded
     )
+
+
+def _may_catch(node: ast.stmt) -> bool:
+    if isinstance(node, ast.With | ast.AsyncWith):
+        return any(word in ast.unparse(item) for item in node.items for word in ("suppress", "timeout"))
+    return isinstance(node, ast.Try) and bool(node.handlers)

@@ -32,7 +32,7 @@ from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, fr
 from checker.coroutines.step import Abort, Blocked, Context, Script, Step, is_statement
 from checker.diagnostics import WarningCode
 from checker.display.process_view import format_locals, format_place
-from checker.frontend.owners import Owner, is_spec_file, owner_of
+from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.processes import Service, is_always_true, scheduler
@@ -116,6 +116,7 @@ class Run(Step):
         self.loop = Loop(self, self.now)  # type: ignore[abstract]
         self.loop.inherit = lambda context: context.run(scheduler.set, self)
         self.loop.on_error, self._is_new = self._report, False
+        self._loop_attributes = frozenset(vars(self.loop))
         self.members = {index: Member(index) for index in instances}
         self.loop.waits += [Wait(WaitKind.START, each) for each in self.members.values()]
         self.abandoned: list[Wait] = []
@@ -250,7 +251,8 @@ class Run(Step):
         task: Any = entry.task
         if task is not None and task.done():
             error = task._exception  # unlike `exception()`, this does not count as retrieving it
-            if error is not None and not isinstance(error, Exception | BaseExceptionGroup | SystemExit):
+            is_ours = not isinstance(error, Exception) and owner_of_class(type(error)) is Owner.QUORATE
+            if is_ours or isinstance(error, KeyboardInterrupt):
                 raise error  # Quorate's own, such as the end of the time limit
             own = self.loop.current
             is_main = id(task) == id(own.main)
@@ -334,9 +336,8 @@ class Run(Step):
 
     def _add_wait(self, kind: WaitKind, subject: Any, label: str = "") -> asyncio.Future[Any]:
         future = self.loop.create_future()
-        self.loop.waits.append(
-            Wait(kind, member.get(), self.loop.locate_caller(), future, None, subject, label)
-        )
+        at, task = self.loop.locate_caller(), asyncio.current_task(self.loop)
+        self.loop.waits.append(Wait(kind, member.get(), at, future, None, subject, label, 0, task))
         return future
 
     # -- asynchronous generators --
@@ -357,6 +358,9 @@ class Run(Step):
         places[id(self.state.root)] = (), None
         serialiser = Serialiser(statics.objects, places, constants)
         roots: list[Any] = [object.__getattribute__(self.state.root, name) for name in sorted(layout.live)]
+        roots.append(
+            {name: item for name, item in vars(self.loop).items() if name not in self._loop_attributes}
+        )
         for own in self.members.values():
             roots.append(own)
             if not own.has_crashed:
@@ -384,6 +388,17 @@ class Run(Step):
                     self._check_retrieved(task)
         return key, serialiser
 
+    def describe_unretrieved(self, index: int) -> str:
+        """Describe an exception that a task of a process has ended with, and that nothing has retrieved so far."""
+        own = self.members[index]
+        tasks: Any = () if own.has_crashed else own.tasks.values()
+        error = next(
+            (t._exception for t in tasks if t.done() and t._log_traceback and t is not own.main), None
+        )
+        at = error and source.at_raise(error, is_spec_file)
+        where = f" ({format_place(at)})" if at else ""
+        return f"uncaught {type(error).__name__} in a task that nothing awaits{where}" if error else ""
+
     def _check_retrieved(self, task: Any) -> None:
         if task._log_traceback:
             self._fail(task._exception, " in a task that nothing awaits")
@@ -410,6 +425,12 @@ class Run(Step):
         own = self.members[index]
         tasks = () if own.has_crashed else own.tasks.values()
         return [list(_frames(task.get_coro())) for task in tasks if not task.done()]
+
+    def identify(self, wait: Wait) -> tuple[Any, ...] | None:
+        """Return the task of a wait, and the instructions at which it is."""
+        task = wait.task
+        frames = () if task is None or task.done() else _frames(task.get_coro())
+        return task and (getattr(task, "_number", 0), *((frame.f_code, frame.f_lasti) for frame in frames))
 
     def _close(self) -> None:
         """Unwind all tasks, which would otherwise run the user's `finally` blocks whenever they are collected."""

@@ -13,26 +13,29 @@ from functools import cached_property
 from operator import itemgetter
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from attrs import evolve
-
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, thaw, to_display
 from checker.lang import source
 from checker.lang.errors import SpecError
+from checker.lang.freezing import describe
 from checker.lang.freezing import thaw as thaw_typed
-from checker.lang.plain import is_partial, options_of, python_class
+from checker.lang.plain import Absent, is_partial, is_text, options_of, python_class
 from checker.lang.processes import Service
 from checker.lang.shared import Each
 from checker.lang.thawed import Iteration, class_of
 from checker.lang.type_parts import all_parts
 from checker.lang.types import (
+    BoolType,
+    EnumType,
     Fault,
     FiniteType,
     Guess,
     IntType,
     MapType,
+    NoneType,
     RecordType,
     SeqType,
     SetType,
+    SortType,
 )
 
 T = TypeVar("T")
@@ -99,6 +102,8 @@ class Layout:
         self.wiring = frozenset(index for index, (_, kind) in enumerate(state.fields) if _is_wiring(kind))
         self.values: list[dict[Snapshot, Value]] = [{} for _ in range(self.clock + 1)]
         self.has_faults = False
+        self.misfits: dict[str, Fault] = {}
+        """The parts of the state that have held a value of another type than the declared one."""
         self._max_age = max_age
         self.observed = _observed_class(self.cls, self.indices)
 
@@ -109,7 +114,10 @@ class Layout:
             name = "the clock" if index == self.clock else self.names[index]
             if index != self.clock and name not in self.live:
                 fault = _find_excess(self.kind.fields[index][1], snapshot)
-                value.fault = fault and fault.under(name)
+                if fault is not None and fault.bound is None:
+                    self.misfits.setdefault(name + fault.path, fault)
+                elif fault is not None:
+                    value.fault = fault.under(name)
             if value.fault is None and value.age > self._max_age:
                 value.fault = Fault(name, None, "", f"at most {self._max_age} changes", guess=Guess.CAPPED)
             self.has_faults |= value.fault is not None
@@ -123,7 +131,17 @@ def _is_wiring(kind: FiniteType) -> bool:
 
 
 def _find_excess(declared: FiniteType, snapshot: Snapshot) -> Fault | None:
-    """Return a bound that the spec has written, and that a value exceeds."""
+    """Return a bound that the spec has written and that a value exceeds, or a scalar type that it does not have."""
+    classes = [_class_of_scalar(kind) for kind in options_of(declared)]
+    cls = (
+        type(snapshot)
+        if type(snapshot) is not tuple
+        else type(snapshot[2])
+        if not snapshot[0]
+        else snapshot[1]
+    )
+    if classes and all(classes) and cls not in classes and not (int in classes and cls in (bool, float)):
+        return Fault("", cls, describe(declared))
     for kind in options_of(declared):
         if isinstance(kind, IntType) and kind.guess is Guess.NONE and type(snapshot) is int:
             return kind.fault(snapshot)
@@ -133,7 +151,7 @@ def _find_excess(declared: FiniteType, snapshot: Snapshot) -> Fault | None:
         parts: Sequence[tuple[str, FiniteType, Snapshot]] = ()
         if isinstance(kind, RecordType) and cls is python_class(kind.cls) and not issubclass(cls, tuple):
             fields = dict(contents)
-            parts = [(f".{name}", inner, fields.get(name)) for name, inner in kind.fields]
+            parts = [(f".{name}", inner, fields[name]) for name, inner in kind.fields if name in fields]
         elif isinstance(kind, MapType) and cls is dict:
             parts = [("[]", kind.value, item) for _, item in contents[0]]
         elif isinstance(kind, SeqType | SetType) and cls in (list, tuple, set, frozenset):
@@ -142,10 +160,16 @@ def _find_excess(declared: FiniteType, snapshot: Snapshot) -> Fault | None:
             if kind.guess is Guess.NONE and limit is not None and len(items) > limit:
                 return Fault("", len(items), str(kind), f"at most {limit} items")
             parts = [("[]", kind.item, item) for item in items]
-        for path, inner, item in parts:
-            if (fault := _find_excess(inner, item)) is not None:
-                return evolve(fault, path=path + fault.path)
+        faults = [fault.under(path) for path, inner, item in parts if (fault := _find_excess(inner, item))]
+        if faults:
+            return min(faults, key=lambda fault: fault.bound is None)
     return None
+
+
+def _class_of_scalar(kind: FiniteType) -> type[Any] | None:
+    if isinstance(kind, EnumType | SortType):
+        return None if kind.cls is Absent else str if is_text(kind) else kind.cls
+    return {IntType: int, BoolType: bool, NoneType: type(None)}.get(type(kind))
 
 
 def fill_keys(kind: FiniteType, value: Any) -> Any:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import datetime
 import decimal
 import fractions
-import gc
 import pathlib
 import re
 import uuid
@@ -51,6 +50,8 @@ IMMUTABLE = (
     *(decimal.Decimal, fractions.Fraction, pathlib.PurePath, uuid.UUID),
 )
 
+_LOOSELY_EQUAL = (float, decimal.Decimal, datetime.datetime, datetime.time)
+
 _HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8
 
 
@@ -77,6 +78,11 @@ def slots_of(cls: type[Any]) -> tuple[str, ...]:
     return tuple(n for base in owners for n, slot in vars(base).items() if type(slot) is MemberDescriptorType)
 
 
+def inherits(cls: type[Any], method: str) -> bool:
+    """True if a class has a method of `object`, as for comparing by identity."""
+    return getattr(cls, method) is getattr(object, method)
+
+
 def attributes_of(value: Any) -> dict[str, Any]:
     """Return the attributes of an instance, without running any of its code."""
     cls = type(value)
@@ -89,7 +95,7 @@ def attributes_of(value: Any) -> dict[str, Any]:
     try:
         return found | object.__getattribute__(value, "__dict__") if cls.__dictoffset__ else found
     except (AttributeError, TypeError):  # a future has a dict, but no attribute for it
-        return found | next((part for part in gc.get_referents(value)[::-1] if type(part) is dict), {})
+        return found
 
 
 def native_base(cls: type[Any]) -> Any:
@@ -124,7 +130,8 @@ def _form_of(cls: type[Any]) -> Form | None:
 @memoize
 def _is_frozen(cls: type[Any]) -> bool:
     is_frozen_dataclass = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-    return is_frozen_dataclass or is_frozen(cls) or issubclass(cls, BaseException | frozenset | Map)
+    is_value = (is_frozen_dataclass or is_frozen(cls)) and not inherits(cls, "__eq__")
+    return is_value or issubclass(cls, BaseException | frozenset | Map)
 
 
 class Freezer:
@@ -149,11 +156,12 @@ class Freezer:
             return (Form.ATOM, Placeholder, Placeholder("<time>")) if self._lenient else value.use()
         form = _form_of(cls)
         has_identity = (
-            self._statics is not None and cls.__eq__ is object.__eq__ and not isinstance(value, BaseException)
+            self._statics is not None and inherits(cls, "__eq__") and not isinstance(value, BaseException)
         )
         is_static = self._statics is not None and id(value) in self._statics
         if form is Form.ATOM or (has_identity and is_static and cls.__hash__ is not None):
-            return Form.ATOM, cls, value
+            # Such values can be equal and still look different: 1.0 and 1.00, or one instant in two zones.
+            return Form.ATOM, repr(value) if isinstance(value, _LOOSELY_EQUAL) else cls, value
         if has_identity and (None in path[-1:] or (form is Form.FUNCTION and value.__closure__)):
             form = None
         elif is_static and form is not None and not _is_frozen(cls):
@@ -176,6 +184,7 @@ class Freezer:
             fields.pop("_attrs_cached_hash", None)
             if isinstance(value, BaseException):
                 fields["args"] = value.args
+                fields |= {"__cause__": value.__cause__} if value.__cause__ else {}
             return tuple([(name, freeze(item, (*path, name))) for name, item in fields.items()])
         if form is Form.DICT:
             keys = [(freeze(key, (*path, None)), item) for key, item in value.items()]
@@ -302,6 +311,23 @@ def _thaw_dict(cls: type[Any], contents: Any, iteration: Iteration, old: Any) ->
     if cls is defaultdict:
         value.default_factory = thaw(contents[1], iteration)
     return value
+
+
+def has_immutable_part(snapshot: Snapshot) -> bool:
+    """True if a value contains a tuple or a frozen record."""
+    if type(snapshot) is not tuple or snapshot[0] in (Form.ATOM, Form.FUNCTION):
+        return False
+    form, cls, contents = snapshot
+    if form is Form.TUPLE or _is_frozen(cls):
+        return True
+    parts = (
+        contents
+        if form is Form.SET
+        else contents[0]
+        if form is Form.LIST
+        else dict(contents[0] if form is Form.DICT else contents).values()
+    )
+    return any(map(has_immutable_part, parts))
 
 
 def follow(value: Any, path: Iterable[Any]) -> Any:

@@ -22,7 +22,7 @@ from typing import Any
 
 from attrs import define
 
-from checker.coroutines.snapshots import IMMUTABLE, attributes_of, native_base
+from checker.coroutines.snapshots import IMMUTABLE, attributes_of, inherits, native_base
 from checker.frontend.owners import Owner, file_of, owner_of, owner_of_class, owner_of_module
 from checker.lang.model import Model, constants_of
 from checker.lang.values import Sort
@@ -152,8 +152,16 @@ class Statics:
             return
         if owner is Owner.USER:
             self.user_names |= dict.fromkeys(code.co_names, code)
-        for name in code.co_names:
-            if owner is not Owner.PYTHON or self._substitute(value := frame.f_globals.get(name)) is not value:
+        names = [
+            *code.co_names,
+            *(each for each in code.co_consts if type(each) is str and each.isidentifier()),
+        ]
+        if owner is Owner.USER and "globals" in names:
+            names += [name for name in frame.f_globals if not name.startswith("__")]
+        for name in names:
+            value = frame.f_globals.get(name)
+            is_global = name in code.co_names or "globals" in code.co_names  # or a string for `getattr`
+            if is_global and (owner is not Owner.PYTHON or self._substitute(value) is not value):
                 self._watch_slot(frame.f_globals, name, owner is not Owner.INSTALLED)
             if name not in self._names:
                 self._names.add(name)
@@ -203,7 +211,7 @@ class Statics:
         self._follow(self._add(name, is_users, read, write).saved, name, is_users)
 
     def _replace(self, value: Any) -> Any:
-        source = value.__self__ if type(value) is types.MethodWrapperType else value
+        source: Any = value.__self__ if type(value) is types.MethodWrapperType else value
         cls = type(source)
         if not (cls.__module__ in ("builtins", "itertools") and hasattr(cls, "__next__")):
             return self._substitute(value)
@@ -289,7 +297,7 @@ class Statics:
                     type.__setattr__(cls, name, item)
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write)
-        if cls.__hash__ is object.__hash__ and not issubclass(cls, type):
+        if inherits(cls, "__hash__") and not issubclass(cls, type):
             self._replace_hash(cls)
         self._follow(cls.__bases__, cls.__name__, is_users)
         for name, item in list(vars(cls).items()):

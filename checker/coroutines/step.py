@@ -95,6 +95,14 @@ class Context:
         """Record a limit of the check."""
         self.warnings.setdefault(text, Diagnostic(code, text, at))
 
+    def warn_of_copies(self, paths: Iterable[Path]) -> None:
+        """Report the objects of the state that are also in another place."""
+        for path in paths:
+            self.warn(
+                f"`s.{path[0]}` holds an object that is also in another place. Each place gets a copy, so a later "
+                "change through one is not seen in the other. Store a copy, such as list(x)."
+            )
+
     def warn_of_order(self, at: Location) -> None:
         """Report that the order of a set has mattered, and that some orders were not tried."""
         self.warn(
@@ -237,11 +245,7 @@ class Step:
             writes, replaced, shared = self.state.commit()
         except Abort:  # the state holds a clock reading
             raise self.aborted or Blocked from None
-        for path in shared:
-            self.context.warn(
-                f"`s.{path[0]}` holds an object that is also in another place. Each place gets a copy, so a later "
-                "change through one is not seen in the other. Store a copy, such as list(x)."
-            )
+        self.context.warn_of_copies(shared)
         layout = self.context.layout
         if self._time is not None and self._time != (before := self.state.view[layout.clock]).snapshot:
             writes += ((layout.clock, layout.intern(layout.clock, self._time, before)),)
@@ -295,7 +299,10 @@ class Step:
             if "was never awaited" not in what or owner_of(at.file) is not Owner.USER:
                 continue
             statement = _find_statement(source.module_tree(at.file), at.line)
-            if isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call):
+            foreseen = (each.at for each in self.context.obstacles if each.code == "process/not-awaited")
+            is_bare = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call)
+            is_condition = isinstance(statement, ast.If | ast.While | ast.Assert)
+            if is_bare or is_condition or any(each and each.line == at.line for each in foreseen):
                 why = (
                     "Calling an `async def` only creates a coroutine, which does nothing until it is awaited."
                 )
@@ -393,7 +400,10 @@ class Step:
         frame = sys._getframe(1)
         while frame.f_back is not None and owner_of(frame.f_code.co_filename) is Owner.QUORATE:
             frame = frame.f_back
-        if (site := (frame.f_code, frame.f_lineno)) not in self.context.facts.clock_sites:
+        site, is_users = (frame.f_code, frame.f_lineno), owner_of(frame.f_code.co_filename) is Owner.USER
+        if site not in self.context.facts.clock_sites:
+            if is_users and "type" in frame.f_code.co_names:  # the one use that a `Reading` cannot notice
+                self._use_readings(frozenset([site]))
             self.context.replaced.setdefault(name, "unused")
             self._read_sites.add(site)
             return cast(float, Reading(frozenset([site]), self._use_readings))

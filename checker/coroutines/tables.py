@@ -138,14 +138,16 @@ class Tables:
 
     def _start(self, state: Any) -> Configuration:
         layout, values = self.context.layout, []
+        freezer = Freezer(self.context.statics.objects)
         for index, name in enumerate(layout.names):
             try:
-                snapshot = Freezer(self.context.statics.objects, lenient=name in layout.live).freeze(
+                snapshot = (Freezer(lenient=True) if name in layout.live else freezer).freeze(
                     getattr(state, name), (name,)
                 )
             except Unstorable as error:
                 self.context.make_live(error.args[0], name)
             values.append(layout.intern(index, snapshot, None))
+        self.context.warn_of_copies(freezer.shared)
         view, spent, locals_ = (*values, self._blank_view()[-1]), (0,) * len(self.budgets), []
         for machine in self.machines:
             heap = machine.start({name: copy.deepcopy(getattr(state, name)) for name in layout.live})
@@ -210,7 +212,14 @@ class Tables:
 
     def has_failed(self, state: Configuration) -> bool:
         """True if a process has ended with an uncaught exception or a false assertion."""
-        return any(local.heap.has_failed for local in state[2:])
+        if any(local.heap.has_failed for local in state[2:]):
+            return True
+        return bool(self.find_unretrieved(state)) and self.has_ended(state)
+
+    def find_unretrieved(self, state: Configuration) -> str:
+        """Describe an exception of a task that nothing has retrieved so far, if there is one."""
+        statuses = (status for local in state[2:] for status in local.heap.statuses.values())
+        return next((status.unretrieved for status in statuses if status.unretrieved), "")
 
     # -- steps --
 
@@ -240,7 +249,7 @@ class Tables:
             return entries
         moves: dict[Any, Move] = {}
         for move in self.mover.list_moves(local, view, spent):
-            moves.setdefault((move.local, move.view, move.spent, move.is_fault), move)
+            moves.setdefault((move.local, move.view, move.spent, move.is_fault, move.replaced), move)
         entries, counts = [], Counter[Any]()
         for move in moves.values():
             instance = self.instances[move.member]

@@ -55,7 +55,9 @@ class TabulatedView(ProcessView):
 
     def list_failures(self, state: Any, action: str | None) -> list[str]:
         """Say which instances have failed, and why."""
-        failures = ((each, self.status_of(each, state).failure) for each in self.instances)
+        failures = (
+            (each, (own := self.status_of(each, state)).failure or own.unretrieved) for each in self.instances
+        )
         return [f"{each.name} has failed: {failure}" for each, failure in failures if failure]
 
     def whereabouts(self, state: Any, instances: Sequence[Instance] = ()) -> list[str]:

@@ -119,7 +119,8 @@ class _Members:
         members = sorted(members_of(self), key=order)
         if len(members) > 1 and (self.iteration.record(len(members)) or self.iteration.only_at is None):
             members = self.iteration.arrange(members)
-        return self.iteration.iterate(self, members)
+        iteration: Iteration = self.iteration
+        return iteration.iterate(self, members)
 
     def __repr__(self: Any) -> str:
         return "{" + ", ".join(map(repr, self)) + "}" if self else "set()"

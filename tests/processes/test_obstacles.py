@@ -109,8 +109,6 @@ MISTAKES = {
     "await s.db.put()": "process/arguments",
     "await until(s.n > 0)": "process/until",
     "await s.db.slow()": "process/service",
-    "s.items.append(ValueError())": "state/wrong-type",
-    "s.n = 'one'": "state/wrong-type",
 }
 
 
@@ -121,6 +119,12 @@ def test_a_mistake_is_an_error_in_the_users_file(body, before, tmp_path):
     with pytest.raises(SpecError) as raised:
         check(module.Spec(timeouts=0), engine="python")
     assert (MISTAKES[body], module.__file__) in [(p.code, p.at and p.at.file) for p in raised.value.problems]
+
+
+@pytest.mark.parametrize("body", ["s.items.append(ValueError())", "s.n = 'one'"])
+def test_a_value_of_another_type_is_a_warning_when_the_coroutines_are_run(body, tmp_path):
+    result = check(load_body(body, tmp_path).Spec(timeouts=0), engine="tables")
+    assert any("is declared as `int`" in warning for warning in result.warnings)
 
 
 def test_a_misspelt_field_does_not_pass(tmp_path):
