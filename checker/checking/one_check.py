@@ -78,6 +78,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
         if isinstance(model, Declaration):
             return check(redeclare(model), start_meter, number)
         declaration = declare_tabulated(model, tuple(obstacles)) if obstacles else declare_for(model, options)
+        obstacles[:] = declaration.tabulation.obstacles if declaration.tabulation else ()
         if lowering_of(declaration.model) is None or needs_native:
             return check(declaration, start_meter, number)
         may_tabulate = options.engine == "auto" and _loses_nothing(declaration, options)

@@ -15,7 +15,7 @@ from checker.checking.task import Explored, Task
 from checker.coroutines.declaration import Tabulation
 from checker.coroutines.hangs import HangFinder
 from checker.coroutines.snapshots import has_immutable_part, thaw
-from checker.coroutines.step import PAUSE_DAYS
+from checker.coroutines.step import format_duration
 from checker.coroutines.tables import Tables
 from checker.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
 from checker.display.process_view import format_place
@@ -30,7 +30,7 @@ from checker.frontend.owners import Owner, owner_of
 from checker.frontend.processes import REQUESTED
 from checker.lang import source
 from checker.lang.bounds import Crashes
-from checker.lang.errors import Location, SpecError, suggestion
+from checker.lang.errors import Location, SpecError, counted, suggestion
 from checker.lang.processes import Service
 from checker.lang.thawed import Iteration
 
@@ -127,7 +127,7 @@ def _list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnos
 
 
 def _list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]:
-    groups = defaultdict(list)
+    groups, (pauses, seconds) = defaultdict(list), tables.context.pauses
     for name, how in tables.context.replaced.items():
         groups[how].append(f"`{name}`")
     texts = {
@@ -135,8 +135,9 @@ def _list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic
         "unused": "replaced by a virtual clock, on which nothing depends: {}.",
         "exhausted": "every outcome of {} was explored.",
         "sampled": "the outcomes of {} were sampled, not exhausted. Use `choose` for the values that matter.",
-        "clock": "the readings of {} were sampled, not exhausted. One virtual clock serves all processes. It advances "
-        f"when a timer fires, and once by a pause of {PAUSE_DAYS} days. For drift or other delays, use a `Clock`.",
+        "clock": "the readings of {} were sampled, not exhausted. The virtual clock advances when a timer fires, and by "
+        f"{counted(pauses, 'pause')} of {format_duration(seconds)} before your own code reads it; `Pauses` changes that. "
+        "For drift, use a `Clock`.",
     }
     for how, names in groups.items():
         is_limit = how in ("sampled", "clock") and not as_notes

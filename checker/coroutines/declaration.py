@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 
 from attrs import evolve
 
-from checker.coroutines.faults import read_budgets
+from checker.coroutines.faults import read_budgets, read_pauses
 from checker.coroutines.run import Instance
 from checker.coroutines.shared_state import Layout
 from checker.coroutines.step import Context, Facts
@@ -96,7 +96,7 @@ def tabulate(
     budgets = read_budgets(
         model, written.state, [name for name, (_, r) in marked.items() if r.kind == "process"]
     )
-    context = Context(model, layout, facts, learn, obstacles)
+    context = Context(model, layout, facts, learn, obstacles, read_pauses(model))
     tables = Tables(context, instances, budgets, written.initial, written.actions, repeats)
     tabulation = Tabulation(tables, obstacles, guesses)
 

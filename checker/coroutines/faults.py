@@ -8,7 +8,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.lang import source
-from checker.lang.bounds import Crashes, Faults, Timeouts
+from checker.lang.bounds import Crashes, Faults, Pauses, Timeouts
 from checker.lang.errors import Errors, SpecError, suggestion
 from checker.lang.hints import field_hints
 from checker.lang.plain import python_class
@@ -75,6 +75,15 @@ def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> t
             )
     errors.raise_all()
     return tuple(budgets)
+
+
+def read_pauses(model: Any) -> tuple[int, float]:
+    """Return how many pauses a clock may have, and their length in seconds."""
+    for name, hint in field_hints(type(model)).items():
+        for mark in getattr(hint, "__metadata__", ()):
+            if isinstance(mark, Pauses):
+                return getattr(model, name), mark.seconds
+    return 1, Pauses().seconds
 
 
 def _list_services(kind: FiniteType, path: str) -> Iterator[tuple[str, type[Service]]]:

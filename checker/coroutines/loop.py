@@ -15,7 +15,6 @@ from attrs import define, field
 
 from checker.coroutines.readings import require_number
 from checker.coroutines.sandbox import UPTIME, Host, find_user_frame, locate, refuse_io, refuse_thread
-from checker.frontend.owners import Owner, owner_of
 from checker.lang.errors import Location
 
 
@@ -46,9 +45,13 @@ class Callback(NamedTuple):
 
     @property
     def is_internal(self) -> bool:
-        """True for asyncio's bookkeeping, which runs none of the program's code."""
+        """True for the bookkeeping of `gather` and its like, whose only effect is to wake a task later."""
         function = getattr(self.function, "__func__", self.function)
-        return type(function) is FunctionType and owner_of(function.__code__.co_filename) is Owner.PYTHON
+        return (
+            type(function) is FunctionType
+            and function.__module__ in ("asyncio.tasks", "asyncio.taskgroups", "asyncio.futures")
+            and not function.__qualname__.startswith(("shield", "as_completed", "_AsCompleted"))
+        )
 
 
 @define(eq=False)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import count, takewhile
 from types import CodeType
@@ -29,6 +29,9 @@ ALWAYS_TWICE, SAMPLE = 100, 16
 """So many rows are computed twice and compared, and after that one in `SAMPLE`."""
 
 RERUN_WORK = 10
+
+OTHER_DATE = 3_457_777 * 10**6
+"""An offset in microseconds that changes every part of a date and a time."""
 
 Writes = tuple[tuple[int, Value], ...]
 
@@ -113,7 +116,8 @@ class Heap:
 class Row(NamedTuple):
     """One outcome of an event. For each wait of `heap`, `waits` has its earlier index, a new request, or None.
 
-    `abandoned` are the requests that the step has both made and cancelled.
+    `abandoned` are the requests that the step has both made and cancelled. `samples` are the `notes` about sampled
+    numbers, and `delays` the lengths of the new sleeps.
     """
 
     heap: Heap
@@ -124,6 +128,8 @@ class Row(NamedTuple):
     touched: bool
     progress: Progress
     notes: tuple[str, ...]
+    samples: tuple[str, ...]
+    delays: tuple[float, ...]
 
 
 class Machine:
@@ -157,19 +163,45 @@ class Machine:
                 again, _ = self._compute(heap, event, view, Script(script.given), reads)
                 if (row and row[:4]) != (again and again[:4]):
                     raise self._nondeterministic(heap, event)
-            if row is not None:
+            if self.context.facts.reads_clock and not self.context.facts.shares_clock:
+                self._require_private_time(heap, event, view, script, row)
+            if row is not None and not _is_only_jitter(row, found.values()):
                 if order_site is not None and all(row[:4] != other[:4] for other in found.values()):
                     self.context.warn_of_order(order_site)
-                found.setdefault(row[:-1], row)
+                found.setdefault(row[:7], row)
         return memo.put(view, frozenset(reads), tuple(found.values()))
 
+    def _require_private_time(
+        self, heap: Heap, event: Event, view: View, script: Script, row: Row | None
+    ) -> None:
+        """Restart with one clock for all, if a step shows anything else to the others when it happens at another date."""
+        try:
+            with self.rerun(heap, OTHER_DATE) as run:
+                known = {*run.loop.waits}
+                run.take(event, view, Script(script.given), heap.exposed, None)
+                writes, _ = run.final_writes or run.commit()
+                new = [wait for wait in run.loop.waits if wait not in known and wait.kind is WaitKind.CALL]
+                shown = writes, [wait.subject for wait in (*new, *run.abandoned)]
+            requests = (
+                []
+                if row is None
+                else [each for each in (*row.waits, *row.abandoned) if type(each) is Request]
+            )
+            is_private = row is not None and (row.heap.has_failed or shown == (row.writes, requests))
+        except Blocked:
+            is_private = row is None
+        except SpecError:
+            is_private = False
+        if not is_private:
+            self.context.learn(shares_clock=True)
+
     @contextmanager
-    def rerun(self, heap: Heap) -> Iterator[Run]:
+    def rerun(self, heap: Heap, start: int = 0) -> Iterator[Run]:
         """Bring new coroutines to a heap."""
         history = heap.history()
         self.work += RERUN_WORK + len(history)
         self.context.poll()
-        run = Run(self.context, self.instances, heap.seeds)
+        run = Run(self.context, self.instances, heap.seeds, start)
         with run.opened():
             self.context.watch_model()
             for origin, after in zip(history, [*(each.parent for each in history[1:]), heap], strict=False):
@@ -210,8 +242,20 @@ class Machine:
                 for wait in run.loop.waits
             ]
             abandoned = tuple(wait.subject for wait in run.abandoned)
+            delays = tuple(w.delay for w in run.loop.waits if w not in before and w.kind is WaitKind.SLEEP)
             kept = tuple(waits) * (not after.has_failed)
-            row = Row(after, kept, abandoned, writes, replaced, run.state.touched, progress, tuple(run.notes))
+            row = Row(
+                after,
+                kept,
+                abandoned,
+                writes,
+                replaced,
+                run.state.touched,
+                progress,
+                tuple(run.notes),
+                tuple(run.samples),
+                delays,
+            )
             return row, run.order_site
 
     def _intern(self, run: Run, origin: Origin) -> Heap:
@@ -304,6 +348,18 @@ class Machine:
             instead="Use the functions of `random`, sort the set, or create the object inside the process.",
             at=at or source.at_function(getattr(type(self.context.model), instance.process)),
         )
+
+
+def _is_only_jitter(row: Row, others: Iterable[Row]) -> bool:
+    """True if another sample of a random number has had the same effect, apart from the length of a sleep."""
+
+    def summarise(row: Row) -> Any:
+        choices = [note.partition(" picks ")[0] if note in row.samples else note for note in row.notes]
+        return choices, row[1:5], [status.position for status in row.heap.statuses.values()]
+
+    return bool(row.samples) and any(
+        other.delays != row.delays and summarise(other) == summarise(row) for other in others
+    )
 
 
 def _describe(run: Run, index: int) -> Status:

@@ -27,7 +27,7 @@ from checker.coroutines.heap import Serialiser
 from checker.coroutines.liveness import list_live_locals
 from checker.coroutines.loop import Callback, Future, Loop, Member, Wait, WaitKind, member
 from checker.coroutines.sandbox import locate, refuse
-from checker.coroutines.shared_state import View
+from checker.coroutines.shared_state import Time, View
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
 from checker.coroutines.step import Abort, Blocked, Context, Script, Step, is_statement
 from checker.diagnostics import WarningCode
@@ -42,6 +42,9 @@ MAX_ITERATIONS = 16
 
 MAX_CLEANUP_ROUNDS = 50
 """Maximum number of times that the tasks are cancelled when a run is closed. Their `finally` blocks may await."""
+
+NEAR = 4
+"""A deadline counts the sleeps of its process once it is at most this many of them away."""
 
 MAX_SHOWN_LOCALS = 100
 """Maximum length of the locals in a trace, in characters."""
@@ -108,10 +111,15 @@ class Progress(NamedTuple):
 
 
 class Run(Step):
-    """The processes of one machine on a real event loop. `seeds` has the initial value of each live field."""
+    """The processes of one machine on a real event loop. `seeds` has the initial value of each live field,
+    and the machine's own clock shows `start` at first.
+    """
 
-    def __init__(self, context: Context, instances: Mapping[int, Instance], seeds: Mapping[str, Any]) -> None:
+    def __init__(
+        self, context: Context, instances: Mapping[int, Instance], seeds: Mapping[str, Any], start: int = 0
+    ) -> None:
         super().__init__(context)
+        self.own_time = Time(start)
         self.instances, self.state.wiring = instances, context.layout.wiring
         self.loop = Loop(self, self.now)  # type: ignore[abstract]
         self.loop.inherit = lambda context: context.run(scheduler.set, self)
@@ -193,6 +201,7 @@ class Run(Step):
     def _wake(self, wait: Wait, reply: Reply | None) -> None:
         if wait.timer is not None:
             self.advance(wait.subject)
+            self._count_down(wait)
             self._invoke(wait.timer)
             wait.timer.handle.cancel()
         elif wait.future is None:
@@ -209,6 +218,18 @@ class Run(Step):
             wait.future.set_result(None)
         else:
             self.abort(Blocked())
+
+    def _count_down(self, fired: Wait) -> None:
+        """Bring a deadline nearer by a sleep that has ended. A distant one stays, so that polling under it can close."""
+        timers = [
+            wait
+            for wait in self.loop.waits
+            if wait.member is fired.member and wait.timer and wait is not fired
+        ]
+        timers = [w for w in timers if w.kind is not WaitKind.DEADLINE or w.delay <= NEAR * fired.delay]
+        if any(wait.kind is WaitKind.DEADLINE and not wait.is_over for wait in timers):
+            for wait in timers:
+                wait.delay = max(0, round(wait.delay - fired.delay, 6))
 
     def _run(self, limit: int, known_waits: int, is_exposed: bool, count: int | None) -> Progress:
         own = self.loop.current
@@ -273,6 +294,12 @@ class Run(Step):
         super().notice_exception(frame, error)
         if type(error) is AssertionError and is_statement(frame.f_code, frame.f_lineno, ast.Assert):
             line = linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip()
+            message = str(error).partition("\n")[0]  # pytest adds its own explanation
+            line += (
+                f": {message}"
+                if message and message not in line and not message.startswith("assert ")
+                else ""
+            )
             self.failure = self.failure or (line, locate(frame))
             self.final_writes = self.final_writes or self.commit()  # its `finally` blocks are about to run
             raise Abort
@@ -376,6 +403,7 @@ class Run(Step):
             is_compared = wait.kind is WaitKind.DEADLINE or len(self.list_stacks(wait.member.index)) > 1
             roots.append(round(wait.delay, 6) if is_compared else None)
             roots.append(subject if wait.kind is not WaitKind.CALL else None)
+        roots.append(self.own_time)
         roots += [each for reference in self._generators if (each := reference()) and each.ag_frame]
         key = serialiser.serialise([*roots, *((number, contents) for number, _, contents in changes)])
         members = [own for own in self.members.values() if not own.has_crashed]

@@ -40,7 +40,7 @@ EPOCH, UPTIME = 1_700_000_000, 1000
 MAX_OPTIONS = 8
 """A random choice among more options than this is sampled."""
 
-_FRACTIONS = (0.001, 0.5, 0.999)
+_FRACTIONS = (0.5, 0.001, 0.999)
 
 
 class Host(Protocol):

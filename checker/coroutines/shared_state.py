@@ -48,7 +48,7 @@ class Time(NamedTuple):
     now: int = 0
     ticks: int = 0
     was_read: bool = False
-    has_paused: bool = False
+    pauses: int = 0
     draws: int = 0
 
 

@@ -43,6 +43,9 @@ _STATEFUL_MODULES = (
 )
 """The parts of the standard library whose instances can hold a program's state. Others are loggers and the like."""
 
+_TELEMETRY = ("prometheus_client", "opentelemetry", "statsd", "datadog", "structlog", "loguru", "sentry_sdk")
+"""Packages whose objects only record. Each process gets its own copy, even of one in the user's globals."""
+
 
 @define(eq=False)
 class Cell:
@@ -373,6 +376,7 @@ class Statics:
         is_foreign = owner_of_class(cls) in _FOREIGN and cls is not Cursor
         if is_foreign and not cls.__module__.startswith(_STATEFUL_MODULES):
             return
+        is_users = is_users and not cls.__module__.startswith(_TELEMETRY)
         self._follow([cls], cls.__name__, is_users)
         if cls.__dictoffset__ or hasattr(cls, "__slots__"):
             cell = self._add(

@@ -28,15 +28,12 @@ from checker.display.process_view import format_place
 from checker.display.show import show
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
-from checker.lang.errors import Location, Problem, SpecError
+from checker.lang.errors import Location, Problem, SpecError, counted
 from checker.lang.processes import Service, serving
 from checker.lang.thawed import Iteration
 from checker.lang.values import order
 
 T = TypeVar("T")
-
-PAUSE_DAYS = 30
-"""The length of the one long pause that a behaviour may have."""
 
 MAX_CHOICES = 40
 """Maximum number of choices in one step."""
@@ -54,10 +51,12 @@ class Blocked(BaseException):
 class Facts:
     """What running a model has shown about how it must be tabulated. Learning a fact restarts the command.
 
-    `clock_sites` are the lines whose readings matter. `sharing` says why all processes run on one heap, and `live` are the fields that are part of it.
+    `clock_sites` are the lines whose readings matter. Until one of these leaves its process, the model need not
+    `shares_clock`, and each machine has a clock in its heap. `sharing` says why all processes run on one heap, and `live` are the fields that are part of it.
     """
 
     clock_sites: frozenset[Site] = frozenset()
+    shares_clock: bool = False
     sharing: Diagnostic | None = None
     live: frozenset[str] = frozenset()
     imports: frozenset[tuple[str, ...]] = frozenset()
@@ -77,6 +76,8 @@ class Context:
     facts: Facts
     learn: Callable[..., NoReturn]
     obstacles: tuple[Problem, ...]
+    pauses: tuple[int, float]
+    """How many pauses a clock may have, and their length in seconds."""
     poll: Callable[[], None] = lambda: None
     statics: Statics = field(factory=lambda: Statics(sandbox.substitute))
     replaced: dict[str, str] = field(factory=dict)
@@ -225,9 +226,11 @@ class Step:
         self.failure: tuple[str, Location | None] | None = None
         self.script = Script()
         self.notes: list[str] = []
+        self.samples: list[str] = []
         self.may_choose = True
         self.order_site: Location | None = None
         """Where the step has iterated in reverse over a set with further orders."""
+        self.own_time: Time | None = None
         self._time: Time | None = None
         self._reverses: bool | None = None
         self._may_pause = False
@@ -237,7 +240,7 @@ class Step:
         """Start a step."""
         self.state.begin(view)
         self.script, self.notes, self._time, self._reverses, self._may_pause = script, [], None, None, True
-        self.order_site = None
+        self.order_site, self.samples = None, []
 
     def commit(self) -> tuple[tuple[tuple[int, Value], ...], frozenset[Path]]:
         """Return the new values of the fields and the clock, and the paths whose objects were replaced."""
@@ -375,19 +378,33 @@ class Step:
             self.learn(imports=self.context.facts.imports | {key})
 
     @property
-    def time(self) -> Time:
-        """The clock. Using it makes the step depend on it."""
+    def shared_time(self) -> Time:
+        """The clock of the view. Using it makes the step depend on it."""
         self.state.read(self.context.layout.clock)
         return self._time or self.state.view[self.context.layout.clock].snapshot
+
+    @property
+    def time(self) -> Time:
+        """The clock that the code reads."""
+        if self.context.facts.shares_clock:
+            return self.shared_time
+        return self.own_time if self.own_time is not None else self.learn(shares_clock=True)
+
+    @time.setter
+    def time(self, time: Time) -> None:
+        if self.context.facts.shares_clock:
+            self._time = time
+        else:
+            self.own_time = time
 
     def now(self) -> float:
         """Return the time for a timer. It stands still unless the code can observe it."""
         return self.time.now / 1e6 if self.context.facts.reads_clock else 0
 
     def advance(self, seconds: float) -> None:
-        """Move the clock forward to a time."""
+        """Move the clock forward to a time. A real timer is never early, not even by a rounding error."""
         if self.context.facts.reads_clock and seconds < 1e12:
-            self._time = self.time._replace(now=max(self.time.now, int(-(-seconds * 1e6 // 1))))
+            self.time = self.time._replace(now=max(self.time.now, round(seconds * 1e6) + 10))
 
     def block(self, seconds: float) -> None:
         """Replace `time.sleep`."""
@@ -396,7 +413,7 @@ class Step:
         self.advance(self.now() + seconds)
 
     def read_clock(self, name: str, *, is_wall: bool) -> float:
-        """Read the clock. Before the first reading of a step, a long pause may have happened, once in a behaviour."""
+        """Read the clock. Before the first reading of a step, a long pause may have happened."""
         frame = sys._getframe(1)
         while frame.f_back is not None and owner_of(frame.f_code.co_filename) is Owner.QUORATE:
             frame = frame.f_back
@@ -408,11 +425,15 @@ class Step:
             self._read_sites.add(site)
             return cast(float, Reading(frozenset([site]), self._use_readings))
         self.context.replaced[name] = "clock"
-        time, may_pause, self._may_pause = self.time, self._may_pause and self.may_choose, False
-        if may_pause and time.was_read and not time.has_paused and self.script.pick(2):
-            time = time._replace(now=time.now + PAUSE_DAYS * 86_400 * 10**6, has_paused=True)
-            self.notes.append(f"after a pause of {PAUSE_DAYS} days")
-        self._time = time = time._replace(was_read=True, ticks=time.ticks + is_wall * self.may_choose)
+        time, (limit, seconds) = self.time, self.context.pauses
+        if (
+            is_users and self._may_pause and self.may_choose
+        ):  # a package would only give up, as after any timeout
+            self._may_pause = False
+            if time.was_read and time.pauses < limit and self.script.pick(2):
+                time = time._replace(now=time.now + round(seconds * 1e6), pauses=time.pauses + 1)
+                self.notes.append(f"after a pause of {format_duration(seconds)}")
+        self.time = time = time._replace(was_read=True, ticks=time.ticks + is_wall * self.may_choose)
         return (time.now + 1000 * time.ticks * is_wall) / 1e6
 
     def _use_readings(self, sites: frozenset[Site]) -> NoReturn:
@@ -425,7 +446,7 @@ class Step:
         return self._next_seed()
 
     def _next_seed(self) -> bytes:
-        self._time = self.time._replace(draws=self.time.draws + 1)
+        self._time = self.shared_time._replace(draws=self.shared_time.draws + 1)
         return b"shared %d" % self._time.draws
 
     def pick(self, name: str, options: Sequence[T], *, is_sample: bool) -> T:
@@ -434,6 +455,7 @@ class Step:
             self.context.replaced[name] = "sampled" if is_sample else "exhausted"
         option = self._pick(name, options)
         self.notes += [f"{name} picks {show(option)}"] * (len(options) > 1)
+        self.samples += self.notes[-1:] * is_sample
         return option
 
     def _pick(self, name: str, options: Sequence[T]) -> T:
@@ -517,3 +539,8 @@ def _is_at_first_statement(code: CodeType, line: int) -> bool:
     if not isinstance(node, ast.AsyncFunctionDef):
         return True
     return line <= (node.body[ast.get_docstring(node) is not None].end_lineno or line)
+
+
+def format_duration(seconds: float) -> str:
+    """Format the length of a pause."""
+    return counted(int(seconds // 86_400), "day") if seconds and not seconds % 86_400 else f"{seconds:g} s"

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from functools import cached_property, partial
 from typing import Any, TypeVar, cast, get_args, get_origin
 
@@ -44,7 +45,7 @@ from checker.frontend.network_lemmas import proof_fields_in
 from checker.frontend.outside_state import OutsideFinder
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
-from checker.frontend.processes import REQUESTED, is_lowering_obstacle
+from checker.frontend.processes import REQUESTED, is_lowering_obstacle, is_lowering_optional
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.cluster import Cluster
@@ -93,12 +94,22 @@ def declare(model: object) -> Declaration:
     Raises SpecError for a mistake in the spec, CallError for a constant outside its type.
     """
     try:
-        return declare_lowered(model)
+        with _trying_to_lower():
+            return declare_lowered(model)
     except SpecError as error:
         if not (isinstance(model, Model) and has_processes(model) and is_lowering_obstacle(error)):
             raise
         obstacles = error.problems
     return declare_tabulated(model, obstacles)
+
+
+@contextmanager
+def _trying_to_lower() -> Iterator[None]:
+    token = is_lowering_optional.set(True)
+    try:
+        yield
+    finally:
+        is_lowering_optional.reset(token)
 
 
 def has_processes(model: Model[Any]) -> bool:
@@ -196,7 +207,8 @@ def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:
     """
     errors = Errors()
     try:
-        declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
+        with _trying_to_lower():
+            declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
     except SpecError as error:
         if not (has_processes(model) and is_lowering_obstacle(error)):
             raise

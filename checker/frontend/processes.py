@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterator
+from contextvars import ContextVar
 from typing import Any, get_args
 
 from checker.lang import source
@@ -25,6 +26,9 @@ _LIMITS = (
     "action/order-dependent",
     "action/nondeterministic",
 )
+
+is_lowering_optional = ContextVar("is_lowering_optional", default=False)
+"""True while a failure to lower only means that the coroutines are run."""
 
 REQUESTED = Problem("process/requested", "--engine tables was given")
 

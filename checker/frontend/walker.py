@@ -210,7 +210,9 @@ def contents(value: Any) -> list[Any]:
     elif isinstance(value, Collection | Bag):
         parts += value
     parts += [getattr(value, name) for name in _slots(type(value)) if hasattr(value, name)]
-    attributes = getattr(value, "__dict__", None)
+    attributes = None
+    with suppress(Exception):  # a proxy may raise anything
+        attributes = value.__dict__
     parts += dict.values(attributes) if isinstance(attributes, dict) else ()
     parts += get_args(value)  # some versions of Python do not expose the members of a union as attributes
     if is_alias(value):

@@ -109,6 +109,16 @@ class Cancellations(Faults):
 
 
 @frozen
+class Pauses:
+    """Lets the clock jump before a process reads it: `pauses: Annotated[int, Pauses(seconds=60)] = 1`.
+
+    A model whose coroutines are run has one pause of 30 days, unless a constant has this marker.
+    """
+
+    seconds: float = 30 * 86_400
+
+
+@frozen
 class Provided:
     """Restricts a constant to the values that satisfy a condition over the model's constants.
 

@@ -37,7 +37,7 @@ from checker.frontend.lowering.unused import add_checks
 from checker.frontend.marks import marked_methods
 from checker.frontend.processes import list_needs_to_run, read_identity
 from checker.lang import source
-from checker.lang.errors import Errors, Location, SpecError
+from checker.lang.errors import Errors, Location, QuorateError, SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import field_hints, type_arguments
 from checker.lang.introspection import signature
@@ -65,7 +65,9 @@ def lower(cls: type[Model[Any]]) -> type[Model[Any]]:
         try:
             assembly = _Assembly(cls)
             _lowered[cls] = assembly.build(), assembly.globals
-        except (AttributeError, LookupError, RecursionError, TypeError, ValueError) as error:
+        except QuorateError:
+            raise
+        except Exception as error:
             # The analysis inspects whatever a package defines, and running the code needs none of it.
             what = f"the code of the processes cannot be analysed ({type(error).__name__}: {error})"
             raise SpecError("process/not-lowered", what, at=source.at_class(cls)) from error

@@ -8,12 +8,16 @@ from contextlib import suppress
 from types import FunctionType
 from typing import Any
 
-from checker.frontend.owners import is_user_class, is_user_function
+from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
+from checker.frontend.processes import is_lowering_optional
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.hints import field_hints
 from checker.lang.model import Model
+
+MAX_INSTALLED = 200
+"""Walking a large package takes seconds, and its code can almost never be lowered."""
 
 
 class Reachable(Walker):
@@ -24,6 +28,7 @@ class Reachable(Walker):
         self.classes: dict[type[Any], None] = {}
         self.functions: list[FunctionType] = []
         self.holds_float = False
+        self._installed = 0
         for cls in classes:
             self.add_namespace(cls)
         self.follow(roots, Origin())
@@ -42,6 +47,10 @@ class Reachable(Walker):
         self.holds_float |= value is float or type(value) is float
         if isinstance(value, FunctionType) and is_user_function(value):
             self.functions.append(value)
+            self._installed += owner_of(value.__code__.co_filename) is Owner.INSTALLED
+            if self._installed > MAX_INSTALLED and is_lowering_optional.get():
+                what = f"the processes can reach more than {MAX_INSTALLED} functions of installed packages"
+                raise SpecError("process/not-lowered", what)
         if type(value).__module__ not in ("logging", "asyncio.locks"):
             super().visit(value, origin)
 
