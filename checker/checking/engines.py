@@ -58,6 +58,9 @@ TRIAL_STEPS = 50_000
 """With `auto`, a simulation with at most this many steps in total runs in CPython."""
 
 
+NATIVE_OBSTACLES = ("native/", "subset/")
+"""The prefixes of the errors that only rule out the native engine."""
+
 on_obstacles: ContextVar[Callable[[SpecError], None] | None] = ContextVar("on_obstacles", default=None)
 """Is told what keeps a spec from the native engine, before the slower search starts."""
 
@@ -169,7 +172,7 @@ def _search_natively(task: Task) -> Explored:
 
 def is_native_obstacle(error: SpecError | CallError) -> bool:
     """True if an error only rules out the native engine, so that the reference engine can still run."""
-    return error.problem.code.startswith(("native/", "subset/"))
+    return error.problem.code.startswith(NATIVE_OBSTACLES)
 
 
 def _search_natively_if_possible(task: Task) -> Explored:

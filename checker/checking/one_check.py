@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.caveats import lint_warnings, warn_of_unreached
-from checker.checking.engines import is_native_obstacle
+from checker.checking.engines import NATIVE_OBSTACLES, is_native_obstacle
 from checker.checking.error_trace import attach_error_trace
 from checker.checking.exactness import check_exactness, explore_exactly, reject_approximations
 from checker.checking.selection import (
@@ -70,6 +70,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     """
     start_meter = cache(options.start_meter)  # all attempts share one budget
     attempts, obstacles = count(), list[Problem]()
+    prefers_tables = options.engine == "auto"
     needs_native = options.engine == "native" or bool(options.disk or options.ray or options.compact_bits)
 
     @restart_if_outgrown
@@ -81,7 +82,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
         obstacles[:] = declaration.tabulation.obstacles if declaration.tabulation else ()
         if lowering_of(declaration.model) is None or needs_native:
             return check(declaration, start_meter, number)
-        may_tabulate = options.engine == "auto" and _loses_nothing(declaration, options)
+        may_tabulate = prefers_tables and _loses_nothing(declaration, options)
         try:
             if may_tabulate and number == 1 and not cap_level.get():
                 _require_compilable(declaration)  # each further restart would cost more than finding out now
@@ -106,7 +107,13 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
                 )
         return _check(declaration, options, start_meter, compare, may_tabulate=may_tabulate)
 
-    return search_with_widening(attempt, start_meter, options)
+    result = search_with_widening(attempt, start_meter, options)
+    is_cut = not result.violated and any(bound.guessed for bound in result.bounds_reached)
+    if is_cut and obstacles and all(each.code.startswith(NATIVE_OBSTACLES) for each in obstacles):
+        obstacles.clear()  # the tables have lower caps than the slow search that they were to replace
+        prefers_tables = False
+        return search_with_widening(attempt, start_meter, options)
+    return result
 
 
 def declare_for(model: Model[Any], options: CheckOptions) -> Declaration:

@@ -114,7 +114,13 @@ def _find_hangs(finder: HangFinder, exploration: Exploration) -> Exploration:
 def _list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnostic]:
     first, context = tabulation.obstacles[0], tabulation.tables.context
     where = f" ({format_place(first.at)})" if first.at else ""
-    reason = f"as {first.what}" if first is REQUESTED else f"not lowered to actions{where}: {first.what}"
+    is_doubtful = first.code in (
+        "process/name",
+        "process/arguments",
+        "process/await",
+    )  # the code has just run
+    what = "the translation cannot resolve this" if is_doubtful else first.what
+    reason = f"as {first.what}" if first is REQUESTED else f"not lowered to actions{where}: {what}"
     yield Diagnostic(NoteCode.COROUTINES_RUN, f"the processes were run as they are, {reason}.", first.at)
     if (sharing := context.facts.sharing) and (sharing.code is NoteCode.ONE_HEAP or has_failed):
         yield Diagnostic(NoteCode.ONE_HEAP, sharing)

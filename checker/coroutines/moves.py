@@ -260,6 +260,7 @@ class Mover:
                 yield Offer(event._replace(payload=_fail(budget)), part, number, True)
             return
         part = Part(f"leaves `{wait.label}`" if wait.label else _TEMPLATES[wait.kind], at=wait.at)
+        part = part._replace(template=f"a timer calls `{wait.callback}`") if wait.callback else part
         if wait.kind is not WaitKind.DEADLINE:
             yield Offer(event, part, is_disruptive=wait.kind in _DISRUPTIVE)
             return
@@ -400,6 +401,8 @@ class Mover:
             return None
         ((index, wait),) = own
         pending = local.calls[index]
+        if any(budget.calls for _, budget in self._list_budgets(move, Crashes)):
+            return None  # it could not hit the process after the reply
         if wait.kind is WaitKind.START or (pending is not None and pending[1] is not None):
             return Offer(Event(EventKind.WAKE, member, index, pending and pending[1]), Part(""))
         return None

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from attrs import define, field
 
-from checker.coroutines.loop import WaitKind
+from checker.coroutines.loop import Wait, WaitKind
 from checker.coroutines.run import Event, Instance, Progress, Request, Run, describe_stack
 from checker.coroutines.shared_state import Memo, Value, View
 from checker.coroutines.snapshots import Path, Unstorable
@@ -28,7 +28,8 @@ from checker.lang.types import Fault, Guess
 ALWAYS_TWICE, SAMPLE = 100, 16
 """So many rows are computed twice and compared, and after that one in `SAMPLE`."""
 
-RERUN_WORK = 10
+RERUN_WORK, KEY_BYTES_PER_WORK = 10, 400
+"""The cost of a rerun and of serialising its heap, in steps."""
 
 OTHER_DATE = 3_457_777 * 10**6
 """An offset in microseconds that changes every part of a date and a time."""
@@ -50,6 +51,7 @@ class Waiting(NamedTuple):
     label: str = ""
     is_due: bool = False
     position: tuple[Any, ...] | None = None
+    callback: str = ""
 
 
 class Status(NamedTuple):
@@ -138,7 +140,7 @@ class Machine:
     def __init__(self, context: Context, instances: Mapping[int, Instance], max_repeats: int) -> None:
         self.context, self.instances, self.max_repeats = context, instances, max_repeats
         self.work = 0
-        """The steps that have been rerun, and `RERUN_WORK` for each rerun."""
+        """The cost of all reruns so far, in steps."""
         self._heaps: dict[Any, Heap] = {}
         self._constants: dict[int, Any] = {}
         self._computed = count(1)
@@ -269,6 +271,7 @@ class Machine:
                 context.private.setdefault(cell.name)
         key: Any
         key, serialiser = run.serialise(self._constants, changes)
+        self.work += len(key) // KEY_BYTES_PER_WORK
         if run.failure is not None:
             what, at = run.failure
             failure = what + (f" ({format_place(at)})" if at else "")
@@ -303,7 +306,7 @@ class Machine:
         }
         names |= context.layout.live
         waits = (
-            Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w), run.identify(w))
+            Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w), run.identify(w), _name_callback(w))
             for w in run.loop.waits
         )
         statuses = {index: _describe(run, index) for index in self.instances}
@@ -360,6 +363,11 @@ def _is_only_jitter(row: Row, others: Iterable[Row]) -> bool:
     return bool(row.samples) and any(
         other.delays != row.delays and summarise(other) == summarise(row) for other in others
     )
+
+
+def _name_callback(wait: Wait) -> str:
+    function = wait.timer.function if wait.timer and wait.kind is WaitKind.TIMER else None
+    return str(getattr(function, "__name__", ""))
 
 
 def _describe(run: Run, index: int) -> Status:

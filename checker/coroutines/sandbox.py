@@ -354,6 +354,13 @@ async def _wait(*arguments: Any, original: Any = asyncio.wait, **keywords: Any) 
     return _Finished(done), pending
 
 
+def _as_completed(fs: Any, *, original: Any = asyncio.as_completed, **keywords: Any) -> Any:
+    """Start the tasks in the given order, and not in that of their addresses."""
+    return original(
+        fs if _active.host is None else [*map(asyncio.ensure_future, dict.fromkeys(fs))], **keywords
+    )
+
+
 def _start_thread(thread: threading.Thread, start: Callable[..., None] = threading.Thread.start) -> None:
     """Refuse a thread. Some releases of Python 3.11 raise no audit event for it."""
     if (host := _active.host) is not None:
@@ -387,8 +394,9 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield builtins, "__import__", _import
     yield importlib, "import_module", _import_module
     yield asyncio, "wait", _wait
+    yield asyncio, "as_completed", _as_completed
     yield threading.Thread, "start", _start_thread
-    yield from ((sys, name, _Sink()) for name in ("stdout", "stderr"))
+    yield from ((sys, name, _SINK) for name in ("stdout", "stderr"))
 
 
 class _Sink(io.TextIOBase):
@@ -396,6 +404,7 @@ class _Sink(io.TextIOBase):
         return len(text)
 
 
+_SINK = _Sink()
 _PATCHES = list(_list_patches())
 _FAKES = {
     id(getattr(module, name)): fake
@@ -409,7 +418,8 @@ def substitute(value: Any) -> Any:
     """Return the replacement for a function that code has imported by name, or else the value."""
     if type(value) is BuiltinFunctionType and (fake := _FAKES.get(id(value.__self__))) is not None:
         return vars(fake).get(value.__name__, value)  # as in `default_factory=datetime.now`
-    return _FAKES.get(id(value), value)
+    is_console = value is not None and (value is sys.__stdout__ or value is sys.__stderr__)
+    return _SINK if is_console else _FAKES.get(id(value), value)
 
 
 # -- what cannot be replaced --

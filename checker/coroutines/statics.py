@@ -6,6 +6,7 @@ instruction, everything that its names lead to is put under watch.
 
 from __future__ import annotations
 
+import asyncio
 import functools
 import gc
 import itertools
@@ -117,6 +118,8 @@ class Statics:
         self._deferred: dict[str, list[Callable[[], None]]] = {}
         self._cursors: dict[int, tuple[Any, Cursor]] = {}
         self._pending: list[tuple[Any, str, bool]] = []
+        for cls in (asyncio.Queue, asyncio.Event, asyncio.Lock, asyncio.Condition, asyncio.Semaphore):
+            self._replace_hash(cls)
 
     # -- runs --
 
@@ -301,7 +304,8 @@ class Statics:
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write)
         if inherits(cls, "__hash__") and not issubclass(cls, type):
-            self._replace_hash(cls)
+            cell = self._replace_hash(cls)
+            cell.write(cell.saved)
         self._follow(cls.__bases__, cls.__name__, is_users)
         for name, item in list(vars(cls).items()):
             follow = functools.partial(self._follow, [item], f"{cls.__name__}.{name}", is_users)
@@ -310,7 +314,7 @@ class Statics:
             elif not name.endswith("__"):
                 follow()
 
-    def _replace_hash(self, cls: type[Any]) -> None:
+    def _replace_hash(self, cls: type[Any]) -> Cell:
         """Make the order of a set of new instances depend on how it was filled, and not on their addresses."""
 
         def write(contents: list[Any]) -> None:
@@ -322,7 +326,7 @@ class Statics:
             return object.__hash__(instance) if id(instance) in self.objects else 0
 
         self._faked.append(Cell(cls.__name__, False, list, write, [vars(cls).get("__hash__")], [compute]))
-        write([compute])
+        return self._faked[-1]
 
     def _visit_function(self, function: types.FunctionType, name: str, is_users: bool) -> None:
         owner = owner_of(function.__code__.co_filename)
@@ -331,7 +335,8 @@ class Statics:
         if owner is Owner.USER or vars(function):  # a package's decorator keeps statistics there
             attributes = vars(function)
             self._add_dict(f"an attribute of {name}", is_users and owner is Owner.USER, attributes)
-            self._follow([item for key, item in attributes.items() if "quorate" not in key], name, is_users)
+            for key, item in attributes.items():
+                self._follow([item] * ("quorate" not in key), name, is_users and key != "statistics")
         defaults = function.__defaults__ or ()
         if any(self._replace(item) is not item for item in defaults):
             write = functools.partial(_set_defaults, function)
@@ -339,7 +344,7 @@ class Statics:
         self._follow([function.__defaults__, function.__kwdefaults__], f"a default of {name}", is_users)
         for variable, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
             if variable != "__class__":
-                self._follow([cell], variable, is_users)
+                self._follow([cell], variable if owner is Owner.USER else name, is_users)
 
     def _visit_cache(self, cache: Any, name: str, is_users: bool) -> None:
         def read() -> list[Any]:

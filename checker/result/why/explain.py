@@ -60,6 +60,8 @@ def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[
     if declaration.tabulation is not None:
         lines, has_source = declaration.tabulation.explain(prop.name, state)
     outcome = walk(function, (declaration.model, state)) if has_source else None
+    if outcome and outcome.value and declaration.tabulation is not None:
+        outcome = None  # it depends on a global, which is as the processes left it only while they run
     lines += (
         format_reason(outcome.reason)
         if outcome and outcome.reason
