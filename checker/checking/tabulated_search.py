@@ -34,7 +34,7 @@ from checker.lang.errors import Location, SpecError, counted, suggestion
 from checker.lang.processes import Service
 from checker.lang.thawed import Iteration
 
-WIDENING_WORK = 60_000
+WIDENING_WORK = 40_000
 """The budget of a search with raised caps, in steps that are rerun: a few seconds."""
 
 NOT_CHECKED = "not checked: liveness and refinement need processes that can be lowered"
@@ -224,7 +224,7 @@ def _check_handlers(tables: Tables) -> Iterator[Diagnostic]:
             }
             if (expected := sorted(names & {"TimeoutError", "ConnectionError"})) and names.isdisjoint(raised):
                 at, name = Location(code.co_filename, handler.lineno), expected[-1]
-                if name != "TimeoutError" or not tables.mover.has_deadlines:
+                if name != "TimeoutError" or not tables.mover.deadlines:
                     text = (
                         f"the handler for {name} at {format_place(at)} never runs for a fault. Declare a constant "
                         f"such as `faults: Annotated[int, Timeouts(raises={name})] = 1`."

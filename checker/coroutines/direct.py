@@ -63,7 +63,11 @@ class Atomic:
             step.may_choose = not self._is_reader
             outcome = contextvars.Context().run(self._attempt, step, view)
             reads |= step.state.reads
-            if outcome is not None and found.setdefault(outcome[:3], outcome) is outcome and step.order_site:
+            if (
+                outcome is not None
+                and found.setdefault(outcome._replace(notes=()), outcome) is outcome
+                and step.order_site
+            ):
                 context.warn_of_order(step.order_site)
         return self._memo.put(view, frozenset(reads), tuple(found.values()))
 

@@ -123,9 +123,8 @@ class Mover:
         """The budgets that the code's own deadlines spend."""
         self.errors: set[type[Any]] = set()
         """The classes of the exceptions that calls have raised."""
-        self.has_deadlines = False
         self.deadlines: dict[Location | None, bool] = {}
-        """For each deadline that needs a fault to pass, whether a budget has ever let it."""
+        """For each deadline, whether it could ever pass."""
 
     def intern(
         self, heap: Heap, calls: tuple[Pending | None, ...], late: Sequence[tuple[int, Call]]
@@ -265,10 +264,8 @@ class Mover:
             yield Offer(event, part, is_disruptive=wait.kind in _DISRUPTIVE)
             return
         numbers = [n for n, each in self._list_budgets(move, Timeouts) if each.mark.raises is TimeoutError]
-        self.has_deadlines = True
-        if not wait.is_due:
-            self.expired.update(numbers)
-            self.deadlines[wait.at] = self.deadlines.get(wait.at, False) or bool(numbers)
+        self.expired.update(() if wait.is_due else numbers)
+        self.deadlines[wait.at] = self.deadlines.get(wait.at, False) or wait.is_due or bool(numbers)
         yield from (Offer(event, part, n, is_disruptive=True) for n in ([None] if wait.is_due else numbers))
 
     def _rows(self, move: Move, event: Event) -> tuple[Row, ...]:
@@ -371,7 +368,7 @@ class Mover:
             )
             if row.touched or row.notes or is_raced or row.progress.iterations >= MAX_ITERATIONS:
                 break
-            after = self._follow(move, offer, row, is_silent=True)
+            after = self._follow(_note_reply(move, offer.event), offer, row, is_silent=True)
             restarts = row.heap.machine.instances[move.member].restart and self._has_budget(move, Crashes)
             if after.local.labels != move.local.labels or (
                 restarts and not row.heap.statuses[move.member].is_running
@@ -406,6 +403,16 @@ class Mover:
         if wait.kind is WaitKind.START or (pending is not None and pending[1] is not None):
             return Offer(Event(EventKind.WAKE, member, index, pending and pending[1]), Part(""))
         return None
+
+
+def _note_reply(move: Move, event: Event) -> Move:
+    """Mention a reply that is merged into a step which is about something else."""
+    pending = move.local.calls[event.wait] if event.wait >= 0 else None
+    if pending is None or not move.parts or move.parts[-1].call is pending[0]:
+        return move
+    last, call = move.parts[-1], pending[0]
+    notes = (*last.notes, f"then {call.lane}.{call.method} returns")
+    return move._replace(parts=(*move.parts[:-1], last._replace(notes=notes)))
 
 
 def _fail(budget: Budget) -> Reply:

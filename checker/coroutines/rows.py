@@ -133,6 +133,21 @@ class Row(NamedTuple):
     samples: tuple[str, ...]
     delays: tuple[float, ...]
 
+    @property
+    def effect(self) -> tuple[Any, ...]:
+        """What the step does, apart from the heap that it leaves."""
+        return self.waits, self.abandoned, self.writes, self.replaced
+
+    @property
+    def result(self) -> tuple[Any, ...]:
+        """Where the step leads."""
+        return self.heap, self.effect
+
+    @property
+    def key(self) -> tuple[Any, ...]:
+        """Equal for interchangeable rows. Two ways to one result can still race with other events differently."""
+        return self.result, self.touched, self.progress
+
 
 class Machine:
     """The processes that share one heap. A position may recur `max_repeats` times in the history of a heap."""
@@ -163,14 +178,14 @@ class Machine:
             row, order_site = self._compute(heap, event, view, script, reads)
             if (number := next(self._computed)) <= ALWAYS_TWICE or not number % SAMPLE:
                 again, _ = self._compute(heap, event, view, Script(script.given), reads)
-                if (row and row[:4]) != (again and again[:4]):
+                if (row and row.result) != (again and again.result):
                     raise self._nondeterministic(heap, event)
             if self.context.facts.reads_clock and not self.context.facts.shares_clock:
                 self._require_private_time(heap, event, view, script, row)
             if row is not None and not _is_only_jitter(row, found.values()):
-                if order_site is not None and all(row[:4] != other[:4] for other in found.values()):
+                if order_site is not None and all(row.result != other.result for other in found.values()):
                     self.context.warn_of_order(order_site)
-                found.setdefault(row[:7], row)
+                found.setdefault(row.key, row)
         return memo.put(view, frozenset(reads), tuple(found.values()))
 
     def _require_private_time(
@@ -218,7 +233,7 @@ class Machine:
                 if (
                     run.failure
                     or run.commit()[0] != origin.writes
-                    or kinds != [wait[:2] for wait in after.waits]
+                    or kinds != [(wait.kind, wait.member) for wait in after.waits]
                 ):
                     raise self._nondeterministic(before, origin.event)
             yield run
@@ -284,7 +299,8 @@ class Machine:
         if serialiser.opaque is not None:
             key = (
                 key,
-                origin[:2],
+                origin.parent,
+                origin.event,
                 origin.choices,
                 tuple(origin.view[index] for index in sorted(run.state.reads)),
             )
@@ -306,7 +322,9 @@ class Machine:
         }
         names |= context.layout.live
         waits = (
-            Waiting(w.kind, w.member.index, w.at, w.label, run.is_due(w), run.identify(w), _name_callback(w))
+            Waiting(
+                w.kind, w.member.index, w.at, w.label, run.is_due(w), run.locate_task(w), _name_callback(w)
+            )
             for w in run.loop.waits
         )
         statuses = {index: _describe(run, index) for index in self.instances}
@@ -358,7 +376,7 @@ def _is_only_jitter(row: Row, others: Iterable[Row]) -> bool:
 
     def summarise(row: Row) -> Any:
         choices = [note.partition(" picks ")[0] if note in row.samples else note for note in row.notes]
-        return choices, row[1:5], [status.position for status in row.heap.statuses.values()]
+        return choices, row.effect, [status.position for status in row.heap.statuses.values()]
 
     return bool(row.samples) and any(
         other.delays != row.delays and summarise(other) == summarise(row) for other in others

@@ -18,6 +18,7 @@ import weakref
 from collections.abc import AsyncGenerator, Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from enum import Enum
+from hashlib import blake2b
 from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
 from typing import Any, NamedTuple
 
@@ -131,6 +132,7 @@ class Run(Step):
         """The calls that the last step has both made and cancelled."""
         self.final_writes: Any = None
         self._seeds = seeds
+        self._identities: dict[int, tuple[object, int]] = {}
         self._crashed: list[Member] = []
         self._generators: list[Any] = []
         self._is_closing = False
@@ -317,6 +319,18 @@ class Run(Step):
                 at,
             )
 
+    def identify(self, value: object) -> int:
+        """Replace `id`."""
+        if id(value) in self.context.statics.objects:
+            return id(value)
+        self.context.replaced.setdefault("id", "fresh")
+        if id(value) not in self._identities:
+            self._identities[id(value)] = (
+                value,
+                int.from_bytes(blake2b(self._next_seed(), digest_size=6).digest()),
+            )
+        return self._identities[id(value)][1]
+
     def _next_seed(self) -> bytes:
         own = self.loop.current
         own.draws += 1
@@ -406,6 +420,10 @@ class Run(Step):
         roots.append(self.own_time)
         roots += [each for reference in self._generators if (each := reference()) and each.ag_frame]
         key = serialiser.serialise([*roots, *((number, contents) for number, _, contents in changes)])
+        known = [
+            (serialiser.visited.get(address), number) for address, (_, number) in self._identities.items()
+        ]
+        key += repr([pair for pair in known if pair[0] is not None]).encode()
         members = [own for own in self.members.values() if not own.has_crashed]
         has_ended = not self.loop.waits and all(
             own.main and own.main.done() and not own.ready for own in members
@@ -454,7 +472,7 @@ class Run(Step):
         tasks = () if own.has_crashed else own.tasks.values()
         return [list(_frames(task.get_coro())) for task in tasks if not task.done()]
 
-    def identify(self, wait: Wait) -> tuple[Any, ...] | None:
+    def locate_task(self, wait: Wait) -> tuple[Any, ...] | None:
         """Return the task of a wait, and the instructions at which it is."""
         task = wait.task
         frames = () if task is None or task.done() else _frames(task.get_coro())
@@ -484,7 +502,14 @@ class Run(Step):
                 with suppress(Exception, Abort, asyncio.CancelledError):  # it ignores the cancellation
                     task.get_coro().close()
             asyncio._unregister_task(task)
-        for holder in (self.loop.tasks, self.loop.waits, self.members, self._crashed, self.abandoned):
+        for holder in (
+            self.loop.tasks,
+            self.loop.waits,
+            self.members,
+            self._crashed,
+            self.abandoned,
+            self._identities,
+        ):
             holder.clear()
         self.loop.current = Member(-1)
         gc.collect(0)  # finalisers run now, where their effects are undone

@@ -61,6 +61,9 @@ class Host(Protocol):
     def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
         """Unless that has been tried, end the step, import outside any run, and restart."""
 
+    def identify(self, value: object) -> int:
+        """Return a number for an object that, unlike its address, is the same in every rerun."""
+
     def watch(self, module: object) -> None:
         """Watch a module that a function has imported."""
 
@@ -411,6 +414,7 @@ _FAKES = {
     for module, name, fake in _PATCHES
     if module not in (sys, builtins, threading.Thread)
 }
+_FAKES[id(id)] = _replacing(id, lambda host, value: host.identify(value))
 _ORIGINALS = [getattr(module, name) for module, name, _ in _PATCHES]  # their ids must stay unique
 
 
@@ -474,13 +478,9 @@ _UNREPLACED = {
 
 def find_escapes(frame: FrameType, event: str, function: Any) -> None:
     """A profile function that catches the calls which have evaded the replacements."""
-    if (
-        event == "c_call"
-        and (function is id or function in _UNREPLACED)
-        and (host := _active.host) is not None
-    ):
+    if event == "c_call" and function in _UNREPLACED and (host := _active.host) is not None:
         owner = owner_of(frame.f_code.co_filename)
-        if owner is Owner.USER or (owner is Owner.INSTALLED and function is not id):
+        if owner in (Owner.USER, Owner.INSTALLED):
             error = refuse(
                 f"`{function.__name__}` gives another result on every run, and the checker cannot replace it here",
                 "The checker reruns a process, and needs it to do the same each time.",

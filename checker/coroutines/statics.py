@@ -235,6 +235,10 @@ class Statics:
             names.pop(name, None) if contents[0] is _MISSING else names.update({name: contents[0]})
 
         title = name if is_users else f"{names.get('__name__')}.{name}"
+        if name == "id" and name not in names:  # hide the built-in, as no other code then pays for it
+            self._faked.append(cell := Cell(title, False, list, write, [_MISSING], [self._substitute(id)]))
+            write(cell.saved)
+            return
         self._add_and_follow(title, is_users, lambda: [names.get(name, _MISSING)], write)
 
     def _visit(self, value: Any, name: str, is_users: bool) -> None:

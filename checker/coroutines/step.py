@@ -366,6 +366,10 @@ class Step:
         except BaseException as outgrown:
             self.abort(outgrown)
 
+    def identify(self, value: object) -> int:
+        """Replace `id`. Nothing outlives an atomic step, so the address will do."""
+        return id(value)
+
     def watch(self, module: object) -> None:
         """Watch a module that a function has imported."""
         self.context.statics.watch(module, "a module")

@@ -84,6 +84,7 @@ def test_a_service_must_not_change_a_global(tmp_path):
         "os.urandom(8)",
         "random.getrandbits(64)",
         "Job().id",
+        "id(Job())",
     ],
 )
 def test_ids_are_fresh_even_after_a_restart(source, tmp_path):
@@ -164,7 +165,6 @@ def test_a_reading_counts_only_if_something_depends_on_it(use, limits, tmp_path)
         ("await asyncio.open_unix_connection(__file__)", "process/outside"),
         ("open(__file__).close()", "process/outside"),
         ("os.mkdir(__file__)", "process/outside"),
-        ("s.log.append(id(object()))", "process/nondeterministic"),
         ("s.log.append(time.process_time())", "process/nondeterministic"),
     ],
 )
