@@ -3,8 +3,8 @@
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
                                    [--output FILE] [--page docs/performance.md]
 
-The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `inference`, `liveness`, `processes`, `network`,
-`larger-bounds`, `changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
+The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `inference`, `liveness`, `processes`, `coroutines`,
+`network`, `larger-bounds`, `changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -29,6 +29,7 @@ from tests.benchmarks import (
     cases,
     catch_up,
     changes,
+    coroutines,
     histories,
     inference,
     large,
@@ -56,6 +57,7 @@ SECTIONS = (
     "inference",
     "liveness",
     "processes",
+    "coroutines",
     "network",
     "larger-bounds",
     "changes",
@@ -260,6 +262,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
         case "processes":
             ready, reasons = available(processes.cases(quick=quick), cache)
             yield from table.missing(reasons) or processes.comparison(rounds(ready, runs, quick=quick))
+        case "coroutines":
+            yield from coroutines.section(runs=runs, quick=quick)
         case "histories":
             yield from recorded(runs, cache, quick=quick)
         case "stores":

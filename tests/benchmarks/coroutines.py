@@ -1,0 +1,36 @@
+"""The section on coroutines that are run: whole commands, each with an empty cache."""
+
+from __future__ import annotations
+
+import json
+from statistics import median
+
+from tests.benchmarks.changes import Command
+from tests.benchmarks.measure import WrongResult
+from tests.benchmarks.table import head, row
+
+QUICK = {"redis_lock.py -c clients=4": 1_348}
+FULL = {
+    **QUICK,
+    "redis_lock.py -c clients=7": 152_455,
+    "iceberg_commit.py:After -c writers=3": 10_302,
+    "iceberg_commit.py:After -c writers=3 --engine tables": 10_302,
+}
+"""The arguments of each check, with its number of states."""
+
+
+def section(*, runs: int, quick: bool) -> list[str]:
+    """The table."""
+    lines = head(["check", "distinct", "search, s", "command, s", "CPU, s"])
+    for arguments, states in (QUICK if quick else FULL).items():
+        done = [Command(f"check ../benchmarks/{arguments} --format json", 0).run() for _ in range(runs)]
+        results = [json.loads(each.output) for each in done]
+        if any((each["engine"], each["states"]["distinct"]) != ("tables", states) for each in results):
+            raise WrongResult(f"{arguments}: {results[0]['states']} on the engine {results[0]['engine']}")
+        times = (
+            [each["seconds"] for each in results],
+            [each.wall_s for each in done],
+            [each.cpu_s for each in done],
+        )
+        lines.append(row([f"`{arguments}`", f"{states:,}", *(f"{median(each):.1f}" for each in times)]))
+    return lines

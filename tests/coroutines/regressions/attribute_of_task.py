@@ -1,0 +1,17 @@
+import asyncio
+from typing import Any
+
+from quorate import Model, Shared, choose, frozen, process
+
+
+class State(Shared):
+    n: Any = 0
+
+
+@frozen
+class Spec(Model[State]):
+    @process
+    async def a(self, s):
+        asyncio.current_task().tag = choose([1, 2])
+        await asyncio.sleep(0.001)
+        assert asyncio.current_task().tag == 1
