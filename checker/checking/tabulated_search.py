@@ -193,9 +193,7 @@ def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
     for code, node in _list_user_nodes(tables):
         if isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.Is | ast.IsNot):
             sides = [ast.unparse(side) for side in (node.left, node.comparators[0])]
-            is_singleton = any(
-                re.search(r"(^|\.)(None|True|False|_*[A-Z][A-Z_\d]*)$", side) for side in sides
-            )
+            is_singleton = any(re.search(r"^(None|True|False|\w+\.[A-Z][A-Z_\d]*)$", side) for side in sides)
             fields = {name for side in sides for name in re.findall(r"\.(\w+)", side)} & layout.indices.keys()
             snapshots = (
                 snapshot for name in fields - layout.live for snapshot in layout.values[layout.indices[name]]

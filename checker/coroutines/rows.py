@@ -365,7 +365,7 @@ class Machine:
             "process/nondeterministic",
             f"`{instance.name}` did something else when the step that starts here was run again",
             why="The checker reruns a process, and needs it to do the same each time. The usual causes are a generator "
-            "of random numbers without a seed, the order of a set of objects, a global generator, and an extension module.",
+            "of random numbers without a seed, the order of a set of functions, and an extension module.",
             instead="Use the functions of `random`, sort the set, or create the object inside the process.",
             at=at or source.at_function(getattr(type(self.context.model), instance.process)),
         )

@@ -476,7 +476,9 @@ class Run(Step):
         """Return the task of a wait, and the instructions at which it is."""
         task = wait.task
         frames = () if task is None or task.done() else _frames(task.get_coro())
-        return task and (getattr(task, "_number", 0), *((frame.f_code, frame.f_lasti) for frame in frames))
+        return (
+            None if task is None else (getattr(task, "_number", 0), *((f.f_code, f.f_lasti) for f in frames))
+        )
 
     def _close(self) -> None:
         """Unwind all tasks, which would otherwise run the user's `finally` blocks whenever they are collected."""

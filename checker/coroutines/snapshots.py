@@ -164,7 +164,7 @@ class Freezer:
             return Form.ATOM, repr(value) if isinstance(value, _LOOSELY_EQUAL) else cls, value
         if has_identity and (None in path[-1:] or (form is Form.FUNCTION and value.__closure__)):
             form = None
-        elif is_static and form is not None and not _is_frozen(cls):
+        elif is_static and form not in (None, Form.TUPLE, Form.FUNCTION) and not _is_frozen(cls):
             self.shared.append(path)
         if form is not None and form is not Form.TUPLE and form is not Form.FUNCTION and not _is_frozen(cls):
             first = self.places.setdefault(id(value), (path, value))[0]

@@ -21,7 +21,7 @@ from attrs import frozen
 from tests.conftest import ROOT
 
 SPECS = Path(__file__).parent / "public_bugs"
-LOCK_RELEASE = ROOT / "docs" / "examples" / "test_lock_release.py"
+LOCK_RELEASE = SPECS / "redis_release.py"
 PASS, FAIL = 0, 1
 
 # Nothing is resolved at install time, so that every run tests the same code.
@@ -146,3 +146,8 @@ def test_a_job_outlives_its_scheduler_as_on_real_asyncio(install: Install, tmp_p
     assert (
         release.run_python(SPECS / "aiojobs_on_asyncio.py") == "closed: True, jobs: 0, running: ['blocked']\n"
     )
+
+
+def test_the_page_shows_the_spec_that_is_tested() -> None:
+    code = LOCK_RELEASE.read_text().partition("\n\n")[2]
+    assert code in (ROOT / "docs" / "asyncio.md").read_text()

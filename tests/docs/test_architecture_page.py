@@ -38,4 +38,4 @@ def test_the_page_names_every_folder_and_no_other() -> None:
     named = set(re.findall(r"`(\w+)`", PAGE))
     assert folders - named == set()
     of_tables = set(re.findall(r"^\| `(\w+)` \|", PAGE, re.MULTILINE))
-    assert of_tables - folders == {"api", "diagnostics", "docs", "log_api", "specs", "tests"}
+    assert of_tables - folders == {"api", "diagnostics", "docs", "log_api", "replay_api", "specs", "tests"}

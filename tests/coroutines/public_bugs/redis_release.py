@@ -1,10 +1,11 @@
+"""redis-py issue 3847: a cancelled `release()` forgets the token, so the lock can never be released."""
+
 import asyncio
 from contextlib import suppress
 from typing import Annotated
 
-from redis.exceptions import LockError
-
 from quorate import Cancellations, Model, RedisServer, Shared, at_end, check, frozen, process
+from redis.exceptions import LockError
 
 
 class State(Shared):
