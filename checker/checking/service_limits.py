@@ -14,12 +14,14 @@ def describe_service_limits(declaration: Declaration) -> list[str]:
     texts = []
     tables = [dict(table.fields) for table in service_types(declaration, TABLE)]
     sessions = [fields["open_sessions"] for fields in tables if "waits" not in fields]  # not a LockingTable
-    if any(isinstance(kind, MapType) and kind.key.count() for kind in sessions):  # the keys are inferred
+    has_sessions = any(isinstance(kind, MapType) and kind.key.count() for kind in sessions)  # inferred keys
+    called = declaration.tabulation.list_called() if declaration.tabulation else set()
+    if has_sessions or "Table.tx_begin" in called:
         texts.append(
             "a `Table` has no row locks. In a real database, a transaction hangs if it writes a row and then "
             "waits for other code that writes the same row; that was not checked. Use `LockingTable` for that."
         )
-    if service_types(declaration, QUEUE) and (
+    if (service_types(declaration, QUEUE) or any(name.startswith("MessageQueue.") for name in called)) and (
         state := next(iter(ReferenceSystem(declaration).initial()), None)
     ):
         texts += [

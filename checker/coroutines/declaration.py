@@ -10,10 +10,10 @@ from weakref import WeakKeyDictionary
 
 from attrs import evolve
 
+from checker.coroutines.context import Context, Facts
 from checker.coroutines.faults import read_budgets, read_pauses
 from checker.coroutines.run import Instance
 from checker.coroutines.shared_state import Layout
-from checker.coroutines.step import Context, Facts
 from checker.coroutines.tables import Configuration, Label, Tables
 from checker.coroutines.view import TabulatedView
 from checker.display.show import show
@@ -55,6 +55,10 @@ class Tabulation:
     def is_current(self) -> bool:
         """True unless a fact has been learnt, or the caps have been raised, since the tables were made."""
         return _facts[self._guesses] is self.tables.context.facts and self.level >= cap_level.get()
+
+    def list_called(self) -> set[str]:
+        """Return the qualified names of the methods of services that have been called so far."""
+        return {request.method.__qualname__ for request in self.tables.mover.calls}
 
     def explain(self, name: str, state: Configuration) -> tuple[list[str], bool]:
         """Return the first lines that explain a false invariant, and whether its source can be interpreted for more."""

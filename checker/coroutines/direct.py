@@ -10,11 +10,12 @@ from operator import is_
 from typing import Any, NamedTuple
 
 from checker.coroutines import sandbox
+from checker.coroutines.context import Context
 from checker.coroutines.rows import Heap, Writes
 from checker.coroutines.run import Reply, Request
 from checker.coroutines.shared_state import Memo, View
 from checker.coroutines.snapshots import Path, Unstorable, follow, freeze, thaw, to_display
-from checker.coroutines.step import Blocked, Context, Script, Step, list_scripts
+from checker.coroutines.step import Blocked, Script, Step, list_scripts
 from checker.display.show import call, show
 from checker.frontend.owners import is_spec_file
 from checker.lang import source

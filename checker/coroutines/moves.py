@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from attrs import define
 
+from checker.coroutines.context import Context
 from checker.coroutines.direct import Call, Outcome
 from checker.coroutines.faults import Budget
 from checker.coroutines.loop import WaitKind
@@ -19,7 +20,6 @@ from checker.coroutines.rows import Heap, Row, Waiting, Writes
 from checker.coroutines.run import MAX_ITERATIONS, Event, EventKind, Reply, Request
 from checker.coroutines.shared_state import View
 from checker.coroutines.snapshots import Path, freeze, to_display
-from checker.coroutines.step import Context
 from checker.display.show import show
 from checker.lang.bounds import Cancellations, Crashes, Timeouts
 from checker.lang.errors import Location

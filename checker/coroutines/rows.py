@@ -12,11 +12,12 @@ from typing import Any, NamedTuple
 
 from attrs import define, field
 
+from checker.coroutines.context import Context
 from checker.coroutines.loop import Wait, WaitKind
 from checker.coroutines.run import Event, Instance, Progress, Request, Run, describe_stack
 from checker.coroutines.shared_state import Memo, Value, View
 from checker.coroutines.snapshots import Path, Unstorable
-from checker.coroutines.step import Blocked, Context, Script, list_scripts
+from checker.coroutines.step import Blocked, Script, list_scripts
 from checker.diagnostics import Diagnostic, WarningCode
 from checker.display.process_view import format_place
 from checker.frontend.owners import Owner, owner_of

@@ -452,6 +452,13 @@ _EVENTS = {f"{module}.{name}" for name, module in _FORBIDDEN.items()} | {"sqlite
 _THREAD_EVENTS = ("_thread.start_new_thread", "_thread.start_joinable_thread")
 
 
+def _reads_installed_file(path: Any, mode: Any, flags: int) -> bool:
+    """True for reading data that never changes, such as a time zone or the version of a package."""
+    if flags & (os.O_WRONLY | os.O_RDWR) or not isinstance(path, str | os.PathLike):
+        return False
+    return owner_of(str(path)) in (Owner.PYTHON, Owner.INSTALLED) or f"{os.sep}zoneinfo{os.sep}" in str(path)
+
+
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if (host := _active.host) is None:
         return
@@ -459,9 +466,11 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         host.abort(refuse_thread())
     if event != "open" and event not in _EVENTS:
         return
+    if event == "open" and _reads_installed_file(*arguments):
+        return
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and owner_of(frame.f_code.co_filename) is Owner.PYTHON:
-        if frame.f_globals.get("__name__", "").startswith(("importlib", "linecache", "zoneinfo")):
+        if frame.f_globals.get("__name__", "").startswith(("importlib", "linecache")):
             return
         frame = frame.f_back
     if frame is not None and owner_of(frame.f_code.co_filename) is not Owner.QUORATE:

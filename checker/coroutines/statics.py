@@ -109,7 +109,6 @@ class Statics:
     def __init__(self, substitute: Callable[[Any], Any]) -> None:
         self.objects: dict[int, Any] = {}
         self.codes: dict[int, types.CodeType] = {}  # by id, since code from two files can be equal
-        self.user_names: dict[str, types.CodeType] = {}
         self._substitute = substitute
         self._cells: list[Cell] = []
         self._faked: list[Cell] = []
@@ -156,8 +155,6 @@ class Statics:
         owner = owner_of(file_of(frame))
         if owner is Owner.QUORATE:
             return
-        if owner is Owner.USER:
-            self.user_names |= dict.fromkeys(code.co_names, code)
         names = [
             *code.co_names,
             *(each for each in code.co_consts if type(each) is str and each.isidentifier()),
@@ -310,7 +307,7 @@ class Statics:
         if inherits(cls, "__hash__") and not issubclass(cls, type):
             cell = self._replace_hash(cls)
             cell.write(cell.saved)
-        self._follow(cls.__bases__, cls.__name__, is_users)
+        self._follow([*cls.__bases__, type(cls)], cls.__name__, is_users)
         for name, item in list(vars(cls).items()):
             follow = functools.partial(self._follow, [item], f"{cls.__name__}.{name}", is_users)
             if type(item) is types.FunctionType:

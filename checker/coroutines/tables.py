@@ -10,14 +10,15 @@ from functools import partial
 from itertools import combinations
 from typing import Any, ClassVar
 
+from checker.coroutines.context import Context
 from checker.coroutines.direct import Atomic, make_step
 from checker.coroutines.faults import Budget
 from checker.coroutines.moves import Local, Move, Mover, Part, Spent, apply_writes
 from checker.coroutines.rows import Machine
 from checker.coroutines.run import Instance
-from checker.coroutines.shared_state import Time, View, fill_keys
+from checker.coroutines.shared_state import Time, Value, View, fill_keys
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
-from checker.coroutines.step import Context, Script
+from checker.coroutines.step import Script
 from checker.display.show import show
 from checker.frontend.declared import Action
 from checker.frontend.parameters import Parameter
@@ -82,6 +83,8 @@ class Tables:
         self.action_names = [*(action.name for action in actions), *processes, *faults]
         self.edges: set[tuple[Local, Local]] = set()
         """The steps of each machine by itself. Without a cycle among them, only actions can repeat forever."""
+        self.action_writes: set[tuple[int, Value, Value]] = set()
+        """Each field that an action has changed, with its values before and after."""
         layout = context.layout
         fields = {name: property(partial(_show_field, index)) for name, index in layout.indices.items()}
         namespace = {"__slots__": (), "__quorate_tables__": self, HAS_PROCESSES: True}
@@ -280,6 +283,7 @@ class Tables:
                     held = [local.heap.held for local in state[2:]] * is_enabled
                     self.context.require_unmoved(replaced, held, is_process=False)
                     if is_enabled and (writes or not action.draft):
+                        self.action_writes.update((field, view[field], value) for field, value in writes)
                         texts = (*(show(to_display(each)) for each in arguments), ", ".join(notes))
                         yield index, texts, self.state_class((apply_writes(state[0], writes), *state[1:]))
 

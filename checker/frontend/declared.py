@@ -131,6 +131,9 @@ class Tabulation(Protocol):
     def thaw(self, state: Any) -> Any:
         """Return the Python value of the shared state."""
 
+    def list_called(self) -> set[str]:
+        """Return the qualified names of the methods of services that have been called so far."""
+
     def is_current(self) -> bool:
         """True unless the model must be declared again."""
 

@@ -310,3 +310,19 @@ def test_a_mistake_is_an_error_at_its_line(body, code, tmp_path):
         run(tmp_path, body)
     assert raised.value.problem.code == code
     assert raised.value.problem.at.file.startswith(str(tmp_path))
+
+
+@pytest.mark.parametrize(("tick", "limits"), [("s.store.tick()", set()), ("s.n = 1", {"no-expiry"})])
+def test_keys_that_no_action_expires_get_a_warning(tick, limits, tmp_path):
+    members = f"@action\ndef tick(self, s):\n    {tick}"
+    result = run(
+        tmp_path, "await s.store.set('k', 0.5, ex=1)", fields="store: KeyValueStore", members=members
+    )
+    assert codes(result) == limits
+
+
+def test_the_limits_of_ready_made_services_are_noted(tmp_path):
+    body = "async with s.table.transaction() as tx:\n    await tx.put(1, 0.5)\nawait s.queue.send(1)"
+    fields = "table: Table\nqueue: MessageQueue"
+    result = run(tmp_path, body, top="from quorate import MessageQueue, Table", fields=fields)
+    assert [note.code.value for note in result.notes].count("service-limit") == 2

@@ -19,6 +19,7 @@ COUNTERS = {
     "generator": "NUMBERS = (n + 1 for n in range(99))\ndef fresh():\n    return next(NUMBERS)",
     "attribute of a function": "def fresh():\n    fresh.n = getattr(fresh, 'n', 0) + 1\n    return fresh.n",
     "singleton": "@functools.cache\ndef box():\n    return []\ndef fresh():\n    box().append(1)\n    return len(box())",
+    "metaclass": "class M(type):\n    seen = []\nclass A(metaclass=M): ...\ndef fresh():\n    A.seen.append(1)\n    return len(A.seen)",
     "closure": "def make(n=0):\n    def f():\n        nonlocal n\n        n += 1\n        return n\n    return f\nfresh = make()",
     "instance": "class A:\n    __slots__ = 'n',\nA1 = A()\nA1.n = 0\ndef fresh():\n    A1.n += 1\n    return A1.n",
     "thread-local": "L = threading.local()\ndef fresh():\n    L.n = getattr(L, 'n', 0) + 1\n    return L.n",
@@ -193,3 +194,7 @@ def test_nothing_stays_replaced(tmp_path):
 def test_a_loop_over_a_set_gets_two_orders_or_a_warning(tmp_path):
     assert not run(tmp_path, "assert next(iter(s.names)) == 'a'", fields="names: set[str] = {'a', 'b'}").holds
     assert codes(run(tmp_path, "for name in {'a', 'b'}:\n    await step()")) == {"order-dependent-choice"}
+
+
+def test_a_file_of_the_installation_can_be_read(tmp_path):
+    assert run(tmp_path, "with open(json.__file__) as file:\n    assert file.read()").holds

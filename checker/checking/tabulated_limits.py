@@ -1,0 +1,203 @@
+"""The notes and warnings of a model whose coroutines were run: what was replaced, sampled or never exercised."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections import defaultdict
+from collections.abc import Iterator
+from types import CodeType
+from typing import Any
+
+from checker.coroutines.declaration import Tabulation
+from checker.coroutines.shared_state import Value
+from checker.coroutines.snapshots import has_immutable_part, thaw
+from checker.coroutines.step import format_duration
+from checker.coroutines.tables import Tables
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.display.process_view import format_place
+from checker.explore.exploration import Exploration
+from checker.explore.reference.clocks import CLOCK, find_services
+from checker.frontend.owners import Owner, is_spec_file, owner_of
+from checker.frontend.processes import REQUESTED
+from checker.lang import source
+from checker.lang.bounds import Crashes
+from checker.lang.errors import Location, SpecError, counted, suggestion
+from checker.lang.processes import Service
+from checker.lang.thawed import Iteration
+
+
+def list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnostic]:
+    """Say how the processes were checked, and why."""
+    first, context = tabulation.obstacles[0], tabulation.tables.context
+    where = f" ({format_place(first.at)})" if first.at else ""
+    # The code has just run, so whatever name the translation has missed does exist.
+    is_doubtful = first.code in ("process/name", "process/arguments", "process/await")
+    what = "the translation cannot resolve this" if is_doubtful else first.what
+    reason = f"as {first.what}" if first is REQUESTED else f"not lowered to actions{where}: {what}"
+    yield Diagnostic(NoteCode.COROUTINES_RUN, f"the processes were run as they are, {reason}.", first.at)
+    if (sharing := context.facts.sharing) and (sharing.code is NoteCode.ONE_HEAP or has_failed):
+        yield Diagnostic(NoteCode.ONE_HEAP, sharing)
+    if context.has_object_sets and not has_failed:
+        text = "a set outside the state, such as the tasks that a TaskGroup cancels, has only one order."
+        yield Diagnostic(NoteCode.REPLACED, text)
+    if context.private and len(tabulation.tables.machines) > 1:
+        text = f"each process has its own copy of the state that packages keep: {', '.join(context.private)}."
+        yield Diagnostic(NoteCode.REPLACED, text)
+
+
+def list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]:
+    """Name the functions that were replaced. Sampling is a warning, unless there is no pass to qualify."""
+    groups, (pauses, seconds) = defaultdict(list), tables.context.pauses
+    for name, how in tables.context.replaced.items():
+        groups[how].append(f"`{name}`")
+    texts = {
+        "fresh": "replaced by repeatable stand-ins: {}. Ids never collide.",
+        "unused": "replaced by a virtual clock, on which nothing depends: {}.",
+        "exhausted": "every outcome of {} was explored.",
+        "sampled": "the outcomes of {} were sampled, not exhausted. Use `choose` for the values that matter.",
+        "clock": "the readings of {} were sampled, not exhausted. The virtual clock advances when a timer fires, and by "
+        f"{counted(pauses, 'pause')} of {format_duration(seconds)} before your own code reads it; `Pauses` changes that. "
+        "For drift, use a `Clock`.",
+    }
+    for how, names in groups.items():
+        is_limit = how in ("sampled", "clock") and not as_notes
+        yield Diagnostic(
+            WarningCode.SAMPLED if is_limit else NoteCode.REPLACED, texts[how].format(", ".join(names))
+        )
+
+
+def list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnostic]:
+    """Yield the limits that can hide a bug."""
+    context, mover = tables.context, tables.mover
+    yield from context.warnings.values()
+    if (
+        context.facts.sharing
+        and len(tables.instances) > 1
+        and isinstance(context.facts.sharing.code, WarningCode)
+    ):
+        yield context.facts.sharing
+    yield from _check_services(tables)
+    for path, fault in context.layout.misfits.items():
+        text = f"`{path}` is declared as `{fault.expected}`, but holds a `{fault.value.__name__}`."
+        yield Diagnostic(WarningCode.SUSPICIOUS_CODE, text)
+    yield from _check_labels(tables) if exploration.complete else ()
+    yield from _check_identity_tests(tables)
+    for number, budget in enumerate(tables.budgets) if exploration.complete else ():
+        if budget.limit and budget.mark.targets and number not in mover.used:
+            text = f"`{budget.name}` injects no fault. No step fits {', '.join(budget.mark.targets)}."
+            yield Diagnostic(
+                WarningCode.FAULT_NOT_INJECTED, text, source.at_field(type(context.model), budget.name)
+            )
+    marks = {type(budget.mark) for budget in tables.budgets if budget.limit}
+    advice = "declare the constant `timeouts: int = 1`"
+    unexpired = [at for at, has_passed in mover.deadlines.items() if not has_passed]
+    for at in unexpired:
+        text = f"the timeout{f' at {format_place(at)}' if at else ''} never interrupts the waits inside it. No fault is aimed at it; {advice}."
+        yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
+    yield from _check_handlers(tables) if mover.calls and not unexpired else ()
+    for name in dict.fromkeys(
+        each.process for each in tables.instances if each.restart and Crashes not in marks
+    ):
+        text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
+        yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
+
+
+def _check_identity_tests(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of `is` on a field that holds immutable values, of which the state keeps no identity."""
+    layout = tables.context.layout
+    for code, node in _list_user_nodes(tables):
+        if isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.Is | ast.IsNot):
+            sides = [ast.unparse(side) for side in (node.left, node.comparators[0])]
+            is_singleton = any(re.search(r"^(None|True|False|\w+\.[A-Z][A-Z_\d]*)$", side) for side in sides)
+            fields = {name for side in sides for name in re.findall(r"\.(\w+)", side)} & layout.indices.keys()
+            snapshots = (
+                snapshot for name in fields - layout.live for snapshot in layout.values[layout.indices[name]]
+            )
+            if not is_singleton and any(map(has_immutable_part, snapshots)):
+                at = Location(code.co_filename, node.lineno)
+                text = f"{format_place(at)} tests identity. The state does not store which equal values are one object."
+                yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+
+
+def _list_user_nodes(tables: Tables) -> Iterator[tuple[CodeType, ast.AST]]:
+    """Yield the syntax of the user's functions that have run."""
+    for code in tables.context.statics.codes.values():
+        node = source.code_node(code) if owner_of(code.co_filename) is Owner.USER else None
+        yield from ((code, each) for each in (ast.walk(node) if node else ()))
+
+
+def _check_handlers(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of each handler for a failed call, in the user's code that has run, whose errors nothing raises."""
+    raised = {base.__name__ for cls in tables.mover.errors for base in cls.__mro__}
+    for code, handler in _list_user_nodes(tables):
+        if isinstance(handler, ast.ExceptHandler):
+            names = {
+                getattr(each, "id", None) or getattr(each, "attr", "")
+                for each in ast.walk(handler.type or ast.Pass())
+            }
+            if (expected := sorted(names & {"TimeoutError", "ConnectionError"})) and names.isdisjoint(raised):
+                at, name = Location(code.co_filename, handler.lineno), expected[-1]
+                if name != "TimeoutError" or not tables.mover.deadlines:
+                    text = (
+                        f"the handler for {name} at {format_place(at)} never runs for a fault. Declare a constant "
+                        f"such as `faults: Annotated[int, Timeouts(raises={name})] = 1`."
+                    )
+                    yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
+
+
+def _check_labels(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of a label that a property tests in vain. Raises SpecError if no await that has been seen could have it."""
+    context = tables.context
+    for label in [label for label in context.tested_labels if label not in context.labels]:
+        files = {
+            code.co_filename for code in context.statics.codes.values() if is_spec_file(code.co_filename)
+        }
+        pattern = re.compile(rf"""(step\(|label\s*=)\s*(["']{re.escape(label)}["']|[^\s"')])""")
+        if not any(pattern.search(source.module_text(file)) for file in files):
+            raise SpecError(
+                "process/label",
+                f"at(...) tests the label `{label}`, which no await has",
+                instead=suggestion(label, context.labels),
+                at=source.at_class(type(context.model)),
+            )
+        text = f"a property tests the label `{label}`, at which no process ever waits."
+        yield Diagnostic(WarningCode.VACUOUS_PROPERTY, text)
+
+
+def _list_services(tables: Tables, index: int, value: Value, kind: str) -> dict[str, Any]:
+    name = tables.context.layout.names[index]
+    return dict(find_services(thaw(value.snapshot, Iteration()), kind, name))
+
+
+def _check_services(tables: Tables) -> Iterator[Diagnostic]:
+    """Warn of keys that never expire, and of clocks that have stopped."""
+    layout, expiring, stopped = tables.context.layout, dict[str, None](), dict[str, None]()
+
+    def read_ttls(index: int, value: Value) -> dict[str, Any]:
+        services = _list_services(tables, index, value, f".{Service.__name__}")
+        return {path: each.ttls for path, each in services.items() if hasattr(each, "ttls")}
+
+    for index, values in enumerate(layout.values[: layout.clock]):
+        first = next(iter(values.values()), None)
+        if first is None or layout.names[index] in layout.live:
+            continue
+        for value in values.values() if read_ttls(index, first) else ():
+            expiring |= {path: None for path, ttls in read_ttls(index, value).items() if ttls}
+        for value in values.values() if _list_services(tables, index, first, CLOCK) else ():
+            clocks = _list_services(tables, index, value, CLOCK)
+            stopped |= {path: None for path, each in clocks.items() if each.now >= each.horizon}
+    for index, before, after in tables.action_writes:
+        if expiring and index < layout.clock:
+            left = read_ttls(index, after)
+            for path, ttls in read_ttls(index, before).items():
+                if ttls.keys() - left.get(path, {}).keys():
+                    expiring.pop(path, None)
+    for path in expiring:
+        text = f"the keys of `{path}` never expire. Add an action that calls `s.{path}.tick()`."
+        yield Diagnostic(WarningCode.NO_EXPIRY, text)
+    for path in stopped:
+        text = (
+            f"`{path}` stops at its horizon. A deadline beyond it never passes; check with a later one too."
+        )
+        yield Diagnostic(WarningCode.CLOCK_HORIZON, text)
