@@ -104,12 +104,15 @@ def _make_cursor(iterator: Iterator[Any]) -> Cursor:
 
 
 class Statics:
-    """The watched objects of one model. `substitute` returns the fake for a value, or the value itself."""
+    """The watched objects of one model. `substitute` returns the fake for a value, or the value itself.
 
-    def __init__(self, substitute: Callable[[Any], Any]) -> None:
+    With `fixes_hashes`, new instances do not hash by address while the fakes are in place.
+    """
+
+    def __init__(self, substitute: Callable[[Any], Any], *, fixes_hashes: bool = True) -> None:
         self.objects: dict[int, Any] = {}
         self.codes: dict[int, types.CodeType] = {}  # by id, since code from two files can be equal
-        self._substitute = substitute
+        self._substitute, self._fixes_hashes = substitute, fixes_hashes
         self._cells: list[Cell] = []
         self._faked: list[Cell] = []
         self._names: set[str] = set()
@@ -118,7 +121,8 @@ class Statics:
         self._cursors: dict[int, tuple[Any, Cursor]] = {}
         self._pending: list[tuple[Any, str, bool]] = []
         for cls in (asyncio.Queue, asyncio.Event, asyncio.Lock, asyncio.Condition, asyncio.Semaphore):
-            self._replace_hash(cls)
+            if fixes_hashes:
+                self._replace_hash(cls)
 
     # -- runs --
 
@@ -150,9 +154,24 @@ class Statics:
 
     def watch_frame(self, frame: types.FrameType) -> None:
         """Watch what the function of a frame can name."""
-        code = frame.f_code
+        self._watch_code(frame.f_code, frame.f_globals, owner_of(file_of(frame)))
+
+    def watch_reachable(self) -> None:
+        """Watch what every function found so far can name, without waiting for it to run."""
+        done: set[int] = set()
+        while found := [
+            v for k, v in self.objects.items() if type(v) is types.FunctionType and k not in done
+        ]:
+            done.update(map(id, found))
+            for function in found:
+                owner, codes = owner_of(function.__code__.co_filename), [function.__code__]
+                for code in codes:
+                    codes += [each for each in code.co_consts if type(each) is types.CodeType]
+                    if owner not in _FOREIGN:
+                        self._watch_code(code, function.__globals__, owner)
+
+    def _watch_code(self, code: types.CodeType, scope: dict[str, Any], owner: Owner) -> None:
         self.codes[id(code)] = code
-        owner = owner_of(file_of(frame))
         if owner is Owner.QUORATE:
             return
         names = [
@@ -160,12 +179,12 @@ class Statics:
             *(each for each in code.co_consts if type(each) is str and each.isidentifier()),
         ]
         if owner is Owner.USER and "globals" in names:
-            names += [name for name in frame.f_globals if not name.startswith("__")]
+            names += [name for name in scope if not name.startswith("__")]
         for name in names:
-            value = frame.f_globals.get(name)
+            value = scope.get(name)
             is_global = name in code.co_names or "globals" in code.co_names  # or a string for `getattr`
             if is_global and (owner is not Owner.PYTHON or self._substitute(value) is not value):
-                self._watch_slot(frame.f_globals, name, owner is not Owner.INSTALLED)
+                self._watch_slot(scope, name, owner is not Owner.INSTALLED)
             if name not in self._names:
                 self._names.add(name)
                 for resume in self._deferred.pop(name, ()):
@@ -304,7 +323,7 @@ class Statics:
                     type.__setattr__(cls, name, item)
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write)
-        if inherits(cls, "__hash__") and not issubclass(cls, type):
+        if self._fixes_hashes and inherits(cls, "__hash__") and not issubclass(cls, type):
             cell = self._replace_hash(cls)
             cell.write(cell.saved)
         self._follow([*cls.__bases__, type(cls)], cls.__name__, is_users)

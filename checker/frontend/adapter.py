@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from enum import Enum
 from functools import cached_property, wraps
 from typing import Any, TypeVar, cast
 
+from checker.coroutines.statics import Statics
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
 from checker.frontend.lowering.support import Inexact
-from checker.frontend.outside_state import Outside, OutsideFinder, call_confined
+from checker.frontend.outside_state import Outside, OutsideFinder, call_confined, keeping_statics
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import contents
 from checker.lang import source
@@ -343,9 +344,10 @@ class Adapter:
     def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
         isolated = self._isolated
         try:
-            result = call_confined(
-                function, [isolated if model is self._model else model, *values], self._outside
-            )
+            with keeping_statics(function, self._statics) if self._lowering else nullcontext():
+                result = call_confined(
+                    function, [isolated if model is self._model else model, *values], self._outside
+                )
         except Inexact as error:
             raise misuse.inexact(error, state) from None
         for name in self._mutable:
@@ -358,6 +360,10 @@ class Adapter:
     @cached_property
     def _outside(self) -> Outside:
         return self._finder.find(self._state)
+
+    @cached_property
+    def _statics(self) -> Statics:
+        return self._finder.watch_statics(self._state)
 
     @cached_property
     def outside_objects(self) -> dict[int, Any]:
@@ -397,7 +403,9 @@ class Adapter:
         try:
             return self.freeze_state(value, initial=before is None, step=function)
         except Misfit as misfit:
-            raise misuse.misfit(function, self._state, misfit, before) from None
+            raise misuse.misfit(
+                function, self._state, misfit, before, is_lowered=self._lowering is not None
+            ) from None
 
     def _pinned(self, state: Any) -> Iterator[tuple[tuple[str, ...], tuple[Any, ...], Any]]:
         """Yield each object that a process holds on to, after its pinned path and the keys along that path."""

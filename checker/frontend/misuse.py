@@ -49,15 +49,17 @@ def _at_attribute(function: Function, names: list[str], *, is_ranked: bool = Tru
     return source.at_node(definition[0], uses[0]) if uses else source.at_function(function)
 
 
-def misfit(function: Function, kind: RecordType, error: Misfit, state: Any) -> MisuseError:
+def misfit(
+    function: Function, kind: RecordType, error: Misfit, state: Any, *, is_lowered: bool
+) -> MisuseError:
     """Return the error for a state, produced by `function`, that has no frozen form."""
     fault, name = error.fault, _describe(function)
     path, held = fault.path.lstrip("."), type(fault.value).__name__
     fields = re.findall(r"\.(\w+)", fault.path)
     declared = source.at_field(python_class(kind.cls), fields[0]) if fields else None
     at = _at_attribute(function, fields[::-1]) or declared or source.at_class(kind.cls)
+    is_local = is_lowered and bool(fields) and fields[0] in own_annotations(python_class(kind.cls))
     if isinstance(error, HeldTwice):
-        is_local = hasattr(function, GUARD) and fields[0] in own_annotations(python_class(kind.cls))
         place = "that a process keeps across an await" if is_local else f"in `{path}`"
         return _error(
             "state/shared-object",
@@ -70,7 +72,7 @@ def misfit(function: Function, kind: RecordType, error: Misfit, state: Any) -> M
     if isinstance(error, UnknownField):
         attribute, is_set = fault.expected, hasattr(fault.value, fault.expected)
         return _error(
-            "state/unknown-field",
+            "process/not-lowered" if is_local else "state/unknown-field",  # in the state, it is a typo
             f"{name} sets `{attribute}`, which is not a field of `{held}`"
             if is_set
             else f"after {name}, field `{attribute}` of `{held}` has no value",
@@ -201,6 +203,18 @@ def changed_outside(function: Function, collection: Any, at: Location | None) ->
         "All states share a global, a default argument, and a class attribute that has no annotation.",
         "Make it an annotated field of the state, or change a copy.",
         at or source.at_function(function),
+        None,
+    )
+
+
+def changed_static(function: Function, place: str) -> MisuseError:
+    """Return the error for a step of a process that changed a global, a class attribute, a closure or a cache."""
+    return _error(
+        "action/nondeterministic",
+        f"{_describe(function)} changes {place}, which is not part of the state",
+        "When processes are translated into actions, all states share such a place.",
+        "Make it an annotated field of the state, or use --engine tables.",
+        source.at_function(function),
         None,
     )
 

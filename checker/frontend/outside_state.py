@@ -1,13 +1,15 @@
-"""Stops a spec with plain types from changing collections outside its state, and from acting like a process."""
+"""Stops a spec with plain types from changing objects outside its state, and from acting like a process."""
 
 from __future__ import annotations
 
 import sys
 import warnings
-from collections.abc import Callable, Collection, Sequence
-from types import ModuleType
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from types import FunctionType, ModuleType, NoneType
 from typing import Any, NoReturn, cast
 
+from checker.coroutines.statics import Statics
 from checker.frontend import misuse
 from checker.frontend.checks.value_classes import classes_of
 from checker.frontend.marks import Marked
@@ -28,10 +30,11 @@ class OutsideFinder(Walker):
     def __init__(self, model: type[Any], marked: Marked) -> None:
         super().__init__()
         self._model = model
+        self._functions = [function for function, _ in marked.values()]
         self._found: list[tuple[Any, Location | None]] = []
         self.objects: list[Any] = []
         """Every mutable object that was found, including the collections."""
-        self.follow([function for function, _ in marked.values()], Origin())
+        self.follow(self._functions, Origin())
 
     def find(self, state: RecordType) -> Outside:
         """Return the collections. A later call walks only the classes that a wider state has added."""
@@ -39,6 +42,17 @@ class OutsideFinder(Walker):
             self.add_class(cls)
         self.run()
         return self._found
+
+    def watch_statics(self, state: RecordType) -> Statics:
+        """Watch every mutable place that the code can reach, as the engine that runs coroutines does."""
+        statics = Statics(lambda value: value, fixes_hashes=False)
+        try:
+            for root in (*self._functions, self._model, *classes_of([state])):
+                statics.watch(root, root.__name__)
+            statics.watch_reachable()
+        finally:
+            statics.uninstall()
+        return statics
 
     def visit_object(self, value: Any, origin: Origin) -> None:
         """Record a collection, and follow what it holds."""
@@ -59,6 +73,41 @@ class _NoChoices:
 
     def choose(self, options: Collection[Any], default: Any) -> NoReturn:
         raise misuse.unexplored_choice(self._function)
+
+
+@contextmanager
+def keeping_statics(function: Callable[..., Any], statics: Statics) -> Iterator[None]:
+    """Undo any change that the block makes to a watched place, and raise MisuseError for it."""
+    statics.install()
+    try:
+        yield
+    finally:
+        changed = [
+            cell
+            for _, cell, contents in statics.list_changes()
+            if not cell.is_cache or _holds_mutable(_list_cached(contents))
+        ]
+        for cell in changed:
+            cell.write(cell.saved)
+        statics.uninstall()
+        if changed:  # also instead of an exception, which the change may have caused
+            raise misuse.changed_static(function, changed[0].title)
+
+
+def _list_cached(referents: Iterable[Any]) -> Iterator[Any]:
+    for part in referents:
+        yield from part.values() if type(part) is dict else [part]
+
+
+def _holds_mutable(values: Iterable[Any]) -> bool:
+    """True unless all values hash by their contents, or have none."""
+    return any(
+        _holds_mutable(value)
+        if isinstance(value, tuple | frozenset)
+        else type(value).__hash__ in (None, object.__hash__)
+        and not (isinstance(value, type | FunctionType | NoneType) or type(value) is object)
+        for value in values
+    )
 
 
 def call_confined(function: Callable[..., Any], arguments: Sequence[Any], outside: Outside) -> Any:

@@ -75,6 +75,46 @@ def test_the_result_is_that_of_asyncio(body, tmp_path):
     assert (result.engine, result.holds) == ("tables", True)
 
 
+ONCE = "def first():\n    was, get().on = get().on, True\n    return not was"
+HIDDEN_STATE = {
+    "attribute": f"class App:\n    on = False\nAPP = App()\ndef get():\n    return APP\n{ONCE}",
+    "slot": f"class App:\n    __slots__ = ('on',)\nAPP = App()\nAPP.on = False\nget = lambda: APP\n{ONCE}",
+    "class attribute": f"class App:\n    on = False\ndef get():\n    return App\n{ONCE}",
+    "function attribute": f"def get():\n    return get\nget.on = False\n{ONCE}",
+    "cached object": f"import functools\nclass App:\n    on = False\nget = functools.cache(lambda: App())\n{ONCE}",
+    "cached list": "import functools\nget = functools.lru_cache(lambda: [])\ndef first():\n    get().append(1)\n    return len(get()) == 1",
+    "global": "ON = False\ndef first():\n    global ON\n    was, ON = ON, True\n    return not was",
+    "closure": "def make(on=False):\n    def first():\n        nonlocal on\n        was, on = on, True\n        return not was\n    return first\nfirst = make()",
+    "deque": "import collections\nQ = collections.deque([1])\ndef first():\n    return bool(Q and Q.pop())",
+    "iterator": "import itertools\nIDS = itertools.count()\ndef first():\n    return next(IDS) == 0",
+    "event": "import threading\nE = threading.Event()\ndef first():\n    was = E.is_set()\n    E.set()\n    return not was",
+}
+CALLS_FIRST = "await step()\ns.n = 2 if first() else 1"
+
+
+@pytest.mark.parametrize("place", HIDDEN_STATE)
+def test_a_helper_that_changes_a_static_is_run(place, tmp_path):
+    ending = f"{ENDING}\n\n{HIDDEN_STATE[place]}\nEXPECTED = 2\n"
+    module = load_body(CALLS_FIRST, tmp_path, ending=ending)
+    result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
+    assert (result.engine, result.holds) == ("tables", True)
+    assert run_in_asyncio(module) == 2  # so the check has also left the place as it was
+
+
+def test_a_cache_of_immutable_values_is_no_obstacle(tmp_path):
+    helper = "import functools\n@functools.cache\ndef first():\n    return (1, frozenset('a'), None)"
+    module = load_body(CALLS_FIRST, tmp_path, ending=f"{ENDING}\n\n{helper}\nEXPECTED = 2\n")
+    result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
+    assert (result.engine, result.holds) == ("python", True)
+
+
+def test_a_local_object_may_gain_an_attribute(tmp_path):
+    ending = f"{ENDING}\n\nclass Request:\n    def __init__(self):\n        self.id = 0\nEXPECTED = 3\n"
+    module = load_body("r = Request()\nr.user = 3\nawait step()\ns.n = r.user", tmp_path, ending=ending)
+    result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
+    assert (result.engine, result.holds) == ("tables", True)
+
+
 FAILURES = {
     TimeoutError: "await asyncio.wait_for(step(), -1)",
     RuntimeError: "both = [s.db.get(), s.db.get()]\nfor _ in range(2):\n    await asyncio.gather(*both)",
