@@ -24,7 +24,7 @@ from typing import Any
 from attrs import define
 
 from checker.coroutines.snapshots import IMMUTABLE, attributes_of, inherits, native_base
-from checker.frontend.owners import Owner, file_of, owner_of, owner_of_class, owner_of_module
+from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang.model import Model, constants_of
 from checker.lang.values import Sort
 
@@ -167,7 +167,7 @@ class Statics:
                 owner, codes = owner_of(function.__code__.co_filename), [function.__code__]
                 for code in codes:
                     codes += [each for each in code.co_consts if type(each) is types.CodeType]
-                    if owner not in _FOREIGN:
+                    if owner not in _FOREIGN and not _is_boilerplate(function):
                         self._watch_code(code, function.__globals__, owner)
 
     def _watch_code(self, code: types.CodeType, scope: dict[str, Any], owner: Owner) -> None:
@@ -352,6 +352,8 @@ class Statics:
         owner = owner_of(function.__code__.co_filename)
         if owner in _FOREIGN and not hasattr(function, "__wrapped__"):
             return
+        if _is_boilerplate(function):
+            return
         if owner is Owner.USER or vars(function):  # a package's decorator keeps statistics there
             attributes = vars(function)
             self._add_dict(f"an attribute of {name}", is_users and owner is Owner.USER, attributes)
@@ -424,6 +426,11 @@ class Statics:
         return self._add(
             name, is_users, lambda: list(itertools.chain.from_iterable(base.items(table))), write
         )
+
+
+def _is_boilerplate(function: types.FunctionType) -> bool:
+    """True for a generated method such as `__eq__`. A generated `__init__` holds the user's defaults."""
+    return is_generated(function) and function.__name__ != "__init__"
 
 
 def _pair_up(contents: list[Any]) -> dict[Any, Any]:

@@ -46,8 +46,9 @@ class OutsideFinder(Walker):
     def watch_statics(self, state: RecordType) -> Statics:
         """Watch every mutable place that the code can reach, as the engine that runs coroutines does."""
         statics = Statics(lambda value: value, fixes_hashes=False)
+        roots: list[Any] = [*self._functions, self._model, *classes_of([state])]
         try:
-            for root in (*self._functions, self._model, *classes_of([state])):
+            for root in roots:
                 statics.watch(root, root.__name__)
             statics.watch_reachable()
         finally:
@@ -104,7 +105,7 @@ def _holds_mutable(values: Iterable[Any]) -> bool:
     return any(
         _holds_mutable(value)
         if isinstance(value, tuple | frozenset)
-        else type(value).__hash__ in (None, object.__hash__)
+        else cast(Any, type(value)).__hash__ in (None, object.__hash__)
         and not (isinstance(value, type | FunctionType | NoneType) or type(value) is object)
         for value in values
     )
