@@ -210,7 +210,7 @@ def changed_outside(function: Function, collection: Any, at: Location | None) ->
 def changed_static(function: Function, place: str) -> MisuseError:
     """Return the error for a step of a process that changed a global, a class attribute, a closure or a cache."""
     return _error(
-        "action/nondeterministic",
+        "process/global",
         f"{_describe(function)} changes {place}, which is not part of the state",
         "When processes are translated into actions, all states share such a place.",
         "Make it an annotated field of the state, or use --engine tables.",
