@@ -7,8 +7,10 @@ instruction, everything that its names lead to is put under watch.
 from __future__ import annotations
 
 import asyncio
+import dis
 import functools
 import gc
+import io
 import itertools
 import random
 import threading
@@ -16,21 +18,26 @@ import types
 from ast import literal_eval
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import suppress
 from contextvars import ContextVar
 from enum import Enum
-from operator import is_
+from operator import eq, is_
 from typing import Any
 
 from attrs import define
 
 from checker.coroutines.snapshots import IMMUTABLE, attributes_of, inherits, native_base
 from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
+from checker.lang import source
 from checker.lang.model import Model, constants_of
 from checker.lang.values import Sort
 
 _MISSING: Any = object()
 _CACHE: type[Any] = type(functools.cache(int))
 _FOREIGN = (Owner.PYTHON, Owner.QUORATE)
+
+_MEMOS = ("_attrs_cached_hash", "_inverted_")
+"""Attributes in which attrs and `enum.Flag` remember a result."""
 
 _STATEFUL_MODULES = (
     "asyncio",
@@ -159,6 +166,7 @@ class Statics:
     def watch_reachable(self) -> None:
         """Watch what every function found so far can name, without waiting for it to run."""
         done: set[int] = set()
+        stored: set[str] = set()
         while found := [
             v for k, v in self.objects.items() if type(v) is types.FunctionType and k not in done
         ]:
@@ -169,6 +177,16 @@ class Statics:
                     codes += [each for each in code.co_consts if type(each) is types.CodeType]
                     if owner not in _FOREIGN and not _is_boilerplate(function):
                         self._watch_code(code, function.__globals__, owner)
+                    if owner is Owner.USER and not source.is_generated(code.co_filename):
+                        stored |= {
+                            each.argval for each in dis.get_instructions(code) if each.opname == "STORE_ATTR"
+                        }
+                        for module in _import_early(code, function.__globals__):
+                            self.watch(module, module.__name__)
+        for value in list(self.objects.values()):  # an assignment can also add a global to a module
+            if type(value) is types.ModuleType and owner_of_module(value) is Owner.USER:
+                for name in sorted(stored - vars(value).keys()):
+                    self._watch_slot(vars(value), name, True)
 
     def _watch_code(self, code: types.CodeType, scope: dict[str, Any], owner: Owner) -> None:
         self.codes[id(code)] = code
@@ -233,14 +251,14 @@ class Statics:
         self._follow(self._add(name, is_users, read, write).saved, name, is_users)
 
     def _replace(self, value: Any) -> Any:
-        source: Any = value.__self__ if type(value) is types.MethodWrapperType else value
-        cls = type(source)
+        iterator: Any = value.__self__ if type(value) is types.MethodWrapperType else value
+        cls = type(iterator)
         if not (cls.__module__ in ("builtins", "itertools") and hasattr(cls, "__next__")):
             return self._substitute(value)
-        if id(source) not in self._cursors:
-            self._cursors[id(source)] = source, _make_cursor(source)
-        cursor = self._cursors[id(source)][1]
-        return cursor if source is value else getattr(cursor, value.__name__)
+        if id(iterator) not in self._cursors:
+            self._cursors[id(iterator)] = iterator, _make_cursor(iterator)
+        cursor = self._cursors[id(iterator)][1]
+        return cursor if iterator is value else getattr(cursor, value.__name__)
 
     def _watch_slot(self, names: dict[str, Any], name: str, is_users: bool) -> None:
         if (id(names), name) in self._slots:
@@ -271,12 +289,13 @@ class Statics:
             if owner_of_class(value) not in _FOREIGN and not issubclass(value, Enum | Sort):
                 self._visit_class(value)
             elif owner_of_class(value) not in _FOREIGN and issubclass(value, Enum):
-                parts = (
-                    item for each in value for key, item in vars(each).items() if not key.startswith("_")
-                )
-                self._follow(
-                    parts, f"a member of {value.__name__}", owner_of_class(value) is not Owner.INSTALLED
-                )
+                is_users = owner_of_class(value) is not Owner.INSTALLED
+                for member in value:
+                    read, write = (
+                        functools.partial(_flatten, member),
+                        functools.partial(_set_attributes, member),
+                    )
+                    self._add_and_follow(f"a member of {value.__name__}", is_users, read, write)
         elif cls is types.FunctionType:
             self._visit_function(value, name, is_users)
         elif issubclass(cls, Model):
@@ -397,6 +416,11 @@ class Statics:
             )
         elif issubclass(cls, tuple | frozenset):
             self._follow(value, name, is_users)
+        elif cls is types.MappingProxyType:  # such as the registry of `singledispatch`
+            self._follow(value.values(), name, is_users)
+        elif cls in (io.StringIO, io.BytesIO) and not value.closed:
+            read_all = functools.partial(_read_buffer, value)
+            self._add(name, is_users, read_all, functools.partial(_write_buffer, value)).is_same = eq
         elif issubclass(cls, random.Random) and cls.getstate is random.Random.getstate:
             cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
             cell.is_same = tuple.__eq__
@@ -428,6 +452,21 @@ class Statics:
         )
 
 
+def _import_early(code: types.CodeType, scope: dict[str, Any]) -> Iterator[types.ModuleType]:
+    """Yield the modules that a function imports, so that they can be watched before it changes them."""
+    # The modules beside a spec are found only for a caller in that spec's folder.
+    load = types.FunctionType(_call_import.__code__.replace(co_filename=code.co_filename), scope)
+    steps = [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
+    for level, names, step in zip(steps, steps[1:], steps[2:], strict=False):
+        if step.opname == "IMPORT_NAME":
+            with suppress(Exception):  # the function will meet the error itself, if it gets there
+                yield load(step.argval, scope, None, names.argval, level.argval)
+
+
+def _call_import(*arguments: Any) -> types.ModuleType:
+    return __import__(*arguments)
+
+
 def _is_boilerplate(function: types.FunctionType) -> bool:
     """True for a generated method such as `__eq__`. A generated `__init__` holds the user's defaults."""
     return is_generated(function) and function.__name__ != "__init__"
@@ -438,7 +477,7 @@ def _pair_up(contents: list[Any]) -> dict[Any, Any]:
 
 
 def _flatten(value: Any) -> list[Any]:
-    pairs = (pair for pair in attributes_of(value).items() if pair[0] != "_attrs_cached_hash")
+    pairs = (pair for pair in attributes_of(value).items() if pair[0] not in _MEMOS)
     return list(itertools.chain.from_iterable(pairs))
 
 
@@ -448,6 +487,15 @@ def _set_attributes(value: Any, contents: list[Any]) -> None:
         object.__delattr__(value, name)
     for name, item in wanted.items():
         object.__setattr__(value, name, item)
+
+
+def _read_buffer(buffer: Any) -> list[Any]:
+    return [] if buffer.closed else [buffer.getvalue(), buffer.tell()]
+
+
+def _write_buffer(buffer: Any, contents: list[Any]) -> None:
+    buffer.__init__(contents[0])  # which also reopens it
+    buffer.seek(contents[1])
 
 
 def _set_defaults(function: types.FunctionType, contents: list[Any]) -> None:

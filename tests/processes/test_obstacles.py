@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import nullcontext
 from textwrap import indent
 
 import pytest
@@ -10,6 +11,7 @@ import pytest
 from checker.api import check, prove
 from checker.diagnostics import WarningCode
 from checker.lang.errors import SpecError
+from checker.library.discovery import find
 from tests.processes import test_exactness, test_lowering
 from tests.processes.comparisons import load
 
@@ -87,6 +89,10 @@ HIDDEN_STATE = {
     "closure": "def make(on=False):\n    def first():\n        nonlocal on\n        was, on = on, True\n        return not was\n    return first\nfirst = make()",
     "deque": "import collections\nQ = collections.deque([1])\ndef first():\n    return bool(Q and Q.pop())",
     "iterator": "import itertools\nIDS = itertools.count()\ndef first():\n    return next(IDS) == 0",
+    "member": f"import enum\nclass Mode(enum.Enum):\n    A = 1\nMode.A.on = False\nget = lambda: Mode.A\n{ONCE}",
+    "buffer": "import io\nOUT = io.StringIO()\ndef first():\n    OUT.write('a')\n    return OUT.getvalue() == 'a'",
+    "dispatch": "import functools\nN = bytearray()\nf = functools.singledispatch(lambda x: None)\n"
+    "f.register(int, lambda x: N.append(1) or len(N))\ndef first():\n    return f(0) == 1",
     "event": "import threading\nE = threading.Event()\ndef first():\n    was = E.is_set()\n    E.set()\n    return not was",
 }
 CALLS_FIRST = "await step()\ns.n = 2 if first() else 1"
@@ -99,6 +105,18 @@ def test_a_helper_that_changes_a_static_is_run(place, tmp_path):
     result = check(module.Spec(timeouts=0), engine="python", larger_bounds=0)
     assert (result.engine, result.holds) == ("tables", True)
     assert run_in_asyncio(module) == 2  # so the check has also left the place as it was
+
+
+@pytest.mark.parametrize("text", ["on = False", ""], ids=["rebinds", "adds"])
+def test_a_helper_that_changes_a_module_it_imports_does_not_pass(text, tmp_path):
+    name = f"settings_{len(text)}"
+    (tmp_path / f"{name}.py").write_text(text)
+    helper = f"def first():\n    import {name} as m\n    was, m.on = getattr(m, 'on', False), True\n    return not was"
+    ending = f"{ENDING}\n\n{helper}\nEXPECTED = 1\n"
+    file = load_body(CALLS_FIRST, tmp_path, ending=ending).__file__
+    with nullcontext() if text else pytest.raises(SpecError, match="was run again"):
+        result = check(find(f"{file}:Spec")(timeouts=0), engine="python", larger_bounds=0)
+        assert [prop.name for prop in result.violated] == ["agrees_with_asyncio"]
 
 
 def test_a_cache_of_immutable_values_is_no_obstacle(tmp_path):
