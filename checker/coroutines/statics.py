@@ -384,7 +384,7 @@ class Statics:
             self._add(name, is_users, lambda: list(function.__defaults__ or ()), write)
         self._follow([function.__defaults__, function.__kwdefaults__], f"a default of {name}", is_users)
         for variable, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
-            if variable != "__class__":
+            if variable not in ("__class__", "__classdict__"):  # the class is watched by itself
                 self._follow([cell], variable if owner is Owner.USER else name, is_users)
 
     def _visit_cache(self, cache: Any, name: str, is_users: bool) -> None:
