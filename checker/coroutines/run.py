@@ -19,7 +19,7 @@ from collections.abc import AsyncGenerator, Callable, Iterator, Mapping, Sequenc
 from contextlib import ExitStack, contextmanager, suppress
 from enum import Enum
 from hashlib import blake2b
-from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
+from types import AsyncGeneratorType, CoroutineType, FrameType, FunctionType, GeneratorType
 from typing import Any, NamedTuple
 
 from attrs import frozen
@@ -272,6 +272,8 @@ class Run(Step):
             self._fail(raised, " in a callback")
         if self.aborted is not None:
             raise Abort
+        for outer in _list_failed_gathers(entry.function):  # a finaliser may report them too late
+            self.loop.current.tasks[id(outer)] = outer
         task: Any = entry.task
         if task is not None and task.done():
             error = task._exception  # unlike `exception()`, this does not count as retrieving it
@@ -516,6 +518,16 @@ class Run(Step):
             holder.clear()
         self.loop.current = Member(-1)
         gc.collect(0)  # finalisers run now, where their effects are undone
+
+
+def _list_failed_gathers(callback: Any) -> list[Any]:
+    """Return the future of a `gather`, if it holds an exception and `callback` is the one that completes it."""
+    if type(callback) is not FunctionType or callback.__code__ not in asyncio.gather.__code__.co_consts:
+        return []
+    futures = [
+        part for part in gc.get_referents(*callback.__closure__ or ()) if isinstance(part, asyncio.Future)
+    ]
+    return [each for each in futures if each._log_traceback and isinstance(each._exception, Exception)]
 
 
 def _frames(awaited: Any) -> Iterator[FrameType]:
