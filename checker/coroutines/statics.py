@@ -147,6 +147,14 @@ class Statics:
                 changes.append((number, cell, contents))
         return changes
 
+    def is_outdated(self) -> bool:
+        """True if anything but a cache has changed while the fakes were not in place."""
+        return any(
+            not cell.is_cache
+            and not (len(now) == len(cell.original) and all(map(cell.is_same, now, cell.original)))
+            for _, cell, now in self.list_changes()
+        )
+
     def undo_changes(self) -> None:
         """Restore every cell, as at the start of a run."""
         for _, cell, _ in self.list_changes():
@@ -164,7 +172,10 @@ class Statics:
         self._watch_code(frame.f_code, frame.f_globals, owner_of(file_of(frame)))
 
     def watch_reachable(self) -> None:
-        """Watch what every function found so far can name, without waiting for it to run."""
+        """Watch what every function found so far can name, without waiting for it to run.
+
+        The code of packages is left out: by name alone, it reaches far more than can run.
+        """
         done: set[int] = set()
         stored: set[str] = set()
         while found := [
@@ -175,7 +186,7 @@ class Statics:
                 owner, codes = owner_of(function.__code__.co_filename), [function.__code__]
                 for code in codes:
                     codes += [each for each in code.co_consts if type(each) is types.CodeType]
-                    if owner not in _FOREIGN and not _is_boilerplate(function):
+                    if owner in (Owner.USER, Owner.LIBRARY) and not _is_boilerplate(function):
                         self._watch_code(code, function.__globals__, owner)
                     if owner is Owner.USER and not source.is_generated(code.co_filename):
                         stored |= {
@@ -193,7 +204,7 @@ class Statics:
         if owner is Owner.QUORATE:
             return
         names = [
-            *code.co_names,
+            *(name for name in code.co_names if not name.startswith("@")),  # pytest adds those to assertions
             *(each for each in code.co_consts if type(each) is str and each.isidentifier()),
         ]
         if owner is Owner.USER and "globals" in names:

@@ -69,6 +69,7 @@ class Adapter:
         self.table = cast(Guesses, types.guesses)
         self._lowering = lowering_of(model)
         self._may_widen = True
+        self._statics: Statics | None = None
         self.sharing_step: Function | None = None
         self.replayed: Collection[Function] = ()
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
@@ -344,7 +345,7 @@ class Adapter:
     def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
         isolated = self._isolated
         try:
-            with keeping_statics(function, self._statics) if self._lowering else nullcontext():
+            with keeping_statics(function, self._watch_statics()) if self._lowering else nullcontext():
                 result = call_confined(
                     function, [isolated if model is self._model else model, *values], self._outside
                 )
@@ -361,9 +362,11 @@ class Adapter:
     def _outside(self) -> Outside:
         return self._finder.find(self._state)
 
-    @cached_property
-    def _statics(self) -> Statics:
-        return self._finder.watch_statics(self._state)
+    def _watch_statics(self) -> Statics:
+        """Return the watched places as they are now. The caller of a check may change them between two steps."""
+        if self._statics is None or self._statics.is_outdated():
+            self._statics = self._finder.watch_statics(self._state)
+        return self._statics
 
     @cached_property
     def outside_objects(self) -> dict[int, Any]:
