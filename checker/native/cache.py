@@ -14,6 +14,7 @@ import re
 import shutil
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
@@ -21,7 +22,7 @@ from pathlib import Path
 
 from attrs import frozen
 
-from checker.native.compiler import WAIT_S, Compiler
+from checker.native.compiler import WAIT_S, Compiler, Job
 
 RUNTIME = Path(__file__).with_name("runtime")
 """Folder of the C runtime, which every compiled model includes."""
@@ -67,35 +68,95 @@ def _home() -> Path:
         raise FileNotFoundError(str(error)) from error
 
 
-def library(text: str, name: str, compiler: Compiler, include: Path | None = None) -> Path:
-    """Return the path of the shared library for a C source, compiling it on a cache miss.
+@frozen
+class Unit:
+    """C source to build. `include` is the include folder, by default the runtime.
 
-    `include` is the include folder, by default the runtime.
+    The suffix `.o` asks for an object file. A shared library is linked with the object file of `runtime`, if given.
     """
-    include = include or RUNTIME
-    if path := find_library(text, name, compiler, include):
+
+    text: str
+    name: str
+    include: Path | None = None
+    suffix: str = ".so"
+    runtime: Unit | None = None
+
+    @property
+    def folder(self) -> Path:
+        """The include folder."""
+        return self.include or RUNTIME
+
+    def file_name(self, compiler: Compiler) -> str:
+        """Return the name of the built file in the cache."""
+        return f"{_sanitise(self.name)}-{_key(self.text, compiler, self.folder)}{self.suffix}"
+
+
+def library(text: str, name: str, compiler: Compiler, include: Path | None = None) -> Path:
+    """Return the path of the shared library for a C source, compiling it on a cache miss."""
+    return build(Unit(text, name, include), compiler)
+
+
+def build(unit: Unit, compiler: Compiler) -> Path:
+    """Return the path of a built unit, compiling it on a cache miss."""
+    if path := find(unit, compiler):
         return path
-    path = _writable_folder() / _file_name(text, name, compiler, include)
+    path = _writable_folder() / unit.file_name(compiler)
+    if (job := _ahead.pop(path, None)) is not None:
+        _finish(job, path, compiler.poll)  # if it failed, the build below says why
     with _build_lock(path, compiler.poll):
         if not _is_complete(path):
-            _build(text, _sanitise(name), compiler, include, path)
-            _evict(path.parent)
+            _build(unit, compiler, path)
+    _evict(path.parent)
     return path
 
 
-def find_library(text: str, name: str, compiler: Compiler, include: Path | None = None) -> Path | None:
-    """Return the path of the shared library for a C source, or None if it is not in the cache."""
-    file = _file_name(text, name, compiler, include or RUNTIME)
+def find(unit: Unit, compiler: Compiler) -> Path | None:
+    """Return the path of a built unit, or None if it is not in the cache."""
     with suppress(OSError):
-        cached = folder() / file
+        cached = folder() / unit.file_name(compiler)
         if _is_complete(cached):
             _touch(cached)
             return cached
     return None
 
 
-def _file_name(text: str, name: str, compiler: Compiler, include: Path) -> str:
-    return f"{_sanitise(name)}-{_key(text, compiler, include)}.so"
+_ahead: dict[Path, Job] = {}
+"""The compilers that `build_ahead` has started, by the path of their result."""
+
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_ahead.clear)  # only the parent can wait for them
+
+
+def build_ahead(unit: Unit, compiler: Compiler) -> None:
+    """Start to compile a unit that `build` will soon ask for, so that another core does it meanwhile."""
+    if find(unit, compiler) is not None:
+        return
+    with suppress(OSError), _starting:
+        path = _writable_folder() / unit.file_name(compiler)
+        if path not in _ahead:
+            source = _write_source(unit, Path(tempfile.mkdtemp(dir=path.parent, prefix="building-")))
+            _ahead[path] = compiler.start([source], source.with_suffix(unit.suffix), unit.folder)
+
+
+_starting = threading.Lock()
+
+
+@atexit.register
+def stop_builds() -> None:
+    """Kill the compilers that are still running ahead, and keep what the others have built."""
+    while _ahead:
+        path, job = _ahead.popitem()
+        job.stop()
+        _finish(job, path, lambda: None)
+
+
+def _finish(job: Job, path: Path, poll: Callable[[], None]) -> None:
+    try:
+        if job.wait(poll):
+            with suppress(OSError):  # the cache may have been deleted meanwhile
+                _publish(job.output, path)
+    finally:
+        shutil.rmtree(job.output.parent, ignore_errors=True)
 
 
 def _sanitise(name: str) -> str:
@@ -126,16 +187,29 @@ def _build_lock(path: Path, poll: Callable[[], None]) -> Iterator[None]:
                 lock.unlink()
 
 
-def _build(text: str, name: str, compiler: Compiler, include: Path, path: Path) -> None:
+def _build(unit: Unit, compiler: Compiler, path: Path) -> None:
     with tempfile.TemporaryDirectory(dir=path.parent, prefix="building-") as build_dir:
-        source = Path(build_dir, f"{name}.c")
-        source.write_text(text, encoding="utf-8")
-        built = Path(build_dir, "built.so")
-        compiler.run(source, built, include)
-        size = Path(build_dir, "size")
-        size.write_text(str(built.stat().st_size), encoding="ascii")
-        built.replace(path)  # atomic: another process may be building the same library
-        size.replace(_size_path(path))
+        source = _write_source(unit, Path(build_dir))
+        inputs, built = [source], source.with_suffix(unit.suffix)
+        if unit.runtime is not None:
+            build_ahead(unit.runtime, compiler)
+            compiler.run(inputs, source.with_suffix(".o"), unit.folder)
+            inputs = [source.with_suffix(".o"), build(unit.runtime, compiler)]
+        compiler.run(inputs, built, unit.folder)
+        _publish(built, path)
+
+
+def _write_source(unit: Unit, build_dir: Path) -> Path:
+    source = build_dir / f"{_sanitise(unit.name)}.c"
+    source.write_text(unit.text, encoding="utf-8")
+    return source
+
+
+def _publish(built: Path, path: Path) -> None:
+    size = _size_path(built)
+    size.write_text(str(built.stat().st_size), encoding="ascii")
+    built.replace(path)  # atomic: another process may be building the same file
+    size.replace(_size_path(path))
 
 
 def _size_path(path: Path) -> Path:
@@ -203,7 +277,7 @@ def _touch(path: Path) -> None:
 def _evict(cache: Path) -> None:
     """Evict old libraries and the leftovers of interrupted builds."""
     now, day = time.time(), 24 * 3600
-    for entry in (*cache.glob("*.so"), *cache.glob("building-*")):
+    for entry in (*cache.glob("*.so"), *cache.glob("*.o"), *cache.glob("building-*")):
         try:
             days = BUILDING_DAYS if entry.is_dir() else UNUSED_DAYS
             if entry.stat().st_mtime >= now - days * day:

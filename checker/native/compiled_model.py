@@ -17,10 +17,12 @@ from checker.lang.errors import InternalError
 from checker.lang.types import SortType
 from checker.native import cache, flags
 from checker.native.compiler import Compiler, require_compiler
+from checker.native.cycles.search import LASSO_SEARCH
 from checker.native.generate import generate_code
 from checker.native.host import Codec
 from checker.native.library import Library
 from checker.native.loading import copy_library
+from checker.native.quick_build import model_unit, runtime_unit
 from checker.temporal.alphabet import Letters
 from checker.temporal.refinement.program import with_refinements
 
@@ -62,6 +64,10 @@ def compiled(
     With `quick`, a model whose optimised library is not in the cache gets a quick build.
     """
     compiler = evolve(require_compiler(), quick=quick and not flags.has_fixed_level(), poll=poll)
+    if compiler.quick:
+        cache.build_ahead(runtime_unit(), compiler)
+    if letters is not None:
+        cache.build_ahead(LASSO_SEARCH, evolve(compiler, quick=False))
     is_shared = declaration.first is None and (letters is None or not declaration.temporal)
     key = _mutant_key(declaration, sorts, compiler) if is_shared else None
     key = key and (key, letters is None)
@@ -111,9 +117,10 @@ def native_model(
     searches start from that state instead of the initial states.
     """
     code = generate_code(program, sorts)
-    optimised = cache.find_library(code.text, program.name, evolve(compiler, quick=False))
-    path = optimised or cache.library(code.text, program.name, compiler)
-    is_quick = compiler.quick and optimised is None
+    whole = cache.Unit(code.text, program.name)
+    is_quick = compiler.quick and cache.find(whole, evolve(compiler, quick=False)) is None
+    unit = model_unit(code.text, program.name) if is_quick else whole
+    path = cache.build(unit, evolve(compiler, quick=is_quick))
 
     bounds = {text: number for number, text in enumerate(code.packed.bounds, start=1)}
     loaded = _load(path, first, code.codec)

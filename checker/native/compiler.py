@@ -15,7 +15,7 @@ import sys
 import tempfile
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
+from functools import cache, partial
 from pathlib import Path
 
 from attrs import field, frozen
@@ -73,32 +73,27 @@ class Compiler:
     def _level_flags(self) -> tuple[str, ...]:
         return flags.QUICK if self.quick else ()
 
-    def run(self, source: Path, library: Path, include: Path) -> None:
-        """Compile one file to a shared library. Raises CallError with the compiler's errors on failure.
+    def start(self, inputs: Sequence[Path], output: Path, include: Path) -> Job:
+        """Start to build a shared library or, if `output` ends in `.o`, an object file."""
+        arguments = (*_taken.get(self.command, flags.ALL), *self._own_flags, *self._level_flags)
+        arguments = (*arguments, *flags.cflags(), *(["-c"] if output.suffix == ".o" else []))
+        return Job([*self.command, *arguments, f"-I{include}", *map(str, inputs), "-o", str(output)], output)
 
-        Ctrl-C at a terminal does not reach the compiler, but any exception that ends this call kills it.
-        """
-
-        def compiled() -> subprocess.CompletedProcess[str]:
-            arguments = (*_taken.get(self.command, flags.ALL), *self._own_flags)
-            arguments = (*arguments, *self._level_flags, *flags.cflags())
-            command = [*self.command, *arguments, f"-I{include}", str(source), "-o", str(library)]
-            return _run(command, library.parent, self.poll)
-
-        process = compiled()
-        if _has_failed(process, library) and self.command not in _taken:
-            supported = flags.probe_flags(partial(self.compiles, library.parent))
+    def run(self, inputs: Sequence[Path], output: Path, include: Path) -> None:
+        """Build `output` and wait for it. Raises CallError with the compiler's errors on failure."""
+        job = self.start(inputs, output, include)
+        if not job.wait(self.poll) and self.command not in _taken:
+            supported = flags.probe_flags(partial(self.compiles, output.parent))
             if supported is not None and supported != flags.ALL:
                 _taken[self.command] = supported
-                process = compiled()
-        if _has_failed(process, library):
+                job = self.start(inputs, output, include)
+        if not job.wait(self.poll):
             raise CallError(
                 "native/compiler-fails",
                 f"the C compiler `{shlex.join(self.command)}` failed to compile the generated code",
-                why=_first_errors(process.stderr)
-                or f"It exited with status {process.returncode} and printed nothing.",
+                why=_first_errors(job.errors) or f"It exited with status {job.status} and printed nothing.",
                 instead=remedy(
-                    self.command, lambda command: partial(Compiler(command, "").compiles, library.parent)
+                    self.command, lambda command: partial(Compiler(command, "").compiles, output.parent)
                 ),
             )
 
@@ -108,11 +103,7 @@ class Compiler:
             source, library = Path(scratch, "small.c"), Path(scratch, "small.so")
             source.write_text(text, encoding="utf-8")
             command = [*self.command, *arguments, *self._own_flags, str(source), "-o", str(library)]
-            return not _has_failed(_run(command, Path(scratch), self.poll), library)
-
-
-def _has_failed(process: subprocess.CompletedProcess[str], library: Path) -> bool:
-    return process.returncode != 0 or not library.exists()
+            return Job(command, library).wait(self.poll)
 
 
 def _first_errors(output: str) -> str:
@@ -122,43 +113,50 @@ def _first_errors(output: str) -> str:
     return "; ".join((errors or lines)[:MAX_ERROR_LINES])
 
 
-def _run(command: Sequence[str], folder: Path, poll: Callable[[], None]) -> subprocess.CompletedProcess[str]:
-    """Run a compiler with its temporary files in `folder`, and wait for it interruptibly."""
-    environment = {
-        **os.environ,
-        "TMPDIR": str(folder),
-        "LC_ALL": "C",
-    }  # errors are parsed, so keep them in English
-    try:
-        process = subprocess.Popen(  # noqa: S603
-            command,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.PIPE,
-            encoding="utf-8",
-            errors="replace",
-            start_new_session=True,
-            env=environment,
-        )
-    except OSError as error:  # a binary for another platform, or a script without a shebang
-        return subprocess.CompletedProcess(command, 127, "", f"{command[0]}: {error.strerror}")
-    try:
-        while True:
-            poll()
-            with suppress(subprocess.TimeoutExpired):
-                _, stderr = process.communicate(timeout=WAIT_S)
-                return subprocess.CompletedProcess(command, process.returncode, "", stderr)
-    finally:
+class Job:
+    """A running compiler, with its temporary files beside `output`. Ctrl-C at a terminal does not reach it."""
+
+    def __init__(self, command: Sequence[str], output: Path) -> None:
+        self.output, self.errors, self.status = output, "", 127
+        self._process: subprocess.Popen[str] | None = None
+        try:
+            self._process = subprocess.Popen(  # noqa: S603
+                command,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.PIPE,
+                encoding="utf-8",
+                errors="replace",
+                start_new_session=True,
+                env={**os.environ, "TMPDIR": str(output.parent), "LC_ALL": "C"},  # errors are parsed
+            )
+        except OSError as error:  # a binary for another platform, or a script without a shebang
+            self.errors = f"{command[0]}: {error.strerror}"
+
+    def wait(self, poll: Callable[[], None]) -> bool:
+        """Return True once the output is built. Any exception that ends this call kills the compiler."""
+        try:
+            while self._process is not None:
+                poll()
+                with suppress(subprocess.TimeoutExpired):
+                    self._collect(self._process, WAIT_S)
+        finally:
+            self.stop()
+        return self.status == 0 and self.output.exists()
+
+    def stop(self) -> None:
+        """Kill the compiler and its child processes, unless it has finished."""
+        if (process := self._process) is None:
+            return
         if process.poll() is None:
-            _kill(process)
+            if hasattr(os, "killpg"):
+                os.killpg(process.pid, signal.SIGKILL)
+            else:
+                process.kill()
+        self._collect(process, None)
 
-
-def _kill(process: subprocess.Popen[str]) -> None:
-    """Kill a compiler and its child processes."""
-    if hasattr(os, "killpg"):
-        os.killpg(process.pid, signal.SIGKILL)
-    else:
-        process.kill()
-    process.communicate()
+    def _collect(self, process: subprocess.Popen[str], timeout_s: float | None) -> None:
+        _, self.errors = process.communicate(timeout=timeout_s)
+        self.status, self._process = process.returncode, None
 
 
 def find_compiler() -> Compiler | None:
@@ -200,6 +198,7 @@ def require_compiler() -> Compiler:
     return compiler
 
 
+@cache
 def _processor() -> str:
     """Return the CPU's feature flags, which distinguish processors with different instruction sets."""
     try:

@@ -55,7 +55,7 @@ def generate_code(program: Program, sorts: Sequence[SortType] = ()) -> Generated
     layouts = Layouts(program)
     mirrored = [library.STATIC_ASSERTS, *([] if program.marks is None else [graph.STATIC_ASSERTS])]
     return Generated(
-        "\n".join([emit(program, layouts, sorts), *mirrored]),
+        "\n".join([emit(program, layouts, sorts), "#ifndef MODEL_UNIT", *mirrored, "#endif\n"]),
         Codec(layouts, program.state),
         build_packed_state(layouts, program.state),
         tuple(action.name for action in program.actions),

@@ -115,11 +115,13 @@ class Candidate:
     losses: Sequence[Sequence[int]] = ()
 
 
+ENGINE = build_cache.Unit("".join(f'#include "{name}.c"\n' for name in SOURCES), "tables", Path(__file__).parent)
+
+
 @cache
 def load_library() -> ctypes.CDLL:
     """Return the compiled engine. Raises CallError if there is no C compiler."""
-    text = "".join(f'#include "{name}.c"\n' for name in SOURCES)
-    return load(build_cache.library(text, "tables", require_compiler(), Path(__file__).parent))
+    return load(build_cache.build(ENGINE, require_compiler()))
 
 
 class Engine:

@@ -181,14 +181,18 @@ def _search(
     return _decode_status(Status(status), limit_bytes or memory_bytes)
 
 
+LASSO_SEARCH = libraries.Unit(
+    '#include "cycles.c"\n' + static_asserts(MIRRORED, {"": Status}), "lassos", SOURCES
+)
+
+
 @cache
 def _library() -> Any:
     """Compile and load the lasso search on first use, through the same cache as models."""
     compiler = find_compiler()
     if compiler is None:
         raise InternalError("the native lasso search has no compiler")
-    text = '#include "cycles.c"\n' + static_asserts(MIRRORED, {"": Status})
-    loaded = load(libraries.library(text, "lassos", compiler, SOURCES))
+    loaded = load(libraries.build(LASSO_SEARCH, compiler))
     loaded.cycles_find.restype = c_int
     loaded.cycles_find.argtypes = (POINTER(_Query), POINTER(_Answer))
     loaded.cycles_bottom.restype = c_int

@@ -83,7 +83,9 @@ EXPORT void quorate_free(Search *s)
         threads_join(s, s->thread_count);
     }
     for (uint64_t i = 0; s->workers && i < s->options.workers; i++) {
+#if PARTITIONS
         outboxes_free(&s->workers[i]);
+#endif
         worker_empty(&s->workers[i]);
     }
     for (int n = 0; n < WITNESSES; n++) free(s->witnesses[n].path);
@@ -249,7 +251,7 @@ EXPORT uint64_t quorate_bound(Search *s, uint64_t number, uint64_t *depth, int64
 static const Witness *witness_best(const Search *s, uint64_t kind, uint64_t property)
 {
     ASSERT(is_idle(s));
-    static const uint64_t counts[] = { ALWAYS, STEPS, SOMETIMES, RESTS };
+    const uint64_t counts[] = { ALWAYS, STEPS, SOMETIMES, RESTS };
     if (kind > KIND_DEADLOCK || property >= counts[kind]) return NULL;
     int number = witness_number((Kind)kind, (int)property);
     const Witness *witness = &s->witnesses[number];

@@ -42,18 +42,18 @@ static bool make_room_alone(Worker *w)
 static inline void state_stored(Worker *w, const Entry *e)
 {
     w->added[e->action]++;
-#if SYMMETRY
+#if ORBITS
     w->saturated |= __builtin_add_overflow(w->represented, e->orbit, &w->represented);
     w->saturated |= e->orbit == COUNTLESS;
 #endif
     if (!((ALWAYS && w->asked[KIND_ALWAYS]) || (SOMETIMES && w->asked[KIND_SOMETIMES]))) return;
-    State s;
-#if SYMMETRY
-    state_unpack(e->actual, &s);
+    State s[STATE_CHUNKS];
+#if ORBITS
+    state_unpack(e->actual, s);
 #else
-    state_unpack(e->words, &s);
+    state_unpack(e->words, s);
 #endif
-    check_state(w, &s, e->words, w->depth + 1);
+    check_state(w, s, e->words, w->depth + 1);
 }
 
 /* Doubles the capacity of a blocked batch. If that fails, its successors are lost and the search
@@ -85,9 +85,9 @@ static inline void batch_sift(Worker *w)
     w->batched = kept;
 }
 
-static void __attribute__((noinline)) batch_flush(Worker *w)
+LINKED void __attribute__((noinline)) batch_flush(Worker *w)
 {
-    if (UNLIKELY(w->departing)) departures_flush(w);
+    if (PARTITIONS && UNLIKELY(w->departing)) departures_flush(w);
     batch_sift(w);
     Entry *const batch = w->batch, *const end = batch + w->batched;
     uint32_t waiting = 0;

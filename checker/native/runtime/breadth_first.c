@@ -50,7 +50,7 @@ static void breadth_share(Worker *w)
 /* Collects the witnesses of all workers, and stops checking the properties that have one. */
 static void witnesses_collect(Search *s)
 {
-    static const struct { Kind kind; int count; } kinds[] = {
+    const struct { Kind kind; int count; } kinds[] = {
         { KIND_ALWAYS, ALWAYS }, { KIND_STEP, STEPS },
         { KIND_SOMETIMES, SOMETIMES }, { KIND_DEADLOCK, 1 }
     };

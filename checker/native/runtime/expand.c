@@ -62,15 +62,15 @@ static inline void successors_find(Worker *w, const State *s, const uint64_t *wo
 }
 
 /* The state that replaces the initial states after quorate_begin_with. */
-static uint64_t first_words[STATE_WORDS];
+static uint64_t first_words[MAX_WORDS];
 static bool first_given;
 
 static void first_find(Worker *w)
 {
-    State s;
-    state_unpack(first_words, &s);
+    State s[STATE_CHUNKS];
+    state_unpack(first_words, s);
     w->taken[INITIAL]++;
-    found_initial(w, &s);
+    found_initial(w, s);
 }
 
 /* Generates the initial states. Returns false on an escape or an out-of-bounds initial state. */
@@ -106,9 +106,9 @@ static __attribute__((noinline, cold)) void dead_end_handle(Worker *w, const Sta
 /* Expands a state of the search. */
 static inline void state_expand(Worker *w, const uint64_t *words)
 {
-    State s;
-    state_unpack(words, &s);
-    successors_find(w, &s, words);
+    State s[STATE_CHUNKS];
+    state_unpack(words, s);
+    successors_find(w, s, words);
     w->expanded++;
-    if (UNLIKELY(!(w->any & w->leaves))) dead_end_handle(w, &s);
+    if (UNLIKELY(!(w->any & w->leaves))) dead_end_handle(w, s);
 }

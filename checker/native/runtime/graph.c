@@ -4,6 +4,7 @@
  * quorate_graph_done and quorate_graph_stop meanwhile. Models with temporal properties include this
  * file after search.c.
  */
+#ifndef MODEL_UNIT
 #include "graph.h"
 #include "graph_labels.c"
 #include "graph_table.c"
@@ -229,3 +230,4 @@ EXPORT void quorate_graph_ever(const Graph *g, uint64_t *some, uint64_t *all)
             all[word] &= bits;
         }
 }
+#endif

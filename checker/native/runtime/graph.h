@@ -21,13 +21,13 @@
 
 enum {
     GRAPH_BATCH = 256,                            /* steps, or states, between prefetch and look-up */
-    GRAPH_BLOCK = 256,                            /* states that a thread expands at a time */
-    GRAPH_ATOMS = ACTIONS,                        /* pseudo-action: the atoms escaped */
-    GRAPH_STEPS = ACTIONS + 1,                    /* pseudo-action: the steps escaped */
-    GRAPH_BEYOND = MARKS - 1,                     /* the mark of steps that leave the bounds */
-    GRAPH_LETTER = ATOM_WORDS + MARK_WORDS        /* words of a state's letter */
+    GRAPH_BLOCK = 256                             /* states that a thread expands at a time */
 };
 
+#define GRAPH_ATOMS ACTIONS                       /* pseudo-action: the atoms escaped */
+#define GRAPH_STEPS (ACTIONS + 1)                 /* pseudo-action: the steps escaped */
+#define GRAPH_BEYOND (MARKS - 1)                  /* the mark of steps that leave the bounds */
+#define GRAPH_LETTER (ATOM_WORDS + MARK_WORDS)    /* words of a state's letter */
 #define GRAPH_NOWHERE UINT32_MAX                  /* no state, no label */
 
 /* Why construction stopped early. The first reason reported by any thread wins. */
@@ -52,11 +52,11 @@ typedef struct GraphEdge { uint32_t target, label; } GraphEdge;
 /* A step from a state, merged over all actions that take it. The target, its stored form, its hash
  * and its slot are valid only if `inside` is set. */
 typedef struct GraphStep {
-    uint64_t after[STATE_WORDS];
-#if SYMMETRY
-    uint64_t stored[STATE_WORDS];
+    uint64_t after[MAX_WORDS];
+#if ORBITS
+    uint64_t stored[MAX_WORDS];
 #endif
-    uint64_t hash, slot, marks[MARK_WORDS];
+    uint64_t hash, slot, marks[MAX_LETTER_WORDS];
     uint32_t known;                               /* its index in the table of steps */
     bool inside;
 } GraphStep;
@@ -64,7 +64,7 @@ typedef struct GraphStep {
 /* A state that was expanded; its steps end before `end`. */
 typedef struct GraphExpanded {
     const uint64_t *words;
-    uint64_t number, letter[GRAPH_LETTER];
+    uint64_t number, letter[MAX_LETTER_WORDS];
     size_t end;
     bool steps_escaped, atoms_escaped;
 } GraphExpanded;
@@ -97,7 +97,7 @@ typedef struct GraphBlock {
 typedef struct GraphEscape { uint32_t state; int32_t action; } GraphEscape;
 
 /* The label that the host computed for an escaped state. */
-typedef struct GraphPatch { uint64_t letter[GRAPH_LETTER]; uint32_t state, label; } GraphPatch;
+typedef struct GraphPatch { uint64_t letter[MAX_LETTER_WORDS]; uint32_t state, label; } GraphPatch;
 
 /* An edge that the host computed. */
 typedef struct GraphOffer { uint32_t state; GraphEdge edge; } GraphOffer;
@@ -115,7 +115,7 @@ typedef struct GraphThread {
     GraphEscape *escapes;
     size_t escape_count, escape_capacity;
     uint32_t *to_step, *to_state;                 /* thread-local label to final label */
-    uint64_t marks[MARK_WORDS];
+    uint64_t marks[MAX_LETTER_WORDS];
 } GraphThread;
 
 struct Graph {

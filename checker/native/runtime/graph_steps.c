@@ -6,7 +6,7 @@
 
 static inline const uint64_t *step_stored(const GraphStep *step)
 {
-#if SYMMETRY
+#if ORBITS
     return step->stored;
 #else
     return step->after;
@@ -86,9 +86,9 @@ static void graph_found(Worker *w, const State *t, Entry *e, int bound)
         return;
     }
     b->step_count++;
-    memcpy(step->marks, w->letter_marks, sizeof step->marks);
+    for (int word = 0; word < MARK_WORDS; word++) step->marks[word] = w->letter_marks[word];
     if (!step->inside) return;
-#if SYMMETRY
+#if ORBITS
     words_stored(w->symmetry, step->after, step->stored);
     step->hash = words_hash(step->stored);
 #endif
@@ -117,21 +117,21 @@ static GraphExpanded *batch_expand(GraphThread *c, uint64_t number, const uint64
     GraphBatch *b = &c->batch;
     Worker *w = c->worker;
     GraphExpanded *state = &b->states[b->state_count++];
-    State s;
-    state_unpack(words, &s);
+    State s[STATE_CHUNKS];
+    state_unpack(words, s);
     memset(state->letter, 0, sizeof state->letter);
     state->words = words;
     state->number = number;
     b->first = b->step_count;
     w->escape_count = 0;
-    successors_find(w, &s, words);
+    successors_find(w, s, words);
     steps_forget(b);
     state->steps_escaped = w->escape_count != 0;  /* another action may make the same steps */
     if (state->steps_escaped) b->step_count = b->first;
     for (size_t i = b->first; i < b->step_count; i++)
         for (int word = 0; word < MARK_WORDS; word++)
             state->letter[ATOM_WORDS + word] |= b->steps[i].marks[word];
-    state->atoms_escaped = !atoms_find(w, &s, state->letter);
+    state->atoms_escaped = !atoms_find(w, s, state->letter);
     if (state->atoms_escaped) memset(state->letter, 0, ATOM_WORDS * sizeof(uint64_t));
     state->end = b->step_count;
     return state;

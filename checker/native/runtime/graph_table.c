@@ -5,10 +5,7 @@
  * arrays.
  */
 
-enum {
-    SLOT_IS_STATE = STATE_WORDS == 1 && STATE_BITS < 64,
-    SLOTS_FILLED = 6                              /* of the eight of a line, on average */
-};
+enum { SLOTS_FILLED = 6 };                        /* of the eight of a line, on average */
 
 #define NO_SLOT UINT64_MAX
 
@@ -26,7 +23,7 @@ static inline void table_prefetch(const GraphTable *table, uint64_t hash)
 static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint64_t hash)
 {
     uint64_t index = (uint64_t)(words - table->search->arena.words) / STATE_WORDS;
-    uint64_t key = SLOT_IS_STATE ? words[0] + 1 : hash << 32 | (index + 1);
+    uint64_t key = WORD_TABLE ? words[0] + 1 : hash << 32 | (index + 1);
     for (uint64_t at = table_line(table, hash);; at = line_after(at, table->line_count))
         for (uint64_t slot = 8 * at; slot < 8 * at + 8; slot++) {
             uint64_t seen = LOAD(table->slots[slot]);
@@ -37,8 +34,8 @@ static uint64_t table_enter(const GraphTable *table, const uint64_t *words, uint
 /* A mask of the slots in a line that may hold a state. Exact if slots hold whole states. */
 static inline unsigned slots_likely(const uint64_t *line, const uint64_t *words, uint64_t hash)
 {
-    const uint64_t mask = SLOT_IS_STATE ? UINT64_MAX : UINT64_MAX << 32;
-    const uint64_t key = (SLOT_IS_STATE ? words[0] + 1 : hash << 32) & mask;
+    const uint64_t mask = WORD_TABLE ? UINT64_MAX : UINT64_MAX << 32;
+    const uint64_t key = (WORD_TABLE ? words[0] + 1 : hash << 32) & mask;
     unsigned likely = 0;
     for (int i = 0; i < 8; i++) likely |= (unsigned)((LOAD(line[i]) & mask) == key) << i;
     return likely;
@@ -53,7 +50,7 @@ static inline const uint64_t *slot_words(const GraphTable *table, uint64_t seen)
 /* Prefetches the candidate state, once the table's cache line has arrived. */
 static inline void table_look_ahead(const GraphTable *table, const uint64_t *words, uint64_t hash)
 {
-    if (SLOT_IS_STATE) return;
+    if (WORD_TABLE) return;
     const uint64_t *line = table->slots + 8 * table_line(table, hash);
     unsigned likely = slots_likely(line, words, hash);
     uint64_t seen = likely ? LOAD(line[__builtin_ctz(likely)]) : 0;
@@ -67,7 +64,7 @@ static inline uint64_t table_slot(const GraphTable *table, const uint64_t *words
         const uint64_t *line = table->slots + 8 * at;
         for (unsigned likely = slots_likely(line, words, hash); likely; likely &= likely - 1) {
             uint64_t slot = 8 * at + (uint64_t)__builtin_ctz(likely);
-            if (SLOT_IS_STATE) return slot;
+            if (WORD_TABLE) return slot;
             uint64_t seen = LOAD(table->slots[slot]);
             if (seen && words_equal(slot_words(table, seen), words)) return slot;
         }

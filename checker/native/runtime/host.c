@@ -81,10 +81,10 @@ static void offer_take(Worker *w, const uint64_t *words, uint64_t bound)
         w->hits++;
         return;
     }
-    State t;
-    state_unpack(words, &t);
-    check_step(w, &t, words);
-    if (bound == BOUNDARY) left_boundary(w, &t, words);
+    State t[STATE_CHUNKS];
+    state_unpack(words, t);
+    check_step(w, t, words);
+    if (bound == BOUNDARY) left_boundary(w, t, words);
     else offer_store(w, words);
 }
 
@@ -95,10 +95,10 @@ EXPORT int quorate_offer(Search *s, int64_t action, const uint64_t *words, uint6
     Escape *escaped = s->answering;
     if (!escaped || action != escaped->action || bound > BOUNDARY) return ERROR_STATE;
     Worker *w = &s->workers[0];
-    State before;
-    state_unpack(escaped->words, &before);
+    State before[STATE_CHUNKS];
+    state_unpack(escaped->words, before);
     table_adopt(w);
-    expansion_begin(w, &before, escaped->words);
+    expansion_begin(w, before, escaped->words);
     w->depth = escaped->depth;
     w->index = escaped->index;
     w->action = (int)action;
@@ -169,10 +169,10 @@ static void escaped_settle(Worker *w, size_t from, size_t to)
         leaves |= escaped->offered_leaves;
     }
     if (leaves) return;
-    State state;
+    State state[STATE_CHUNKS];
     uint64_t known = w->stuttering;
-    state_unpack(first->words, &state);
-    int final = check_dead_end(w, any ? STUTTERING : STUCK, &state, first->words, first->depth);
+    state_unpack(first->words, state);
+    int final = check_dead_end(w, any ? STUTTERING : STUCK, state, first->words, first->depth);
     if (final != ESCAPED && w->stuttering == known) return;
     for (size_t i = from; i < to; i++)
         w->loops[w->escapes[i].action] |= w->escapes[i].offered != 0;

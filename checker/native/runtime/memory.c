@@ -46,17 +46,17 @@ static void *pages_map(size_t bytes)
     return memory;
 }
 
-static bool words_are_packed(const uint64_t *words)
+LINKED bool words_are_packed(const uint64_t *words)
 {
-    State s;
+    State s[STATE_CHUNKS];
     uint64_t again[STATE_WORDS];
-    state_unpack(words, &s);
-    return !state_pack(&s, again) && words_equal(words, again);
+    state_unpack(words, s);
+    return !state_pack(s, again) && words_equal(words, again);
 }
 
-static bool words_are_canonical(const uint64_t *words)
+LINKED bool words_are_canonical(const uint64_t *words)
 {
-#if SYMMETRY
+#if ORBITS
     uint64_t representative[STATE_WORDS];
     model_canonical(words, representative);
     return words_equal(words, representative);

@@ -1,6 +1,7 @@
 /* The interface between a model's generated code and the search. Every model includes it first.
  *
- * Each model is a single translation unit, so that everything can be inlined. Its layout is:
+ * An optimised build is a single translation unit, so that everything can be inlined; linkage.h
+ * describes the two units of a quick build. A model's layout is:
  *
  *     #define STATE_WORDS 2     64-bit words of a packed state
  *     #define STATE_BITS 87     how many bits of them are used
@@ -43,6 +44,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include "linkage.h"
 #include "landing.h"
 #include "asserts.h"
 #include "words.h"
@@ -59,8 +61,8 @@
 #define REFINEMENTS 0                                 /* mask of the step properties that are refinements */
 #endif
 
-#if ALWAYS > 64 || STEPS > 64 || SOMETIMES > 64
-#error "at most 64 properties of a kind"
+#ifndef RUNTIME_UNIT
+_Static_assert(ALWAYS <= 64 && STEPS <= 64 && SOMETIMES <= 64, "at most 64 properties of a kind");
 #endif
 
 typedef struct State State;
@@ -74,7 +76,7 @@ typedef struct Search Search;
 typedef unsigned __int128 Count;
 #define COUNTLESS (~(Count)0)                         /* too large for a Count */
 
-#if SYMMETRY && defined(IDENTITIES)
+#ifdef IDENTITIES
 #include "symmetry.h"
 #endif
 
@@ -82,30 +84,28 @@ typedef unsigned __int128 Count;
  * state exceeds. model_successors starts at action `first` and falls through to all later ones.
  * model_affected returns a mask that includes every invariant whose value differs between two states.
  * model_canonical writes the canonical form and returns the orbit's size, or COUNTLESS. */
-static void state_unpack(const uint64_t *words, State *s);
-static int state_pack(const State *s, uint64_t *words);
-static void model_initial(Worker *w);
-static void model_successors(Worker *w, const State *s, int first);
-static bool model_always(int property, const State *s) MAYBE_UNUSED;
-static uint64_t model_affected(const State *before, const State *after) MAYBE_UNUSED;
-static bool model_step(int property, const State *before, const State *after) MAYBE_UNUSED;
-static bool model_sometimes(int property, const State *s) MAYBE_UNUSED;
+MODEL_FUNCTION void state_unpack(const uint64_t *words, State *s);
+MODEL_FUNCTION int state_pack(const State *s, uint64_t *words);
+MODEL_FUNCTION void model_initial(Worker *w);
+MODEL_FUNCTION void model_successors(Worker *w, const State *s, int first);
+MODEL_FUNCTION bool model_always(int property, const State *s) MAYBE_UNUSED;
+MODEL_FUNCTION uint64_t model_affected(const State *before, const State *after) MAYBE_UNUSED;
+MODEL_FUNCTION bool model_step(int property, const State *before, const State *after) MAYBE_UNUSED;
+MODEL_FUNCTION bool model_sometimes(int property, const State *s) MAYBE_UNUSED;
 #if HAS_BOUNDARY
-static bool model_inside(const State *s);
+MODEL_FUNCTION bool model_inside(const State *s);
 #endif
 #if HAS_FINAL
-static bool model_final(const State *s);
+MODEL_FUNCTION bool model_final(const State *s);
 #endif
-#if SYMMETRY
-static Count model_canonical(const uint64_t *words, uint64_t *canonical);
+#if ORBITS
+MODEL_FUNCTION Count model_canonical(const uint64_t *words, uint64_t *canonical);
 #endif
 
-enum {
-    BOUNDARY = BOUNDS + 1,                        /* the boundary's number among the bounds */
-    INITIAL = ACTIONS,                            /* pseudo-action for the initial states */
-    /* one per property, one for deadlock and one for stuttering */
-    WITNESSES = ALWAYS + STEPS + SOMETIMES + 2
-};
+#define BOUNDARY (BOUNDS + 1)                     /* the boundary's number among the bounds */
+#define INITIAL ACTIONS                           /* pseudo-action for the initial states */
+/* one per property, one for deadlock and one for stuttering */
+#define WITNESSES (ALWAYS + STEPS + SOMETIMES + 2)
 
 /* The two "properties" of KIND_DEADLOCK: a state has no successor, or it has only self-loops.
  * Neither is checked in final states. */
@@ -116,9 +116,9 @@ typedef enum { KIND_ALWAYS, KIND_STEP, KIND_SOMETIMES, KIND_DEADLOCK, KIND_INSID
 
 /* A successor waiting to be inserted into the table. With symmetry, `words` is its canonical form. */
 typedef struct Entry {
-    uint64_t words[STATE_WORDS];
-#if SYMMETRY
-    uint64_t actual[STATE_WORDS];
+    uint64_t words[MAX_WORDS];
+#if ORBITS
+    uint64_t actual[MAX_WORDS];
     Count orbit;
 #endif
     uint64_t hash;
@@ -129,7 +129,7 @@ typedef struct Entry {
 typedef struct Bound {
     uint64_t times, depth;
     int64_t action;
-    uint64_t parent[STATE_WORDS];
+    uint64_t parent[MAX_WORDS];
 } Bound;
 
 /* The state or step that witnesses a violation, a deadlock or a `sometimes` property. */
@@ -138,7 +138,7 @@ typedef struct Witness {
     uint64_t walk;                                /* which random walk met it, from 1 */
     uint64_t overflow;                            /* 1: the last state leaves a bound and cannot be
                                                    * packed, so `words` is the state before it */
-    uint64_t words[STATE_WORDS], after[STATE_WORDS];
+    uint64_t words[MAX_WORDS], after[MAX_WORDS];
     uint64_t *path;                               /* a walk's states up to here */
 } Witness;
 
@@ -146,7 +146,7 @@ typedef struct Witness {
  * the state's other actions. `offered` counts the successors that the host returned, and
  * `offered_leaves` is true if one of them differs from the state. */
 typedef struct Escape {
-    uint64_t words[STATE_WORDS];
+    uint64_t words[MAX_WORDS];
     uint64_t depth, offered;
     uint64_t index;                               /* of the state in the arena; depth first only */
     int64_t action;
@@ -159,7 +159,7 @@ typedef struct Query {
     int property;
     bool answered;
     uint64_t depth;
-    uint64_t words[STATE_WORDS], after[STATE_WORDS];
+    uint64_t words[MAX_WORDS], after[MAX_WORDS];
 } Query;
 
 typedef struct Segment { uint64_t from, to, before; } Segment;
@@ -207,12 +207,12 @@ struct Worker {
     Count represented;
     bool saturated;                               /* `represented` overflowed */
     uint64_t abandoned, deepest;                  /* walks that an escape ended; the longest */
-    uint64_t pending[BOUNDS + 2];                 /* bounds exceeded by the running action */
-    uint64_t taken[ACTIONS + 1], added[ACTIONS + 1];  /* the last: initial states */
-    Bound bounds[BOUNDS + 2];
-    Witness witnesses[WITNESSES];
+    uint64_t pending[MAX_BOUNDS + 2];             /* bounds exceeded by the running action */
+    uint64_t taken[MAX_ACTIONS + 1], added[MAX_ACTIONS + 1];  /* the last: initial states */
+    Bound bounds[MAX_BOUNDS + 2];
+    Witness witnesses[MAX_WITNESSES];
     uint64_t stuttering;                          /* states with only self-loops */
-    bool loops[ACTIONS + 1];                      /* the actions that loop in those states */
+    bool loops[MAX_ACTIONS + 1];                  /* the actions that loop in those states */
     Escape *escapes;
     size_t escape_count, escape_capacity;
     Query *queries;
@@ -224,26 +224,24 @@ struct Worker {
     Entry *departures;                            /* successors not yet moved to an outbox */
     uint32_t departing;
     struct Sent *sent;                            /* cache of recently sent states */
-#if LETTERS
     uint64_t *letter_marks;                       /* where the marks of a step go; NULL: nowhere */
-#endif
     Search *search;
 } __attribute__((aligned(128)));
 
 /* This thread's worker. Predicates have no worker argument, so they escape with escape(asking). */
-static _Thread_local Worker *asking MAYBE_UNUSED;
+LINKED_VARIABLE _Thread_local Worker *asking MAYBE_UNUSED;
 
-static void batch_flush(Worker *w);
-static void successor_route(Worker *w, const Entry *e);
-static void departures_flush(Worker *w);
-static uint64_t bounds_settle(Worker *w);
-static void left_type(Worker *w, const State *t, int bound);
-static inline bool successor_admitted(Worker *w, const State *t, const uint64_t *words);
+LINKED void batch_flush(Worker *w);
+LINKED void successor_route(Worker *w, const Entry *e);
+LINKED void departures_flush(Worker *w);
+LINKED uint64_t bounds_settle(Worker *w);
+LINKED void left_type(Worker *w, const State *t, int bound);
+LINKED_INLINE bool successor_admitted(Worker *w, const State *t, const uint64_t *words);
 
 /* For assertions: whether words are the packed form of an in-bounds state, and whether they are a
  * canonical form. */
-static bool words_are_packed(const uint64_t *words) MAYBE_UNUSED;
-static bool words_are_canonical(const uint64_t *words) MAYBE_UNUSED;
+LINKED bool words_are_packed(const uint64_t *words) MAYBE_UNUSED;
+LINKED bool words_are_canonical(const uint64_t *words) MAYBE_UNUSED;
 
 /* Jumps back to the start of the running expansion or predicate; see the top of this file. */
 static __attribute__((noinline, noreturn, cold)) MAYBE_UNUSED void escape(Worker *w)
@@ -274,7 +272,7 @@ static inline void entry_complete(Worker *w, Entry *e)
 {
     if (UNLIKELY(!w->leaves) && !IS_OPTIONAL_FAULT(w->action))
         w->leaves = !words_equal(e->words, w->words);
-#if SYMMETRY
+#if ORBITS
     words_copy(e->actual, e->words);
     e->orbit = w->symmetry ? model_canonical(e->actual, e->words) : 1;
     ASSERT(!w->symmetry || words_are_canonical(e->words));
@@ -311,7 +309,7 @@ static inline uint64_t bucket_of(uint64_t hash)
 static inline void entry_dispatch(Worker *w, Entry *e)
 {
     entry_complete(w, e);
-    if (UNLIKELY(w->owned_size != BUCKETS)) successor_route(w, e);
+    if (PARTITIONS && UNLIKELY(w->owned_size != BUCKETS)) successor_route(w, e);
     else entry_enqueue(w, e);
 }
 

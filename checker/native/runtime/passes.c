@@ -320,11 +320,11 @@ EXPORT int quorate_before(uint64_t symmetry, const uint64_t *target, const uint6
     if (!w) return ERROR_MEMORY;
     for (uint64_t i = 0; i < count; i++) {
         const uint64_t *words = states + i * STATE_WORDS;
-        State state;
+        State state[STATE_CHUNKS];
         if (found && words_compare_seeded(words, found, seed) >= 0) continue;
-        state_unpack(words, &state);
+        state_unpack(words, state);
         hit.met = false;
-        successors_find(w, &state, words);
+        successors_find(w, state, words);
         w->escape_count = 0;
         if (hit.met) found = words;
     }

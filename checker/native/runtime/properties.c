@@ -8,7 +8,7 @@
 enum { NO, YES, ESCAPED };
 
 /* A placeholder for a missing packed state. */
-static const uint64_t nowhere[STATE_WORDS];
+static const uint64_t nowhere[MAX_WORDS];
 
 static int predicate(Kind kind, int property, const State *s, const State *after)
 {
@@ -54,7 +54,7 @@ static inline int ask(Worker *w, Kind kind, int property, const State *s, const 
 /* The index of a property in the array of witnesses. */
 static int witness_number(Kind kind, int property)
 {
-    static const int first[] = { 0, ALWAYS, ALWAYS + STEPS, ALWAYS + STEPS + SOMETIMES };
+    const int first[] = { 0, ALWAYS, ALWAYS + STEPS, ALWAYS + STEPS + SOMETIMES };
     return first[kind] + property;
 }
 
@@ -186,7 +186,7 @@ static MAYBE_UNUSED void left_boundary(Worker *w, const State *t, const uint64_t
 {
     uint64_t stored[STATE_WORDS];
     words_copy(stored, words);
-#if SYMMETRY
+#if ORBITS
     if (w->symmetry) model_canonical(words, stored);
 #endif
     check_state(w, t, stored, w->depth + 1);
@@ -207,7 +207,7 @@ static inline void check_overflow(Worker *w, Kind kind, uint64_t open, const Sta
 
 /* A successor that exceeds the bounds of its types is checked and counted, but not stored. Its
  * predecessor has been checked, so an invariant that the step does not affect needs no evaluation. */
-static __attribute__((noinline)) void left_type(Worker *w, const State *t, int bound)
+LINKED __attribute__((noinline)) void left_type(Worker *w, const State *t, int bound)
 {
     ASSERT(w->state);
     if (ALWAYS) check_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS] & model_affected(w->state, t), t, NULL);
@@ -217,7 +217,7 @@ static __attribute__((noinline)) void left_type(Worker *w, const State *t, int b
 }
 
 /* Checks the step properties on a successor. Returns false if it lies outside the boundary. */
-static inline bool successor_admitted(Worker *w, const State *t, const uint64_t *words)
+LINKED_INLINE bool successor_admitted(Worker *w, const State *t, const uint64_t *words)
 {
     check_step(w, t, words);
 #if HAS_BOUNDARY
@@ -247,7 +247,7 @@ static void bound_offer(Bound *kept, uint64_t depth, const uint64_t *parent, int
 /* Counts the bounds that the running action exceeded. This waits until the action ends, because it
  * might escape. Returns how many of those steps do not count as successors: all of them for a
  * fault, otherwise none. */
-static uint64_t __attribute__((noinline)) bounds_settle(Worker *w)
+LINKED uint64_t __attribute__((noinline)) bounds_settle(Worker *w)
 {
     uint64_t hits = w->hits;
     for (int i = 1; i <= BOUNDARY && w->hits; i++) {

@@ -5,6 +5,9 @@
  * last to arrive decides what they all do next. Threads exit when the search finishes or needs the
  * host, so only the host runs once quorate_wait returns a status other than "running".
  */
+#ifdef MODEL_UNIT
+#include "model_unit.c"
+#else
 #include "search.h"
 #include "memory.c"
 #include "table.c"
@@ -153,8 +156,11 @@ EXPORT int quorate_wait(Search *s, uint64_t milliseconds)
     return status;
 }
 
+#if PARTITIONS
 #include "partitions.c"
 #include "filter.c"
 #include "passes.c"
 #include "tally.c"
+#endif
 #include "api.c"
+#endif

@@ -17,7 +17,6 @@
 
 #define EXPORT __attribute__((visibility("default")))
 #define CACHE_LINE 64
-#define WORD_TABLE (STATE_WORDS == 1 && STATE_BITS < 64)   /* slots hold the states */
 
 enum { ORDER_BREADTH, ORDER_DEPTH, ORDER_WALKS };
 
@@ -94,7 +93,7 @@ typedef struct Strategy {
 } Strategy;
 
 /* An edge that the host computed. Traces need it, because generated code cannot find it again. */
-typedef struct Offered { uint64_t depth, parent[STATE_WORDS], words[STATE_WORDS]; } Offered;
+typedef struct Offered { uint64_t depth, parent[MAX_WORDS], words[MAX_WORDS]; } Offered;
 
 /* The extra state of a partitioned search; see partitions.c. */
 typedef struct Partitioning {
@@ -137,10 +136,10 @@ struct Search {
     Offered *offered;
     size_t offered_count, offered_capacity;
     Escape *answering;                            /* the escape that the host is answering */
-    bool faults[ACTIONS + 1];                     /* which actions are faults */
+    bool faults[MAX_ACTIONS + 1];                 /* which actions are faults */
 
     uint64_t asked[KINDS];
-    Witness witnesses[WITNESSES];
+    Witness witnesses[MAX_WITNESSES];
     Step step;
     uint64_t thread_count;                        /* threads that run */
     bool solo;                                    /* no other worker runs: grow at once */

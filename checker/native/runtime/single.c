@@ -1,25 +1,32 @@
 /* Queries on single states that need no search: successors, initial states and predicates. */
 
-/* A transition as the host reads it. `bound` is 0, the number of the exceeded bound, BOUNDS + 1
- * outside the boundary, or -1 if the action escaped, in which case `words` is meaningless. */
+/* A transition as the host reads it: a row of 2 + STATE_WORDS words. `bound` is 0, the number of the
+ * exceeded bound, BOUNDS + 1 outside the boundary, or -1 if the action escaped, in which case `words`
+ * is meaningless. */
 typedef struct Transition {
     int64_t action, bound;
-    uint64_t words[STATE_WORDS];
+    uint64_t words[];
 } Transition;
+
+#define TRANSITION_BYTES (sizeof(Transition) + STATE_WORDS * sizeof(uint64_t))
 
 typedef struct Listing {
     Transition *out;
     uint64_t capacity, count;
 } Listing;
 
+static Transition *listing_at(const Listing *list, uint64_t index)
+{
+    return (Transition *)((char *)list->out + index * TRANSITION_BYTES);
+}
+
 static void listing_add(Listing *list, int64_t action, int64_t bound, const uint64_t *words)
 {
     if (list->count < list->capacity) {
-        Transition *row = &list->out[list->count];
+        Transition *row = listing_at(list, list->count);
         row->action = action;
         row->bound = bound;
-        if (words) words_copy(row->words, words);
-        else memset(row->words, 0, sizeof row->words);
+        words_copy(row->words, words ? words : nowhere);
     }
     list->count++;
 }
@@ -41,7 +48,8 @@ static void listing_mark_escapes(Listing *list, const Worker *w)
     for (size_t i = 0; i < w->escape_count; i++) {
         uint64_t kept = 0, listed = list->count < list->capacity ? list->count : list->capacity;
         for (uint64_t j = 0; j < listed; j++)
-            if (list->out[j].action != w->escapes[i].action) list->out[kept++] = list->out[j];
+            if (listing_at(list, j)->action != w->escapes[i].action)
+                memmove(listing_at(list, kept++), listing_at(list, j), TRANSITION_BYTES);
         list->count -= listed - kept;
         listing_add(list, w->escapes[i].action, -1, NULL);
     }
@@ -54,9 +62,9 @@ EXPORT int64_t quorate_successors(const uint64_t *words, Transition *out, uint64
     Listing list = { out, capacity, 0 };
     Worker *w = scratch_new(false, listing_found, &list);
     if (!w) return ERROR_MEMORY;
-    State s;
-    state_unpack(words, &s);
-    successors_find(w, &s, words);
+    State s[STATE_CHUNKS];
+    state_unpack(words, s);
+    successors_find(w, s, words);
     listing_mark_escapes(&list, w);
     scratch_free(w);
     return (int64_t)list.count;
@@ -79,15 +87,15 @@ EXPORT int64_t quorate_initials(Transition *out, uint64_t capacity)
 EXPORT int quorate_ask(uint64_t kind, uint64_t property, const uint64_t *words,
                        const uint64_t *after)
 {
-    State s, t;
+    State s[STATE_CHUNKS], t[STATE_CHUNKS];
     Worker *w = scratch_new(false, NULL, NULL);
     if (!w || kind >= KINDS) {
         scratch_free(w);
         return w ? ERROR_OPTIONS : ERROR_MEMORY;
     }
-    state_unpack(words, &s);
-    if (after) state_unpack(after, &t);
-    int answer = ask(w, (Kind)kind, (int)property, &s, after ? &t : NULL);
+    state_unpack(words, s);
+    if (after) state_unpack(after, t);
+    int answer = ask(w, (Kind)kind, (int)property, s, after ? t : NULL);
     scratch_free(w);
     return answer;
 }
@@ -95,7 +103,7 @@ EXPORT int quorate_ask(uint64_t kind, uint64_t property, const uint64_t *words,
 /* Writes a state's canonical form. Returns the size of its orbit, saturating at UINT64_MAX. */
 EXPORT uint64_t quorate_canonical(const uint64_t *words, uint64_t *canonical)
 {
-#if SYMMETRY
+#if ORBITS
     Count size = model_canonical(words, canonical);
     return size > UINT64_MAX ? UINT64_MAX : (uint64_t)size;
 #else

@@ -15,7 +15,7 @@ static void loops_found(Worker *w, const State *t, Entry *e, int bound)
 /* The number of states that a stored state represents, saturating at UINT64_MAX. */
 static uint64_t states_represented(const Worker *w, const uint64_t *words)
 {
-#if SYMMETRY
+#if ORBITS
     uint64_t stored[STATE_WORDS];
     Count size = w->symmetry ? model_canonical(words, stored) : 1;
     return size > UINT64_MAX ? UINT64_MAX : (uint64_t)size;
@@ -33,17 +33,17 @@ static void stuttering_add(uint64_t *states, uint64_t more)
 /* Finds which actions lead back to a state; false without memory. */
 static bool loops_find(const uint64_t *words, bool *loops)
 {
-    State state;
+    State state[STATE_CHUNKS];
     Worker *again = scratch_new(false, loops_found, loops);
-    state_unpack(words, &state);
-    if (again) successors_find(again, &state, words);
+    state_unpack(words, state);
+    if (again) successors_find(again, state, words);
     scratch_free(again);
     return again != NULL;
 }
 
 static void stuttering_note(Worker *w, uint64_t depth, const uint64_t *words)
 {
-    bool loops[ACTIONS + 1] = { false };
+    bool loops[MAX_ACTIONS + 1] = { false };
     Witness witness = { .depth = depth };
     if (!loops_find(words, loops)) return;
     for (int action = 0; action < ACTIONS; action++) w->loops[action] |= loops[action];

@@ -10,7 +10,7 @@
 /* The state shared by the threads that search for a predecessor. */
 typedef struct PredecessorSearch {
     Search *search;
-    uint64_t target[STATE_WORDS];
+    uint64_t target[MAX_WORDS];
     uint64_t depth;                               /* of the predecessor, depth first only */
     uint64_t cursor, end;                         /* shared: the BFS numbers left to expand */
     const uint64_t *best;
@@ -72,7 +72,7 @@ static void scratch_free(Worker *w)
 static void words_stored(bool symmetry, const uint64_t *words, uint64_t *stored)
 {
     words_copy(stored, words);
-#if SYMMETRY
+#if ORBITS
     if (symmetry) model_canonical(words, stored);
 #else
     (void)symmetry;
@@ -124,10 +124,10 @@ static void *predecessor_share(void *argument)
         size_t segment = segment_of(s, from);
         for (uint64_t i = from; i < from + TRACE_BLOCK && i < lookup->end; i++) {
             const uint64_t *words = state_numbered(s, i, &segment);
-            State state;
-            state_unpack(words, &state);
+            State state[STATE_CHUNKS];
+            state_unpack(words, state);
             hit.met = false;
-            successors_find(w, &state, words);
+            successors_find(w, state, words);
             w->escape_count = 0;
             if (hit.met) predecessor_offer(lookup, words);
         }
@@ -286,14 +286,14 @@ EXPORT uint64_t quorate_follow(uint64_t symmetry, const uint64_t *stored, uint64
                                uint64_t known, uint64_t *out, int64_t *actions)
 {
     TraceStep next_step;
-    State state;
+    State state[STATE_CHUNKS];
     Worker *w = scratch_new(symmetry, trace_step_found, &next_step);
     for (; w && known < count; known++) {
         uint64_t *next = out + known * STATE_WORDS;
         next_step = (TraceStep){ stored + known * STATE_WORDS, next, &actions[known], false };
         if (known) {
-            state_unpack(next - STATE_WORDS, &state);
-            successors_find(w, &state, next - STATE_WORDS);
+            state_unpack(next - STATE_WORDS, state);
+            successors_find(w, state, next - STATE_WORDS);
             w->escape_count = 0;
         } else {
             initial_find(w);

@@ -18,9 +18,9 @@ typedef struct Walk {
     uint64_t *path;                               /* the packed states so far */
     uint64_t length;
     uint64_t choices;                             /* transitions seen so far in this step */
-    uint64_t chosen[STATE_WORDS];
+    uint64_t chosen[MAX_WORDS];
     int action;                                   /* action of the chosen transition */
-    uint8_t weights[ACTIONS + 1];                 /* in a swarm */
+    uint8_t weights[MAX_ACTIONS + 1];             /* in a swarm */
     uint64_t total_weight;                        /* of the actions seen so far in this step */
     int last_action;                              /* the last of those actions */
     uint64_t last_choices;                        /* its transitions so far; 0 if it was not chosen */
@@ -108,21 +108,21 @@ static void walk_keep_path(Worker *w, Witness *witness)
 /* Takes the chosen step. Returns false if it leaves the boundary, which ends the walk. */
 static bool walk_step(Worker *w, Walk *walk, State *s)
 {
-    State t;
+    State t[STATE_CHUNKS];
     w->taken[walk->action]++;
-    state_unpack(walk->chosen, &t);
+    state_unpack(walk->chosen, t);
     words_copy(walk->path + walk->length++ * STATE_WORDS, walk->chosen);
     w->action = walk->action;
-    check_step(w, &t, walk->chosen);
-    check_state(w, &t, walk->chosen, walk->length);
-    int inside = ask(w, KIND_INSIDE, 0, &t, NULL);
+    check_step(w, t, walk->chosen);
+    check_state(w, t, walk->chosen, walk->length);
+    int inside = ask(w, KIND_INSIDE, 0, t, NULL);
     if (inside == NO) {
         w->pending[BOUNDARY]++;
         w->hits++;
         bounds_settle(w);
     }
     w->abandoned += inside == ESCAPED;
-    *s = t;
+    memcpy(s, t, sizeof t);
     return inside == YES;
 }
 
@@ -140,21 +140,21 @@ static uint64_t walk_violating(const Worker *w)
 static void walk_go(Worker *w, Walk *walk)
 {
     Search *s = w->search;
-    State state;
+    State state[STATE_CHUNKS];
     walk->choices = walk->length = 0;
     if (!initial_find(w)) {
         halt_for(s, &s->initial_escaped);
         return;
     }
-    while (walk->choices && walk_step(w, walk, &state) && walk->length < s->options.walk_depth) {
+    while (walk->choices && walk_step(w, walk, state) && walk->length < s->options.walk_depth) {
         const uint64_t *words = walk->path + (walk->length - 1) * STATE_WORDS;
         if (LOAD(s->stop) || LOAD(s->failed) || w->query_count) break;
         if (!s->options.keep_going && walk_violating(w) == walk->number) break;
         w->depth = walk->length;
         walk->choices = 0;
-        successors_find(w, &state, words);
+        successors_find(w, state, words);
         if (w->escaped || (!s->options.keep_going && walk_violating(w) == walk->number)) break;
-        if (!w->any) check_dead_end(w, STUCK, &state, words, w->depth);
+        if (!w->any) check_dead_end(w, STUCK, state, words, w->depth);
     }
     if (w->escaped || w->query_count) w->abandoned++;
     w->escape_count = w->query_count = 0;
