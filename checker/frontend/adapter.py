@@ -11,9 +11,8 @@ from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from enum import Enum
 from functools import cached_property, wraps
-from typing import Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
-from checker.coroutines.statics import Statics
 from checker.frontend import misuse
 from checker.frontend.lowering.lowered import GUARD, lowering_of
 from checker.frontend.lowering.support import Inexact
@@ -34,6 +33,9 @@ from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
 from checker.lang.world import World
 from checker.lang.wrappers import as_written, mark_adapted
+
+if TYPE_CHECKING:
+    from checker.coroutines.statics import Statics
 
 T = TypeVar("T")
 Function = Callable[..., Any]

@@ -7,9 +7,8 @@ import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from types import FunctionType, ModuleType, NoneType
-from typing import Any, NoReturn, cast
+from typing import TYPE_CHECKING, Any, NoReturn, cast
 
-from checker.coroutines.statics import Statics
 from checker.frontend import misuse
 from checker.frontend.checks.value_classes import classes_of
 from checker.frontend.marks import Marked
@@ -19,6 +18,9 @@ from checker.lang.errors import Location
 from checker.lang.plain import is_mutable_value
 from checker.lang.processes import Scheduler, scheduler
 from checker.lang.types import RecordType
+
+if TYPE_CHECKING:
+    from checker.coroutines.statics import Statics
 
 Outside = Sequence[tuple[Any, Location | None]]
 """Lists, sets and dicts that are not part of the state, each with a place where the spec refers to it."""
@@ -45,6 +47,8 @@ class OutsideFinder(Walker):
 
     def watch_statics(self, state: RecordType) -> Statics:
         """Watch every mutable place that the code can reach, as the engine that runs coroutines does."""
+        from checker.coroutines.statics import Statics  # loads asyncio, which only processes need
+
         statics = Statics(lambda value: value, fixes_hashes=False)
         roots: list[Any] = [*self._functions, self._model, *classes_of([state])]
         try:

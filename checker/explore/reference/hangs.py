@@ -19,8 +19,8 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import State, Transition, faults_of
 from checker.frontend.declarations import Declaration
-from checker.frontend.lowering.graph import reach
 from checker.frontend.lowering.lowered import AwaitEdge, lowering_of
+from checker.frontend.traversal import reach
 from checker.lang.values import order
 
 MAX_STATES = 20_000

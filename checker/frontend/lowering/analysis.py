@@ -32,11 +32,11 @@ from checker.frontend.lowering.graph import (
     Stop,
     Wait,
     names_in,
-    reach,
     writes,
 )
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import MUTATORS, holds_services, is_service
+from checker.frontend.traversal import reach
 from checker.lang.processes import snapshot
 
 _ARITHMETIC = frozenset({"min", "max", "abs", "round", "float", "int"})

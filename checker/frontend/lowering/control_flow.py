@@ -6,8 +6,9 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 
 from checker.frontend.lowering.actions import ProcessWriter
-from checker.frontend.lowering.graph import End, Fork, Graph, Jump, On, Stop, reach
+from checker.frontend.lowering.graph import End, Fork, Graph, Jump, On, Stop
 from checker.frontend.lowering.lowered import AwaitEdge, FaultHandler, Outcome
+from checker.frontend.traversal import reach
 
 
 def list_await_edges(writer: ProcessWriter) -> Iterator[AwaitEdge]:

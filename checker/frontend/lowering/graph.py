@@ -6,7 +6,7 @@ Code in an operation is Python source over the process's variables, the state `s
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Sequence
 from functools import lru_cache
 from typing import Literal
 
@@ -14,6 +14,7 @@ from attrs import define, field
 
 from checker.frontend.lowering.bindings import Binding, Namespace, Path, Scope, Slot, Value
 from checker.frontend.lowering.lowered import Join, Outcome, WaitKind
+from checker.frontend.traversal import reach
 from checker.lang.errors import Location
 
 
@@ -236,16 +237,6 @@ class Graph:
             return () if isinstance(operation, Stop) else (index + 1,)
         target = self.positions[operation.target]
         return (target,) if type(operation) is Jump else (index + 1, target)
-
-
-def reach(starts: Iterable[int], successors: Callable[[int], Iterable[int]]) -> set[int]:
-    """Return the nodes that are reachable from `starts`, including these."""
-    reached, pending = set(), list(starts)
-    while pending:
-        if (node := pending.pop()) not in reached:
-            reached.add(node)
-            pending.extend(successors(node))
-    return reached
 
 
 @lru_cache(maxsize=4096)

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Mapping
 from enum import StrEnum
 from types import FunctionType
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from attrs import frozen
 
-from checker.frontend.lowering.bindings import Path
 from checker.lang.errors import Location, Problem
+
+if TYPE_CHECKING:  # every check imports this module, and only the lowering needs the bindings
+    from checker.frontend.lowering.bindings import Path
 
 LOWERING = "__quorate_lowering__"
 """The attribute in which a generated model class stores its `Lowering`."""

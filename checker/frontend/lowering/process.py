@@ -24,11 +24,12 @@ from checker.frontend.lowering.builder import Builder, Decisions, Setting
 from checker.frontend.lowering.calls import invoke, lower_call
 from checker.frontend.lowering.dataflow import Dataflow
 from checker.frontend.lowering.expressions import lambda_value, lower_expression
-from checker.frontend.lowering.graph import Bind, End, Enter, Graph, Use, reach
+from checker.frontend.lowering.graph import Bind, End, Enter, Graph, Use
 from checker.frontend.lowering.inlining import RESULT, inline
 from checker.frontend.lowering.statements import lower_block
 from checker.frontend.lowering.targets import assign_target
 from checker.frontend.lowering.waits import EXPIRED, wait
+from checker.frontend.traversal import reach
 from checker.lang.errors import Location
 
 

@@ -29,9 +29,9 @@ from checker.frontend.lowering.graph import (
     Point,
     Stop,
     Wait,
-    reach,
 )
 from checker.frontend.lowering.lowered import Outcome
+from checker.frontend.traversal import reach
 from checker.lang.errors import Location, SpecError
 
 MAX_LINES = 20_000
