@@ -17,7 +17,7 @@ import threading
 import types
 from ast import literal_eval
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
 from enum import Enum
@@ -29,6 +29,7 @@ from attrs import define
 from checker.coroutines.snapshots import IMMUTABLE, attributes_of, inherits, native_base
 from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang import source
+from checker.lang.hints import memoize
 from checker.lang.model import Model, constants_of
 from checker.lang.values import Sort
 
@@ -59,7 +60,8 @@ _TELEMETRY = ("prometheus_client", "opentelemetry", "statsd", "datadog", "struct
 class Cell:
     """A mutable place. A run starts with `saved` in it, which differs from `original` where a fake stands in.
 
-    It `is_users` if the user's code, and not only a package, keeps it.
+    It `is_users` if the user's code, and not only a package, keeps it. Its contents cannot change unless the
+    objects in its live `views` do, or the value of its `variable`, which is a namespace and a name.
     """
 
     name: str
@@ -70,11 +72,42 @@ class Cell:
     saved: list[Any]
     is_same: Callable[[Any, Any], bool] = is_
     is_cache: bool = False
+    views: tuple[Collection[Any], ...] = ()
+    variable: tuple[dict[str, Any], str] | None = None
+
+    @property
+    def is_covered(self) -> bool:
+        """True if a `_Baseline` can show that the cell is unchanged, without reading it."""
+        return bool(self.views or self.variable)
 
     @property
     def title(self) -> str:
         """The name, for a sentence."""
         return self.name if " " in self.name else f"`{self.name}`"
+
+
+class _Baseline:
+    """The objects in all views and variables at one moment, which can be compared without a call for each cell.
+
+    `others` are the numbered cells that it does not cover.
+    """
+
+    def __init__(self, cells: list[Cell]) -> None:
+        self.others = [(n, cell) for n, cell in enumerate(cells) if not cell.is_covered]
+        self._views = [view for cell in cells for view in cell.views]
+        self._scopes = [cell.variable[0] for cell in cells if cell.variable]
+        self._names = [cell.variable[1] for cell in cells if cell.variable]
+        self._sizes = list(map(len, self._views))
+        self._filled = list(filter(None, self._views))
+        self._objects = list(self._read())
+
+    def _read(self) -> Iterator[Any]:
+        values = map(dict.get, self._scopes, self._names, itertools.repeat(_MISSING))
+        return itertools.chain(values, *self._filled)
+
+    def is_current(self) -> bool:
+        """True if every view and variable holds the very same objects."""
+        return list(map(len, self._views)) == self._sizes and all(map(is_, self._read(), self._objects))
 
 
 class Cursor:
@@ -121,6 +154,7 @@ class Statics:
         self.codes: dict[int, types.CodeType] = {}  # by id, since code from two files can be equal
         self._substitute, self._fixes_hashes = substitute, fixes_hashes
         self._cells: list[Cell] = []
+        self._baseline: _Baseline | None = None  # of a moment at which no covered cell had changed
         self._faked: list[Cell] = []
         self._names: set[str] = set()
         self._slots: set[tuple[int, str]] = set()
@@ -141,10 +175,13 @@ class Statics:
     def list_changes(self) -> list[tuple[int, Cell, list[Any]]]:
         """Return the number, the cell and the contents of each cell that has changed."""
         changes = []
-        for number, cell in enumerate(self._cells):
+        baseline = self._baseline if self._baseline and self._baseline.is_current() else None
+        for number, cell in baseline.others if baseline else enumerate(self._cells):
             contents = cell.read()
             if len(contents) != len(cell.saved) or not all(map(cell.is_same, contents, cell.saved)):
                 changes.append((number, cell, contents))
+        if not baseline and not any(cell.is_covered for _, cell, _ in changes):
+            self._baseline = _Baseline(self._cells)
         return changes
 
     def is_outdated(self) -> bool:
@@ -189,9 +226,7 @@ class Statics:
                     if owner in (Owner.USER, Owner.LIBRARY) and not _is_boilerplate(function):
                         self._watch_code(code, function.__globals__, owner)
                     if owner is Owner.USER and not source.is_generated(code.co_filename):
-                        stored |= {
-                            each.argval for each in dis.get_instructions(code) if each.opname == "STORE_ATTR"
-                        }
+                        stored |= _find_stored_attributes(code)
                         for module in _import_early(code, function.__globals__):
                             self.watch(module, module.__name__)
         for value in list(self.objects.values()):  # an assignment can also add a global to a module
@@ -251,6 +286,7 @@ class Statics:
         original = read()
         cell = Cell(name, is_users, read, write, original, list(map(self._replace, original)))
         self._cells.append(cell)
+        self._baseline = None
         if not all(map(is_, original, cell.saved)):
             self._faked.append(cell)
             write(cell.saved)
@@ -258,8 +294,10 @@ class Statics:
 
     def _add_and_follow(
         self, name: str, is_users: bool, read: Callable[[], list[Any]], write: Callable[[list[Any]], object]
-    ) -> None:
-        self._follow(self._add(name, is_users, read, write).saved, name, is_users)
+    ) -> Cell:
+        cell = self._add(name, is_users, read, write)
+        self._follow(cell.saved, name, is_users)
+        return cell
 
     def _replace(self, value: Any) -> Any:
         iterator: Any = value.__self__ if type(value) is types.MethodWrapperType else value
@@ -284,7 +322,8 @@ class Statics:
             self._faked.append(cell := Cell(title, False, list, write, [_MISSING], [self._substitute(id)]))
             write(cell.saved)
             return
-        self._add_and_follow(title, is_users, lambda: [names.get(name, _MISSING)], write)
+        cell = self._add_and_follow(title, is_users, lambda: [names.get(name, _MISSING)], write)
+        cell.variable = names, name
 
     def _visit(self, value: Any, name: str, is_users: bool) -> None:
         cls = type(value)
@@ -352,7 +391,7 @@ class Statics:
                 if current.get(name, _MISSING) is not item:
                     type.__setattr__(cls, name, item)
 
-        self._add(f"an attribute of {cls.__name__}", is_users, read, write)
+        self._add(f"an attribute of {cls.__name__}", is_users, read, write).views = (vars(cls).values(),)
         if self._fixes_hashes and inherits(cls, "__hash__") and not issubclass(cls, type):
             cell = self._replace_hash(cls)
             cell.write(cell.saved)
@@ -422,9 +461,10 @@ class Statics:
             base = native_base(cls)
             fill = base.update if base is set else base.extend
             read = functools.partial(base.__iter__, value)
-            self._add_and_follow(
+            cell = self._add_and_follow(
                 name, is_users, lambda: list(read()), lambda c: (base.clear(value), fill(value, c))
             )
+            cell.views = (value,) if cls is base else ()  # a subclass may hide its items
         elif issubclass(cls, tuple | frozenset):
             self._follow(value, name, is_users)
         elif cls is types.MappingProxyType:  # such as the registry of `singledispatch`
@@ -458,20 +498,35 @@ class Statics:
             for key, item in _pair_up(contents).items():
                 base.__setitem__(table, key, item)
 
-        return self._add(
-            name, is_users, lambda: list(itertools.chain.from_iterable(base.items(table))), write
-        )
+        items = base.items(table)
+        cell = self._add(name, is_users, lambda: list(itertools.chain.from_iterable(items)), write)
+        cell.views = base.keys(table), base.values(table)
+        return cell
 
 
 def _import_early(code: types.CodeType, scope: dict[str, Any]) -> Iterator[types.ModuleType]:
     """Yield the modules that a function imports, so that they can be watched before it changes them."""
     # The modules beside a spec are found only for a caller in that spec's folder.
     load = types.FunctionType(_call_import.__code__.replace(co_filename=code.co_filename), scope)
+    for module, names, level in _find_imports(code):
+        with suppress(Exception):  # the function will meet the error itself, if it gets there
+            yield load(module, scope, None, names, level)
+
+
+@memoize
+def _find_imports(code: types.CodeType) -> tuple[tuple[str, Any, int], ...]:
+    """Return the module, the imported names and the level of each import statement."""
     steps = [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
-    for level, names, step in zip(steps, steps[1:], steps[2:], strict=False):
-        if step.opname == "IMPORT_NAME":
-            with suppress(Exception):  # the function will meet the error itself, if it gets there
-                yield load(step.argval, scope, None, names.argval, level.argval)
+    return tuple(
+        (step.argval, names.argval, level.argval)
+        for level, names, step in zip(steps, steps[1:], steps[2:], strict=False)
+        if step.opname == "IMPORT_NAME"
+    )
+
+
+@memoize
+def _find_stored_attributes(code: types.CodeType) -> frozenset[str]:
+    return frozenset(each.argval for each in dis.get_instructions(code) if each.opname == "STORE_ATTR")
 
 
 def _call_import(*arguments: Any) -> types.ModuleType:
