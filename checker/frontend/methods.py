@@ -67,11 +67,9 @@ def calls_in(cls: type[Any], method: Method) -> Iterator[tuple[ast.AST, Method]]
     node, me = method.node, name_of_model(method)
     if node is None or me is None:
         return
-    for inner in ast.walk(node):
-        if isinstance(inner, ast.Attribute):
-            target = _named(cls, method, inner, me)
-            if target is not None:
-                yield inner, target
+    for inner in source.nodes_in(node, ast.Attribute):
+        if (target := _named(cls, method, inner, me)) is not None:
+            yield inner, target
 
 
 def name_of_model(method: Method) -> str | None:
@@ -91,7 +89,7 @@ def hands_model_on(method: Method) -> bool:
     node, me = method.node, name_of_model(method)
     if node is None or me is None or method.is_of_language:
         return False
-    inner = list(ast.walk(node))
+    inner = source.nodes_in(node, ast.AST)
     plain = {id(child.value) for child in inner if isinstance(child, ast.Attribute)}
     of_bases = {
         id(at) for at, _ in calls_in(method.owner, method) if not ast.unparse(at).startswith(f"{me}.")

@@ -6,6 +6,7 @@ import ast
 from typing import Any
 
 from checker.frontend.methods import Method, calls_in, find_method
+from checker.lang.source import nodes_in
 from checker.lang.world import PROOF_FIELDS
 
 
@@ -21,11 +22,11 @@ def proof_fields_in(cls: type[Any], name: str) -> frozenset[str]:
             position : position + 1
         ]
         callees = dict(calls_in(cls, method))
-        for part in ast.walk(node):
-            if isinstance(part, ast.Attribute) and getattr(part.value, "id", None) in state:
-                fields.add(part.attr)
-            elif isinstance(part, ast.Call) and part.func in callees:
-                for index, argument in enumerate(part.args, 1):
-                    if getattr(argument, "id", None) in state and (callees[part.func], index) not in reached:
-                        reached.append((callees[part.func], index))
+        fields.update(
+            part.attr for part in nodes_in(node, ast.Attribute) if getattr(part.value, "id", None) in state
+        )
+        for call in nodes_in(node, ast.Call):
+            for index, argument in enumerate(call.args if call.func in callees else (), 1):
+                if getattr(argument, "id", None) in state and (callees[call.func], index) not in reached:
+                    reached.append((callees[call.func], index))
     return PROOF_FIELDS & fields

@@ -11,16 +11,17 @@ import ast
 import inspect
 import linecache
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from types import CodeType, FunctionType, TracebackType
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from checker.lang.errors import Location
 from checker.lang.introspection import own_annotations
 
 Node = ast.stmt | ast.expr | ast.arg
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
+N = TypeVar("N", bound=ast.AST)
 
 _BODIES = ("body", "handlers", "orelse", "finalbody", "cases")
 """The attributes in which a syntax node holds statements."""
@@ -118,9 +119,7 @@ def code_node(code: CodeType) -> Definition | ast.Lambda | None:
         return None
     if code.co_name != "<lambda>":
         return definitions(tree).get((code.co_name, code.co_firstlineno))
-    nodes = [
-        node for node in ast.walk(tree) if isinstance(node, ast.Lambda) and node.lineno == code.co_firstlineno
-    ]
+    nodes = [node for node in nodes_in(tree, ast.Lambda) if node.lineno == code.co_firstlineno]
     if len(nodes) > 1:
         nodes = _innermost_containing(
             [node for node in nodes if _parameter_names(node) == _parameters_of(code)], code
@@ -150,6 +149,16 @@ def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
             yield node
         for part in _BODIES:
             yield from statements(getattr(node, part, ()))
+
+
+@lru_cache(maxsize=8192)
+def _find_nodes(root: ast.AST, cls: type[ast.AST]) -> tuple[Any, ...]:
+    return tuple(node for node in ast.walk(root) if isinstance(node, cls))
+
+
+def nodes_in(root: ast.AST, cls: type[N]) -> tuple[N, ...]:
+    """Return the nodes of one class in the order of `ast.walk`. They are cached, so the tree must never change."""
+    return _find_nodes(root, cast(Hashable, cls))
 
 
 @lru_cache(maxsize=64)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import importlib.util
 import sys
 import textwrap
@@ -112,3 +113,13 @@ def test_the_last_line_is_that_of_the_return_taken() -> None:
 
     assert '"many"' in pointed_at(source.at_last_line(function, 5))
     assert '"few"' in pointed_at(source.at_last_line(function, 0))
+
+
+def test_cached_nodes_follow_a_change_of_the_source() -> None:
+    file = "<edited source>"
+    for name in ("old", "new"):
+        source.register_text(file, f"def f(s): return g(s.{name})")
+        tree = source.module_tree(file)
+        assert tree is not None
+        assert [node.attr for node in source.nodes_in(tree, ast.Attribute)] == [name]
+        assert source.nodes_in(tree, ast.AST) == tuple(ast.walk(tree))
