@@ -8,6 +8,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Callable, Mapping
 from functools import cached_property
+from itertools import filterfalse
 from typing import Any
 
 from checker.lang.plain import (
@@ -182,13 +183,15 @@ def _text(kind: Any) -> tuple[Thaw, Freeze]:
 def _record(kind: RecordType) -> tuple[Thaw, Freeze]:
     cls, mutable = python_class(kind.cls), is_mutable(kind)
     fields = {name: _converter(inner) for name, inner in kind.fields}
-    build = builder_of(cls)
+    thawers = [(name, None if part.thaw is _unchanged else part.thaw) for name, part in fields.items()]
+    freezers = [(name, part.freeze) for name, part in fields.items()]
+    names, build = frozenset(fields), builder_of(cls)
 
     def restore(record: Any, iteration: Iteration) -> Any:
         values = {}
-        for name, part in fields.items():
+        for name, thaw_field in thawers:
             value = getattr(record, name)
-            values[name] = value if part.thaw is _unchanged else part.thaw(value, iteration)
+            values[name] = value if thaw_field is None else thaw_field(value, iteration)
         return build(values)
 
     def convert(value: Any, freezing: Freezing) -> Any:
@@ -196,13 +199,13 @@ def _record(kind: RecordType) -> tuple[Thaw, Freeze]:
             raise Misfit(value, kind)
         if mutable:
             freezing.hold(value)
-            for name in getattr(value, "__dict__", {}).keys() - fields.keys():
+            for name in filterfalse(names.__contains__, getattr(value, "__dict__", ())):
                 if name != "__orig_class__" and not isinstance(getattr(cls, name, None), cached_property):
                     raise UnknownField(value, name)
         values = {}
-        for name, part in fields.items():
+        for name, freeze_field in freezers:
             try:
-                values[name] = part.freeze(getattr(value, name), freezing)
+                values[name] = freeze_field(getattr(value, name), freezing)
             except Misfit as misfit:
                 misfit.fault = misfit.fault.under(f".{name}")
                 raise
@@ -303,14 +306,13 @@ def _bag(kind: BagType) -> tuple[Thaw, Freeze]:
 def _map(kind: MapType) -> tuple[Thaw, Freeze]:
     thaw_key, freeze_key, part = _thaw_member(kind.key), _converter(kind.key).freeze, _converter(kind.value)
     partial = is_partial(kind)
-    blank: list[Map[Any, Any]] = []  # built on first use, because a type may have very many keys
+    blank: Map[Any, Any] | None = None  # built on first use, because a type may have very many keys
 
     def restore(value: Any, iteration: Iteration) -> Any:
-        entries = [
-            (thaw_key(key, iteration), part.thaw(item, iteration))
-            for key, item in value.pairs()
-            if item is not ABSENT
-        ]
+        entries = []
+        for key, item in value.pairs():
+            if item is not ABSENT:
+                entries.append((thaw_key(key, iteration), part.thaw(item, iteration)))
         if not kind.mutable:
             return Map(entries)
         if partial and len(entries) > 1:  # a dict with all its keys has the order of their type
@@ -320,8 +322,9 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
         return table
 
     def convert(value: Any, freezing: Freezing) -> Any:
-        if not blank:
-            blank.append(Map.fill(kind.key.members(), ABSENT))
+        nonlocal blank
+        if blank is None:
+            blank = Map.fill(kind.key.members(), ABSENT)
         if class_of(value) is dict and (kind.mutable or not freezing.exclusive):
             freezing.hold(value)
             entries = dict(dict.items(value))
@@ -332,16 +335,25 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
         if isinstance(value, Each):
             if is_guessed(kind.key):
                 raise Misfit(value, "a dict that lists its keys, because their type has no bounds")
-            keys = [thaw_key(key, Iteration()) for key in blank[0]]
+            keys = [thaw_key(key, Iteration()) for key in blank]
             entries = {key: copy.deepcopy(value.value) for key in keys} | entries
         frozen = {}
         for key, item in entries.items():
-            frozen_key = _part(freeze_key, key, freezing, "[key {!r}]", key)
-            frozen[frozen_key] = _part(part.freeze, item, freezing, "[{!r}]", key)
-        is_inside = all(key in blank[0] for key in frozen)
-        if len(frozen) < len(entries) or not (partial or (is_inside and len(frozen) == len(blank[0]))):
+            path = "[key {!r}]"
+            try:
+                frozen_key = freeze_key(key, freezing)
+                path = "[{!r}]"
+                frozen[frozen_key] = part.freeze(item, freezing)
+            except Misfit as misfit:
+                misfit.fault = misfit.fault.under(path.format(key))
+                raise
+        try:
+            result = blank.update(frozen) if frozen else blank
+        except KeyError:  # a key exceeds its bounds
+            result = Map(blank.as_dict() | frozen)
+        if len(frozen) < len(entries) or not (partial or len(frozen) == len(result) == len(blank)):
             raise Misfit(value, f"{describe(kind)}, with one entry for each key")
-        return blank[0].update(frozen) if is_inside else Map(blank[0].as_dict() | frozen)
+        return result
 
     return restore, convert
 
