@@ -12,6 +12,7 @@ identity's name or on a memory address. A hash collision only costs time; it nev
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import lru_cache
 from hashlib import blake2b
 from typing import Any
 
@@ -30,7 +31,7 @@ from checker.lang.types import (
 )
 from checker.lang.values import Sort, order
 
-Colours = Sequence[int]
+Colours = tuple[int, ...]
 Indices = Mapping[Sort, int]
 Marks = dict[int, int]
 Signature = tuple[int, Marks]
@@ -40,7 +41,7 @@ HASH_MASK = (1 << 61) - 2
 """Bit mask for sums. It keeps them in the range where Python's hash of an integer is the integer itself."""
 
 CACHE_SIZE = 50_000
-"""Maximum number of cached hashes of values without identities. The cache is cleared when it is full."""
+"""Maximum number of cached signatures for one type."""
 
 
 def make_signer(kind: FiniteType, sorts: Sequence[SortType], indices: Indices) -> Signer:
@@ -113,9 +114,14 @@ def _combine_unordered(signatures: Iterable[Signature]) -> Signature:
 
 def _record(kind: RecordType, inner: SignerFactory, indices: Indices) -> Signer:
     fields = [(name, inner(field_type)) for name, field_type in kind.fields]
-    return lambda value, colours: _combine_ordered(
-        [sign(getattr(value, name), colours) for name, sign in fields]
-    )
+
+    @lru_cache(
+        maxsize=CACHE_SIZE
+    )  # a step that changes a set or a map leaves most of its records as they are
+    def sign(value: Any, colours: Colours) -> Signature:
+        return _combine_ordered([sign_field(getattr(value, name), colours) for name, sign_field in fields])
+
+    return sign
 
 
 def _union(kind: UnionType, inner: SignerFactory, indices: Indices) -> Signer:

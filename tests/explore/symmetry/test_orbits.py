@@ -186,6 +186,16 @@ def test_what_is_seen_moves_along(case: tuple[RecordType, Any, Any], images: dic
     assert look(renamed(one, images), GROUP.starts) == (form, {goal[p]: m for p, m in marks.items()})
 
 
+def test_a_cached_signature_belongs_to_one_colouring() -> None:
+    """A record that was signed under other colours gets the signature that a new signer computes."""
+    kind = RecordType(Two, (("left", NODES), ("right", NODES)))
+    indices = {member: index for index, member in enumerate(GROUP.members)}
+    value, refined = Two(Node(1), Node(2)), tuple(indices.values())
+    sign = make_signer(kind, GROUP.sorts, indices)
+    coarse = sign(value, GROUP.starts)
+    assert coarse != sign(value, refined) == make_signer(kind, GROUP.sorts, indices)(value, refined)
+
+
 def test_a_value_without_identities_is_not_copied() -> None:
     """Only what a permutation changes is made anew."""
     kind = RecordType(Two, (("left", SetType(IntType(0, 9))), ("right", SetType(NODES))))
