@@ -15,15 +15,13 @@ from typing import TYPE_CHECKING, Any, get_args
 from attrs import evolve
 
 from checker.checking.caveats import flag_unexpected_pass, lint_warnings
-from checker.checking.larger_bounds import with_larger_bounds
-from checker.checking.larger_instances import require_valid_claims
 from checker.checking.lowered_only import require_lowered
-from checker.checking.one_check import run_check
 from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import only_safety, select
 from checker.checking.task import Task
 from checker.checking.task import checks_of as checks_of  # re-exported for backward compatibility
+from checker.checking.whole_check import check_with_recheck
 from checker.diagnostics import Diagnostic
 from checker.explore.budget import Budget, ProgressSink
 from checker.explore.options import (
@@ -85,6 +83,7 @@ def check(
     ray: RayOptions | str | None = None,
     unbounded_network: bool = False,
     any_crashes: bool = False,
+    before_recheck: Callable[[Result], None] | None = None,
 ) -> Result:
     """Explore every reachable state of a model (or of its declaration) and check its properties.
 
@@ -106,7 +105,8 @@ def check(
     `True` raises the bounds that still have their default values; a collection of names raises those bounds.
     A violation found this way becomes the result, with the constants that expose it. `Result.larger_bounds`
     lists the attempts. They include the instances that `@tolerates` declares and, for a `Cluster` whose
-    `max_in_flight` may be raised, searches on an unbounded network.
+    `max_in_flight` may be raised, searches on an unbounded network. `before_recheck` is called with the passing
+    result before they start.
 
     `disk` is a folder in which to store states, so that the search can outgrow memory. If a budget stops such
     a search, resume it with `disk=DiskOptions(folder, resume=True)`. `ray` is the address of a Ray cluster to
@@ -139,16 +139,7 @@ def check(
         unbounded_network=unbounded_network,
         any_crashes=any_crashes,
     )
-    if isinstance(model, Model):
-        require_valid_claims(model)
-    if unbounded_network:
-        from checker.checking.unbounded import check_with_unbounded_network
-
-        return _remember(flag_unexpected_pass(check_with_unbounded_network(model, options), model))
-    result = run_check(model, options)
-    if larger_bounds and isinstance(model, Model) and disk is None and ray is None:
-        result = with_larger_bounds(model, result, options, larger_bounds)
-    return _remember(flag_unexpected_pass(result, model))
+    return _remember(check_with_recheck(model, options, larger_bounds, before_recheck))
 
 
 @with_watchdog

@@ -91,6 +91,7 @@ class NoteCode(Enum):
     PYTHON_FALLBACK = "python-fallback"
     SEARCH_RESTARTED = "search-restarted"
     CALL_INTERRUPTED = "call-interrupted"
+    RECHECK_CUT_SHORT = "recheck-cut-short"
     SEED = "seed"
     SHORTENED_WALK = "shortened-walk"
     SHORTENED_TRACE = "shortened-trace"

@@ -1,6 +1,6 @@
 """Compares two versions of a model: their steps, their properties, and clusters that mix them.
 
-    the same program? ──► properties of each ──► old properties on new steps ──► gains with more faults
+    the same program? ──► the new version ──► the old one ──► old properties on new steps ──► gains with more faults
                       ──► steps that only one has ──► mixtures ──► does any property test the change?
 
 Invariants: every verdict comes from a search of the version that it is reported for, a violation that was found is
@@ -61,6 +61,7 @@ from checker.lang.model import Model, constants_of, identify
 from checker.lang.protocol import NodeProtocol, S
 from checker.library.constants import instantiate, unassigned_constants
 from checker.result.difference import (
+    LOSSES,
     ChangedMethod,
     ComparedProperty,
     Confirmation,
@@ -83,11 +84,17 @@ MAX_STATES = 300_000
 The limit rises to twice the new version's state count if that is larger.
 """
 
-FURTHER_STATES_FACTOR = 1
-"""State limit for finding more violations after the first, as a multiple of the old version's state count."""
+VIOLATED_STATES = 200_000
+"""The same once the new version has a violation, where it rises to twice the states that led to it."""
 
-MIN_FURTHER_STATES = 50_000
-"""Minimum state limit of the search for further violations, however small the old version is."""
+DETAIL_STATES = 50_000
+"""State limit of a search that only adds detail to a regression, and the least for finding further violations."""
+
+PYTHON_STATES = 2_000
+"""The least limit after a violation for a version that cannot be compiled. It rises like VIOLATED_STATES."""
+
+PHASE_STATES, PHASE_FACTOR = 2_000_000, 20
+"""State limit of all other searches after the first, and the multiple of that one's states to which it rises."""
 
 UNREDUCED_FACTOR = 10
 """Factor on the state limit when an old property is checked on the new steps.
@@ -151,8 +158,6 @@ class _Comparison:
         self.matcher = PropertyMatcher(*self.declared)
         self.faults = FaultModel(self.matcher.code[0]), FaultModel(self.matcher.code[1])
         self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
-        # A copy, because these searches often end early however large the model is.
-        self.one_sided = OneSidedSteps(self.old_model, self.new_model, self.free, attrs.evolve(searching))
         is_plain = any(declaration.adapter or declaration.tabulation for declaration in self.declared)
         self.shared = SharedSteps(*self.declared, searching.is_over, request.progress) if is_plain else None
         if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
@@ -201,11 +206,7 @@ class _Comparison:
     def _difference(self, same: bool) -> Difference:
         methods = changed_methods(self.old.cls, self.new.cls, self.same)
         methods += changed_records(*self.declared, self.same)
-        new = self.searching.check(
-            self.new_model,
-            properties=self._select_properties(1),
-            larger_bounds=False if self._is_unchanged(same) else self.free,
-        )
+        new = self._search_new(same)
         properties, old = self._properties(new)
         constants = dict(new.constants)
         found = Difference(
@@ -228,36 +229,59 @@ class _Comparison:
             rolling=self.request.rolling,
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
             not_lowered=self.searching.obstacle,
+            old_stopped=old.stopped,
         )
         if found.still_failing and not found.lost and not self._is_unchanged(same):
-            found, new = self._with_larger_bounds(found, new)
+            with self.searching.phase("rechecking the other properties"):
+                found, new = self._with_larger_bounds(found, new)
         gaps = (note for note in new.notes if note.code in RECHECK_GAPS)
         found = attrs.evolve(found, warnings=(*found.warnings, *gaps))
         for larger in new.larger_bounds:
             if not found.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
-                found = self._with_old_definitions_at(larger, found, new)
+                with self.searching.phase("old definitions with larger bounds"):
+                    found = self._with_old_definitions_at(larger, found, new)
         if found.lost:
             self.regressions.append(found)
         found = attrs.evolve(found, cut_short=self.searching.is_over() and not self._is_unchanged(same))
         found = self._with_confirmed_gains(found, new)
         if not same:  # after the properties, so that a timeout leaves the more important answer
-            found = self._with_steps(found)
+            with self.searching.phase("comparing steps"):
+                found = self._with_steps(found)
         if found.still_failing and (self.original.model != self.old_model or self._has_new_claims):
-            found = attrs.evolve(found, exposed=self._exposed(found))
+            with self.searching.phase("old version with its own bounds"):
+                found = attrs.evolve(found, exposed=self._exposed(found))
         try:
             if self.request.rolling:
-                found = self._with_rolling_upgrade(found)
+                with self.searching.phase("rolling upgrade"):
+                    found = self._with_rolling_upgrade(found)
             if self.request.assumptions and self.old_model != self.new_model:
-                found = self._with_new_assumptions(found)
+                with self.searching.phase("dropping assumptions"):
+                    found = self._with_new_assumptions(found)
         except SpecError:
             if not self.searching.failures:  # otherwise it may follow from a violation
                 raise
             found = attrs.evolve(found, needs_decided=not self.request.assumptions)
         if found.exit_code != 1 and not (same or found.gained or found.unconfirmed or found.weakened):
-            found = self._with_evidence(found)
+            with self.searching.phase("testing the changed conditions"):
+                found = self._with_evidence(found)
         if found.exit_code == 0 and not same:
             found = self._with_lost_work(found, old, new)
         return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
+
+    def _search_new(self, same: bool) -> Result:
+        """Check the new version as `quorate check` does, announce a violation, and set the budget of later searches."""
+        searching = self.searching
+        searching.max_states = searching.python_states = None
+        with searching.phase("new version"):
+            new = searching.check(
+                self.new_model,
+                properties=self._select_properties(1),
+                larger_bounds=False if self._is_unchanged(same) else self.free,
+            )
+        if new.violated and self.request.on_violation is not None:
+            self.request.on_violation(new)
+        searching.max_states = max(PHASE_STATES, PHASE_FACTOR * _count_states(new))
+        return new
 
     def _with_lost_work(self, diff: Difference, old: Result, new: Result) -> Difference:
         """Add the actions, processes and fields that are active only in the old version."""
@@ -327,9 +351,17 @@ class _Comparison:
             self.shared = SharedSteps(
                 next(declared), next(declared), self.searching.is_over, self.request.progress
             )
-        if self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
+        if self.shared is not None and self.request.max_states is not None:
+            self.shared.limit(self.request.max_states)
+        elif self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
             self.shared.limit(LOST_MAX_STATES)
-        only_new, only_old, why = (self.shared or self.one_sided).compare()
+        # A copy, because these searches often end early however large the model is.
+        searching, free = attrs.evolve(self.searching, most=0, engine=""), self.free
+        if diff.lost:
+            searching.max_states = DETAIL_STATES
+            free = [] if dict(diff.constants) == constants_of(self.new_model) else free
+        steps = self.shared or OneSidedSteps(self.old_model, self.new_model, free, searching)
+        only_new, only_old, why = steps.compare()
         return attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
 
     def _with_confirmed_gains(self, diff: Difference, new: Result) -> Difference:
@@ -405,36 +437,40 @@ class _Comparison:
 
     def _properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:
         """Decide each property in both versions, given the new version's first search. Also return the old one's."""
-        constants = dict(new.constants)
-        results = {prop.name: prop for prop in new.properties}
-        budget = (
-            MAX_STATES
-            if new.states is None
-            else max(MAX_STATES, 2 * (new.states.represented or new.states.distinct))
-        )
-        if self.old_model == self.new_model and not new.violated:
+        searching, results = self.searching, {prop.name: prop for prop in new.properties}
+        budget = max(MAX_STATES, 2 * _count_states(new))
+        if new.violated:
+            searched = 0 if new.states is None else new.states.distinct
+            searching.python_states = max(PYTHON_STATES, 2 * searched)
+            old_budget = max(VIOLATED_STATES, 2 * searched)
+        with searching.phase("old version"):
             old = new
-        else:
-            old = self.searching.check_each(
-                self.old_model,
-                self._select_properties(0),
-                max_states=MAX_STATES if new.violated else budget,
-            )
+            if new.violated or self.old_model != self.new_model:
+                old = searching.check_each(
+                    self.old_model,
+                    self._select_properties(0),
+                    max_states=old_budget if new.violated else budget,
+                    witnesses=False,
+                )
+            before = {prop.name: prop for prop in old.properties}
+            if dict(new.constants) != constants_of(self.new_model) or _is_from_deep_search(new):
+                before |= self._check_old_for_violations(results, new)
+                before |= {prop.name: prop for prop in old.violated if prop.trace}
+        if not any(classify_outcome(before.get(prop.name), prop) in LOSSES for prop in new.violated):
+            searching.python_states = None  # the exit code is still open
         if new.violated and old.states is not None:
-            results |= self._check_remaining(
-                new, max(MIN_FURTHER_STATES, FURTHER_STATES_FACTOR * old.states.distinct), constants
-            )
-        before = {prop.name: prop for prop in old.properties}
-        is_larger = constants != constants_of(self.new_model)
-        if old.stopped or is_larger:
+            with searching.phase("further violations"):
+                further = self._check_remaining(new, max(DETAIL_STATES, old.states.distinct))
+            results |= further
             unsettled = {
                 name: prop
-                for name, prop in results.items()
-                if is_larger or classify_outcome(before.get(name), prop) == "violated"
+                for name, prop in further.items()
+                if dict(new.constants) != constants_of(self.new_model)
+                or classify_outcome(before.get(name), prop) == "violated"
             }
-            before |= self._check_old_for_violations(unsettled, new) | {
-                prop.name: prop for prop in old.violated if prop.trace
-            }
+            with searching.phase("old version"):
+                before |= self._check_old_for_violations(unsettled, new)
+            before |= {prop.name: prop for prop in old.violated if prop.trace}
         failure = self.matcher.failure_invariant
         if (
             failure in before
@@ -450,7 +486,8 @@ class _Comparison:
             _compare(name, before.get(name), results.get(name), untested=name in untested)
             for name in dict.fromkeys((*results, *before))
         ]
-        return tuple(self._with_old_definitions(compared, budget)), old
+        with searching.phase("old definitions"):
+            return tuple(self._with_old_definitions(compared, budget)), old
 
     def _with_old_definitions(
         self, compared: list[ComparedProperty], budget: int
@@ -651,9 +688,7 @@ class _Comparison:
         known = (*names_of(self.declared[version]), DEADLOCK)
         return [name for name in self.request.properties if name in known] or [*self.request.properties]
 
-    def _check_remaining(
-        self, first: Result, states: int, constants: Mapping[str, Any]
-    ) -> dict[str, PropertyResult]:
+    def _check_remaining(self, first: Result, states: int) -> dict[str, PropertyResult]:
         """Check the properties that were left undecided when the first violation ended the search."""
         decided = {prop.name for prop in first.properties if prop.verdict.evidence is not Evidence.UNKNOWN}
         undecided = [
@@ -663,8 +698,8 @@ class _Comparison:
         ]
         if not undecided:
             return {}
-        model = attrs.evolve(self.new_model, **constants)  # type: ignore[misc]
-        result = self.searching.check_each(model, undecided, max_states=states)
+        model = attrs.evolve(self.new_model, **dict(first.constants))  # type: ignore[misc]
+        result = self.searching.check_each(model, undecided, max_states=states, witnesses=False)
         return {prop.name: prop for prop in result.properties if prop.name not in decided}
 
     def _with_evidence(self, diff: Difference) -> Difference:
@@ -710,7 +745,7 @@ class _Comparison:
             self.old_model,
             self.new_model,
             names,
-            self.request.progress,
+            self.searching.progress(),
             self.request.stopped,
             self.request.workers,
         )
@@ -756,6 +791,11 @@ class _Comparison:
             properties = (*properties, ComparedProperty(UNDERSTOOD, "kept", None, None, broken))
         order = rolling.order(_list_releasable_methods(diff.methods), broken)
         return attrs.evolve(diff, mixture=mixture, properties=properties, order=order)
+
+
+def _count_states(result: Result) -> int:
+    """Return the number of states that a search covered, without symmetry reduction."""
+    return 0 if result.states is None else result.states.represented or result.states.distinct
 
 
 def _compare(

@@ -9,14 +9,14 @@ from typing import Any, Final, Literal, NoReturn
 
 from attrs import define, evolve, field, frozen
 
-from checker.api import check
 from checker.checking.engines import TRIAL_STATES, skipping_trial
+from checker.checking.whole_check import check_with_recheck
 from checker.checking.wide_walks import walk_widely
 from checker.diagnostics import NoteCode
 from checker.display.process_view import format_place
 from checker.explore.budget import Budget, ProgressSink, label_progress
 from checker.explore.options import CheckOptions, Engine
-from checker.explore.reference.watchdog import with_watchdog
+from checker.explore.reference.watchdog import Watchdog, with_watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes
 from checker.lang.errors import Problem, SpecError
@@ -55,6 +55,10 @@ class ComparisonRequest:
     """Lemmas with these names are compared along with the default properties."""
     workers: int | None = None
     """The number of threads for each native search; None for one per processor."""
+    max_states: int | None = None
+    """The state budget of each search after the first. It replaces the budgets that the comparison chooses."""
+    on_violation: Callable[[Result], None] | None = None
+    """Is called with the new version's result if that has a violation, before the old version is searched."""
 
 
 @define
@@ -70,6 +74,10 @@ class Searching:
 
     label: str = ""
     """The name of the current phase, for the progress line."""
+    max_states: int | None = None
+    """The state budget of a search that sets none."""
+    python_states: int | None = None
+    """A lower budget for versions that cannot be compiled, once the searches can only add detail."""
     failures: dict[type[Any], Result] = field(factory=dict)
     """The first search with a counterexample, for each class of model."""
     obstacle: str = ""
@@ -101,9 +109,10 @@ class Searching:
         finally:
             self.label = before
 
-    @property
-    def _progress(self) -> ProgressSink | None:
-        return label_progress(self.request.progress, self.label) if self.label else self.request.progress
+    def progress(self, max_states: int | None = None) -> ProgressSink | None:
+        """Return the progress callback for a search in the current phase."""
+        label = f"{self.label} (budget {max_states:,})" if max_states else self.label
+        return label_progress(self.request.progress, label) if self.label else self.request.progress
 
     def left(self) -> float | None:
         """Return the remaining seconds, or None if there is no time limit."""
@@ -117,23 +126,38 @@ class Searching:
             stopped is not None and stopped()
         )
 
-    def check(self, model: Model[Any] | Declaration, *, alike: bool = False, **options: Any) -> Result:
-        """Check a model within the remaining time.
+    def check(
+        self,
+        model: Model[Any] | Declaration,
+        *,
+        alike: bool = False,
+        larger_bounds: bool | Collection[str] = False,
+        max_states: int | None = None,
+        max_depth: int | None = None,
+        **options: Any,
+    ) -> Result:
+        """Check a model within the remaining time. `options` are fields of `CheckOptions`.
 
         Once a search has been too large for the reference engine, later ones start on the native engine. Pass
         `alike` if this search will be as slow as the last one.
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
         options |= {"engine": "tables"} if self._runs(model) else {}
+        python_states = self.python_states
+        if self.max_states is not None and self.request.max_states is not None:
+            max_states, python_states = self.request.max_states, None
+        max_states = max_states or self.max_states
+        watchdog = Watchdog(self.left(), self.request.stopped, [self.request.progress])
+        checking = CheckOptions(
+            budget=Budget(max_states, max_depth, self.left(), whole_levels=True, python_states=python_states),
+            workers=None if options.get("engine") == "python" else self.request.workers,
+            progress=self.progress(max_states),
+            stopped=watchdog,
+            advice=False,
+            **options,
+        )
         with skipping_trial(large):
-            result = check(
-                model,
-                timeout_s=self.left(),
-                workers=None if options.get("engine") == "python" else self.request.workers,
-                progress=self._progress,
-                stopped=self.request.stopped,
-                **options,
-            )
+            result = watchdog.run(lambda: check_with_recheck(model, checking, larger_bounds))
         if result.engine == "tables" and not self.obstacle:
             notes = (note for note in result.notes if note.code is NoteCode.COROUTINES_RUN)
             self._switch_engine(next(notes, RUN))
@@ -210,7 +234,7 @@ class Searching:
             properties=names,
             budget=Budget(timeout_s=self.left()),
             symmetry=symmetry,
-            progress=self._progress,
+            progress=self.progress(),
             stopped=self.request.stopped,
         )
         return None if self.is_over() else try_unbounded(model, options)
@@ -234,7 +258,7 @@ class Searching:
             budget=Budget(timeout_s=self.left()),
             engine=engine,
             workers=None if engine == "python" else self.request.workers,
-            progress=self._progress,
+            progress=self.progress(),
             stopped=self.request.stopped,
         )
         return walk_widely(model, (), options, like.states)[0]

@@ -36,8 +36,9 @@ class SharedSteps:
         self, old: Declaration, new: Declaration, stopped: Callable[[], bool], progress: ProgressSink | None
     ) -> None:
         self._stopped = stopped
-        self._meter = Meter(Budget(), label_progress(progress, "comparing steps"))
+        self._progress = progress
         self.old, self.new = Graph(old, MAX_STATES, self._poll), Graph(new, MAX_STATES, self._poll)
+        self.limit(MAX_STATES)
         self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
         self.common = field_names_in(state_type(old)) & field_names_in(state_type(new))
         self._is_typed = old.tabulation is None and new.tabulation is None
@@ -45,6 +46,7 @@ class SharedSteps:
     def limit(self, states: int) -> None:
         """Expand at most this many states of each version."""
         self.old.limit = self.new.limit = states
+        self._meter = Meter(Budget(), label_progress(self._progress, f"comparing steps (budget {states:,})"))
 
     def _select(self, names: list[str]) -> list[str]:
         """Return the fields of a record that both versions have; all of them if no type mentions the record."""

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache, partial
+from math import inf
 
 from attrs import evolve
 
@@ -101,7 +102,7 @@ def explore(task: Task) -> Explored:
     options, so_far = task.options, unexplored(task)
     try:
         if options.engine == "python":
-            return search_by_python(task)
+            return _search_slowly(task)
         if options.engine == "native" or options.compact_bits or options.ray or options.disk:
             return _search_natively(task)
         if not _skip_trial.get():
@@ -118,6 +119,14 @@ def explore(task: Task) -> Explored:
         return _ended(so_far, spent.reason, spent.not_native)
     except MemoryError:
         return _ended(so_far, NO_MEMORY, None)
+
+
+def _search_slowly(task: Task) -> Explored:
+    """Run the whole search in CPython, within the state limit of that engine."""
+    budget = task.meter.budget
+    if budget.python_states is not None and budget.python_states < (budget.max_states or inf):
+        task = evolve(task, meter=task.meter.with_state_limit(budget.python_states))
+    return search_by_python(task)
 
 
 def _trial(task: Task, empty: Explored) -> tuple[Explored, bool]:
@@ -186,7 +195,7 @@ def _search_natively_if_possible(task: Task) -> Explored:
         if isinstance(error, SpecError) and (announce := on_obstacles.get()) is not None:
             announce(error)
     try:
-        explored = search_by_python(task)
+        explored = _search_slowly(task)
     except OutOfBudget as spent:
         spent.not_native = why
         raise

@@ -4,7 +4,7 @@ A bound that is too small hides bugs, and a search cannot detect that. So three 
 
 1. For a cluster, searches on an unbounded network: see `network_recheck`.
 2. Exhaustive searches, for the properties that those leave open. The instances that `@tolerates` declares come
-   first. Then each bound is raised by one, then all of them together, then all by more.
+   first. Then each bound is raised by one, then all of them together, as far as is in proportion to the first search.
    An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
    large instance stays shallow.
 3. Unless all of those finish, random walks with every bound two above the largest instance that did.
@@ -14,7 +14,7 @@ Budgets count states and steps, not seconds, so the outcome is the same on every
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from math import inf, log, pow, prod
 from typing import Any
 
@@ -25,7 +25,6 @@ from checker.checking.engines import (
     MAX_TRIAL_STATES,
     TRIAL_STATES,
     is_native_obstacle,
-    on_obstacles,
     skipping_trial,
 )
 from checker.checking.larger_instances import (
@@ -45,6 +44,7 @@ from checker.checking.recheck import Recheck, explain_error, format_constants, i
 from checker.checking.wide_walks import walk_widely
 from checker.diagnostics import Diagnostic, WarningCode
 from checker.explore.options import CheckOptions
+from checker.explore.system import OutOfBudget
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.model import Model
 from checker.result.larger import Larger, Outcome, WithLarger
@@ -56,8 +56,14 @@ MULTIPLE = 4
 MIN_STATES = 200_000
 """Minimum state budget of the exhaustive searches."""
 
-MIN_PYTHON_STATES = 2_000
-"""The same for a declared instance that cannot be compiled."""
+PYTHON_MULTIPLE, PYTHON_STATES = 40, range(2_000, 20_001)
+"""The limit for an instance that cannot be compiled: this multiple within this range, or else MULTIPLE."""
+
+FURTHER_MULTIPLE, MIN_FURTHER_STATES = 100, 5_000
+"""Bounds are raised by more than one only for an instance of at most this multiple of the first, or this size.
+
+Each instance costs a compilation, and the walks go further anyway.
+"""
 
 COMPILATION_STATES = 40_000
 """The least that an instance costs in the budget if it is large enough to be compiled."""
@@ -76,14 +82,18 @@ WALK_MARGIN = 2
 
 
 def with_larger_bounds(
-    model: Model[Any], first: Result, options: CheckOptions, free: bool | Collection[str]
+    model: Model[Any],
+    first: Result,
+    options: CheckOptions,
+    free: bool | Collection[str],
+    announce: Callable[[Result], None] | None = None,
 ) -> Result:
     """Recheck a passing model with larger bounds.
 
     Returns the first result with a violation. If there is none, returns the original result, `first`, with a
     list of the attempts. `free` names the constants that may be raised; True means all that have their
     default values. Constants that the model rejects are reported in the result and do not raise.
-    Raises SpecError if the spec fails with its own or declared constants.
+    `announce` gets `first` if there is anything to recheck. Raises SpecError if the spec fails with its own or declared constants.
     """
     if first.states is None or first.stopped or not all(map(_passes, first.properties)):
         return first
@@ -91,12 +101,20 @@ def with_larger_bounds(
     bounds, declared = bounds_among(model, list_free(model, free)), list_declared(model, free)
     if not (bounds or declared) or not recheck.properties:
         return first
-    if first.cluster is not None and IN_FLIGHT in bounds:
-        from checker.checking.network_recheck import recheck_network
+    if announce is not None:
+        announce(first)
+    search = _LargerBoundsSearch(recheck, bounds, declared)
+    try:
+        if first.cluster is not None and IN_FLIGHT in bounds:
+            from checker.checking.network_recheck import recheck_network
 
-        if (violation := recheck_network(recheck, declared, bounds)) is not None:
-            return violation
-    return _LargerBoundsSearch(recheck, bounds, declared).result()
+            if (violation := recheck_network(recheck, declared, bounds)) is not None:
+                return violation
+        return search.result()
+    except OutOfBudget:  # the watchdog has ended the work between two searches
+        if not recheck.must_stop():
+            raise
+        return search.report_pass()
 
 
 def _passes(prop: PropertyResult) -> bool:
@@ -114,6 +132,7 @@ class _LargerBoundsSearch:
     sizes: dict[Larger, int] = attrs.Factory(dict)
     """The number of states of each instance that finished."""
     left: int = 0
+    _unfinished: Larger | None = None
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
@@ -121,6 +140,10 @@ class _LargerBoundsSearch:
         for stage in (self._search_declared, self._search_first_round, self._search_further, self._walk_all):
             if not self.recheck.must_stop() and (violation := stage()) is not None:
                 return violation
+        return self.report_pass()
+
+    def report_pass(self) -> Result:
+        """Return the original result with the attempts so far."""
         attempts = tuple(
             evolve(attempt, conditions=list_conditions(self.recheck.model, attempt.constants, self.bounds))
             if attempt.cluster
@@ -193,41 +216,54 @@ class _LargerBoundsSearch:
         if IN_FLIGHT in growth and (cluster := self.recheck.first.cluster) is not None and cluster.fifo:
             growth[IN_FLIGHT] = min(growth[IN_FLIGHT], FIFO_GROWTH)
         for larger in first_round(self.bounds):
-            if base * prod(growth[name] for name, _ in larger) > self.left:
+            factor = prod(growth[name] for name, _ in larger)
+            if base * factor > self.left:
                 self._skip(larger)
-            elif (violation := self._check(larger)) is not None:
+            elif len(larger) > 1:
+                return self._search_together(0, factor)
+            elif (violation := self._check(larger, estimate=base * factor)) is not None:
                 return violation
             if len(larger) == 1 and larger in self.sizes:
                 growth[larger[0][0]] = self.sizes[larger] / base
         return None
 
     def _search_further(self) -> Result | None:
-        """Raise all bounds as far as is likely to finish. Going one by one would cost a compilation for each."""
+        """Raise all bounds again for as long as a search finishes and predicts that a larger one will."""
         before, size_before = 0, max(1, self.recheck.counts.distinct)
-        while (covered := self._covered) > before:
+        while (covered := self._covered) > before and self._unfinished is None:
             size = self.sizes[all_raised(self.bounds, covered)]
-            growth = pow(size / size_before, 1 / (covered - before))
-            amounts = [
-                amount
-                for amount in range(covered + 1, ROUNDS + 1)
-                if size * growth ** (amount - covered) <= self.left
-                and valid_instance(self.recheck.model, all_raised(self.bounds, amount)) is not None
-            ]
-            if not amounts:
-                break
-            *smaller, largest = (all_raised(self.bounds, amount) for amount in amounts)
-            violation = self._check(largest)
-            if largest not in self.sizes:  # a violation or an error, which smaller bounds may show or avoid
-                return next((result for result in map(self._check, smaller) if result is not None), violation)
+            violation = self._search_together(covered, pow(size / size_before, 1 / (covered - before)))
+            if violation is not None:
+                return violation
             before, size_before = covered, size
         return None
+
+    def _search_together(self, covered: int, growth: float) -> Result | None:
+        """Raise all bounds beyond `covered`, as far as is likely to finish. Going one by one would cost a compilation for each."""
+        base = max(1, self.recheck.counts.distinct)
+        size = self.sizes[all_raised(self.bounds, covered)] if covered else base
+        limit = min(self.left, max(FURTHER_MULTIPLE * base, MIN_FURTHER_STATES))
+        estimates = {
+            all_raised(self.bounds, amount): estimate
+            for amount in range(covered + 1, ROUNDS + 1)
+            if ((estimate := size * growth ** (amount - covered)) <= limit or amount == 1)
+            and valid_instance(self.recheck.model, all_raised(self.bounds, amount)) is not None
+        }
+        if not estimates:
+            return None
+        *smaller, largest = estimates
+        violation = self._check(largest, limit if smaller or covered else None, estimates[largest])
+        if largest in self.sizes:
+            return None
+        self._unfinished = largest  # a violation, an error or a limit, which smaller bounds may show or avoid
+        return next((result for result in map(self._check, smaller) if result is not None), violation)
 
     @property
     def _covered(self) -> int:
         """The largest amount by which all bounds were raised in a search that finished."""
         return max((n for n in range(1, ROUNDS + 1) if all_raised(self.bounds, n) in self.sizes), default=0)
 
-    def _check(self, larger: Larger, limit: int | None = None) -> Result | None:
+    def _check(self, larger: Larger, limit: int | None = None, estimate: float = 0) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         if larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
             return None
@@ -236,10 +272,14 @@ class _LargerBoundsSearch:
         names = [prop.name for prop in self._list_open(larger) or self.recheck.properties]
         if model is None or self.recheck.must_stop():
             return None
+        base = self.recheck.counts.distinct
+        proportional = 0 if larger in self.declared else min(PYTHON_MULTIPLE * base, PYTHON_STATES[-1])
+        python_states = max(MULTIPLE * base, proportional, PYTHON_STATES[0])
+        options = self.recheck.options_for(names, larger, limit or self.left)
+        options = evolve(options, budget=evolve(options.budget, python_states=python_states))
         try:
-            with skipping_trial(self.recheck.first.engine == "native"):
-                search = self._run_declared if larger in self.declared else run_check
-                result = search(model, self.recheck.options_for(names, larger, limit or self.left))
+            with skipping_trial(self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2):
+                result = run_check(model, options)
         except (SpecError, CallError) as error:
             if larger in self.declared and isinstance(error, SpecError) and not is_native_obstacle(error):
                 error.add(explain_error(larger))
@@ -260,24 +300,6 @@ class _LargerBoundsSearch:
             evolve(attempt, only=only, cluster=None if result.stopped else result.cluster)
         )
         return None
-
-    def _run_declared(self, model: Model[Any], options: CheckOptions) -> Result:
-        """Search a declared instance, with a much lower state limit if it cannot be compiled."""
-
-        def refuse_fallback(obstacle: SpecError) -> None:
-            raise obstacle
-
-        token = on_obstacles.set(refuse_fallback)
-        try:
-            return run_check(model, options)
-        except SpecError as error:
-            if options.engine != "auto" or not is_native_obstacle(error):
-                raise
-        finally:
-            on_obstacles.reset(token)
-        limit = max(MULTIPLE * self.recheck.counts.distinct, MIN_PYTHON_STATES)
-        budget = evolve(options.budget, max_states=min(limit, options.budget.max_states or limit))
-        return run_check(model, evolve(options, engine="python", workers=None, budget=budget))
 
     def _walk_all(self) -> Result | None:
         """Run random walks beyond the exhaustive searches, and beyond the declared instances."""

@@ -18,6 +18,7 @@ from checker.diagnostics import Diagnostic, NoteCode, StopReason
 from checker.explore.exploration import Exploration
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import Checks
+from checker.explore.stopwatch import timed
 from checker.explore.symmetry.reduction import Reduction
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import SpecError
@@ -101,7 +102,7 @@ def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
     options, poll = task.options, task.meter.report_compiling
     quick = not (options.disk or options.ray or options.compact_bits)  # these are meant for large models
     try:
-        with task.meter.ending_within(1.0):  # stopping a compilation loses no results
+        with timed("compiling"), task.meter.ending_within(1.0):  # stopping a compilation loses no results
             model = compiled(task.declaration, sorts, letters, poll, quick)
             if model.is_quick and is_worth_waiting_for(model.source):
                 path = build_optimised(model.source, poll)

@@ -50,7 +50,7 @@ class Recheck:
             whole_levels=max_states is not None,
             timeout_s=None if seconds is None else max(0.001, seconds),
         )
-        label = f"passed; now trying {format_constants(larger) or 'more messages'}"
+        label = f"recheck with {format_constants(larger) or 'more messages'}"
         return evolve(
             self.options,
             properties=names,
@@ -58,6 +58,7 @@ class Recheck:
             search="bfs",
             progress=label_progress(self.options.progress, label),
             advice=False,
+            witnesses=False,
             cut_loops=False,  # only the warnings of the first check are reported
         )
 
@@ -68,6 +69,10 @@ class Recheck:
 
     def report_pass(self) -> Result:
         """Return the first result with the attempts added."""
+        if self.must_stop():
+            is_interrupted = self.options.stopped is not None and self.options.stopped()
+            text = f"the recheck was cut short: {'interrupted' if is_interrupted else 'time ran out'}."
+            self.notes.append(Diagnostic(NoteCode.RECHECK_CUT_SHORT, text))
         notes = (*self.first.notes, *dict.fromkeys(self.notes), *self.warnings)
         warnings = (*self.first.warnings, *self.warnings)
         return evolve(self.first, notes=notes, warnings=warnings, larger_bounds=tuple(self.tried))

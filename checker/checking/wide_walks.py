@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Collection
 from contextlib import suppress
 from functools import cache
+from math import inf
 from typing import Any, cast
 
 from attrs import evolve, frozen
@@ -37,6 +38,9 @@ from checker.temporal.refinement.check import refining
 
 MIN_STEPS = {"native": 400_000, "python": 4_000}
 """The step budget on each engine. It is raised to the number of states of the original search."""
+
+STEPS_PER_STATE, SMALL_MODEL_STEPS = 400, 50_000
+"""A small model gets only this many steps for each state of its search, and at least the second number."""
 
 DEPTHS = range(40, 1001)
 """Limits of a walk's length, which is otherwise twice the depth of the original search."""
@@ -70,7 +74,10 @@ def walk_widely(
 
 def _with_walks(options: CheckOptions, engine: Engine, searched: Counts) -> CheckOptions:
     depth = min(max(2 * searched.depth, DEPTHS[0]), DEPTHS[-1], options.budget.max_depth or DEPTHS[-1])
-    walks = Walks(max(MIN_STEPS[engine], searched.distinct) // depth, depth, swarm=True)
+    proportional = max(STEPS_PER_STATE * searched.distinct, SMALL_MODEL_STEPS) if searched.distinct else inf
+    walks = Walks(
+        int(max(min(MIN_STEPS[engine], proportional), searched.distinct)) // depth, depth, swarm=True
+    )
     return evolve(options, engine=engine, walks=walks, compact_bits=None, keep_going=False)
 
 

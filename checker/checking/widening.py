@@ -50,10 +50,11 @@ def _search_within_budget(search: Search, meter: Meter, minimum: int, divisor: i
     """Search with the user's state limit, or else with that of the engine. None if the states are too large."""
 
     def run(states: int) -> Result:
-        return search(lambda: meter.with_state_limit(max(minimum, states // divisor)))
+        limit = max(minimum, states // divisor)
+        return search(lambda: meter.with_state_limit(min(limit, meter.budget.max_states or limit)))
 
     try:
-        if meter.budget.max_states is not None:
+        if meter.budget.max_states is not None and not meter.budget.whole_levels:  # else the limit is our own
             return search(lambda: meter)
         result = run(PYTHON_STATES)
         is_cut = result.stop_reason is StopReason.STATE_LIMIT and not result.violated

@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import gc
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
 import click
@@ -14,9 +11,6 @@ from checker.cli import options, streams
 
 ARGUMENTS = "quorate.check.arguments"
 """The key of the unparsed arguments in `Context.meta`."""
-
-GC_THRESHOLD = 50_000
-"""Number of allocations between collections of the youngest generation. A check keeps most of what it allocates."""
 
 
 class _CheckCommand(options.GroupedCommand):
@@ -182,7 +176,7 @@ def command(ctx: click.Context, /, **given: Any) -> None:
             raise click.UsageError(f"--{option.replace('_', '-')} requires --disk or --resume")
     if given.pop("watch"):
         _watch(ctx, given, uses_project=not specs)
-    with _tuning_collector():
+    with streams.tuning_collector():
         from checker.cli.check_specs import run
         from checker.cli.project import requests
     if given["disk"] or given["resume"]:
@@ -193,21 +187,6 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     if not selected:
         raise click.MissingParameter(ctx=ctx, param=ctx.command.params[0])
     ctx.exit(run(selected, began))
-
-
-@contextmanager
-def _tuning_collector() -> Iterator[None]:
-    """Collect garbage less often, and never scan the modules that the block imports, not even at exit.
-
-    The collector is left alone if the command runs inside another program.
-    """
-    if not streams.process:
-        yield
-        return
-    gc.set_threshold(0)  # imports create almost no garbage
-    yield
-    gc.freeze()
-    gc.set_threshold(GC_THRESHOLD)
 
 
 def _watch(ctx: click.Context, given: dict[str, Any], *, uses_project: bool) -> None:

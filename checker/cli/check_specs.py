@@ -12,9 +12,11 @@ import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import nullcontext
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 import click
+from attrs import evolve
 
 from checker import api
 from checker.cli.output import Destination
@@ -23,6 +25,7 @@ from checker.cli.streams import announcing_obstacles, wants_colour, width_of
 from checker.cli.verdict_cache import VerdictCache
 from checker.cli.watch import Watch, watching
 from checker.display.escaping import escape
+from checker.explore.stopwatch import stopwatch
 from checker.explore.storage import RayOptions
 from checker.lang.errors import CallError, QuorateError
 from checker.lang.model import identify
@@ -148,7 +151,7 @@ def _load_and_check(
     if cache is not None and (cached := cache.find()) is not None:
         return cached, False
     began = time.monotonic()
-    with watching() as watch, announcing_obstacles():
+    with watching() as watch, announcing_obstacles(), stopwatch() as seconds:
         result = api.check(
             model,
             properties=list(options["properties"]) or None,
@@ -176,12 +179,22 @@ def _load_and_check(
             ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
             unbounded_network=options["unbounded_network"],
             any_crashes=options["any_crashes"],
+            before_recheck=None if watch.pin is None else partial(_show_main_result, watch.pin),
         )
         if result.violated and not watch.pressed and result.engine != "tables":
             result = _search_past_violation(model, result, options, watch, time.monotonic() - began)
     if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
         cache.keep(result)
-    return result, watch.pressed
+    searching_s = time.monotonic() - began - sum(seconds.values())
+    phases = ("compiling", seconds["compiling"]), ("search", searching_s), ("recheck", seconds["recheck"])
+    return evolve(result, phases=phases), watch.pressed
+
+
+def _show_main_result(pin: Callable[[str], None], result: Result) -> None:
+    from checker.report.text import render
+
+    report = render(result, width=width_of(sys.stderr), verbose=False)
+    pin(f"The main search has passed. Ctrl-C skips the recheck and keeps this result.\n\n{report}")
 
 
 def _search_past_violation(

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable, Sequence
+import sys
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command
+from checker.cli.streams import Command, tuning_collector, width_of
 
 if TYPE_CHECKING:
     from checker.changes.searching import ComparisonRequest
     from checker.changes.since import Listed, Pair
     from checker.result.difference import Difference
     from checker.result.gaps import Gap
+    from checker.result.result import Result
 
 
 @click.command("diff", cls=Command, short_help="Show what a change to a protocol breaks.")
@@ -33,6 +36,12 @@ if TYPE_CHECKING:
 )
 @options.constants
 @options.properties
+@click.option(
+    "--max-states",
+    type=options.POSITIVE,
+    metavar="N",
+    help="The state budget of each search after that of the new version. [default: in proportion to that search]",
+)
 @options.timeout
 @options.workers
 @options.report
@@ -57,6 +66,7 @@ def run(
     assumptions: bool,
     constants: tuple[str, ...],
     properties: tuple[str, ...],
+    max_states: int | None,
     timeout: float | None,
     workers: int | None,
     form: str,
@@ -64,16 +74,17 @@ def run(
     reports: tuple[tuple[str, str], ...],
 ) -> int:
     """Compare the versions, write the report and return the exit code."""
-    from attrs import evolve
+    with tuning_collector():
+        from attrs import evolve
 
-    from checker.changes.diff import ComparisonRequest
-    from checker.changes.versions import is_revision
-    from checker.cli.report_files import ReportFiles
-    from checker.cli.watch import watching
-    from checker.lang.errors import QuorateError, SpecError
-    from checker.report.errors import render_error
-    from checker.report.gaps import GapReport
-    from checker.result.gaps import Gap, GapReason
+        from checker.changes.diff import ComparisonRequest
+        from checker.changes.versions import is_revision
+        from checker.cli.report_files import ReportFiles
+        from checker.cli.watch import watching
+        from checker.lang.errors import QuorateError, SpecError
+        from checker.report.errors import render_error
+        from checker.report.gaps import GapReport
+        from checker.result.gaps import Gap, GapReason
 
     if len(versions) > 2:
         raise click.UsageError(f"diff compares two versions, but {len(versions)} were given")
@@ -90,6 +101,8 @@ def run(
             stopped=watch.stopped,
             assumptions=assumptions,
             workers=workers,
+            max_states=max_states,
+            on_violation=partial(_show_violation, watch.pin),
         )
         if len(versions) == 1 and is_revision(versions[0]):
             pairs, gaps = _find_changed_specs(versions[0], request)
@@ -114,6 +127,19 @@ def run(
     report = GapReport.of(differences, gaps)
     files.write(report, f"{len(differences)} compared")
     return report.exit_code
+
+
+def _show_violation(pin: Callable[[str], None] | None, result: Result) -> None:
+    """Show the new version's counterexample on a terminal. A log gets one line, since the report repeats the rest."""
+    from checker.display.escaping import escape
+    from checker.report.text import render_brief
+
+    names = ", ".join(prop.name for prop in result.violated)
+    headline = escape(f"{result.spec}: the new version violates {names}; now comparing it with the old one")
+    if pin is None:
+        click.echo(headline, err=True)
+    else:
+        pin(f"{headline}\n\n{render_brief(result, width=width_of(sys.stderr))}")
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:

@@ -8,6 +8,7 @@ traceback. This module imports nothing heavy.
 from __future__ import annotations
 
 import faulthandler
+import gc
 import os
 import shutil
 import signal
@@ -142,6 +143,25 @@ def set_kill_timer(seconds: float | None) -> None:
         return
     faulthandler.register(signal.SIGVTALRM, sys.__stderr__ or 2, all_threads=False, chain=True)
     signal.setitimer(signal.ITIMER_VIRTUAL, seconds * (os.cpu_count() or 1) + KILL_GRACE_S)
+
+
+GC_THRESHOLD = 50_000
+"""Number of allocations between collections of the youngest generation. A check keeps most of what it allocates."""
+
+
+@contextmanager
+def tuning_collector() -> Iterator[None]:
+    """Collect garbage less often, and never scan the modules that the block imports, not even at exit.
+
+    The collector is left alone if the command runs inside another program.
+    """
+    if not process:
+        yield
+        return
+    gc.set_threshold(0)  # imports create almost no garbage
+    yield
+    gc.freeze()
+    gc.set_threshold(GC_THRESHOLD)
 
 
 def loaded() -> None:

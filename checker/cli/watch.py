@@ -24,6 +24,8 @@ from checker.cli.streams import loaded
 from checker.explore.budget import GIB, Progress
 
 if TYPE_CHECKING:
+    from rich.live import Live
+
     from checker.result.proof import ProofProgress, ProofSink
 
 P = TypeVar("P")
@@ -35,10 +37,14 @@ READING_GRACE_S = 1.0
 
 @define
 class Watch(Generic[P]):
-    """The progress callback and the Ctrl-C flag of a run."""
+    """The progress callback and the Ctrl-C flag of a run.
+
+    On a terminal, `pin` shows an early result above the progress line, until the report replaces both.
+    """
 
     sink: Callable[[P], None] | None = None
     pressed: bool = False
+    pin: Callable[[str], None] | None = None
 
     def stopped(self) -> bool:
         """True if Ctrl-C was pressed."""
@@ -115,7 +121,7 @@ def _watching(
             yield watch
             return
         with display() as sink:
-            watch.sink = sink
+            watch.sink, watch.pin = sink, sink.pin if isinstance(sink, _LiveLine) else None
             yield watch
 
 
@@ -174,16 +180,34 @@ def _live_line(format_progress: Callable[[P], str]) -> Iterator[Callable[[P], No
     """Show a progress line that is updated in place and erased at the end."""
     from rich.console import Console
     from rich.live import Live
-    from rich.text import Text
 
     with Live(console=Console(stderr=True), auto_refresh=False, transient=True) as live:
+        yield _LiveLine(live, format_progress)
 
-        def show(progress: P) -> None:
-            live.update(
-                Text(format_progress(progress), "dim", no_wrap=True, overflow="ellipsis"), refresh=True
-            )
 
-        yield show
+@define
+class _LiveLine(Generic[P]):
+    live: Live
+    format_progress: Callable[[P], str]
+    pinned: str = ""
+
+    def __call__(self, progress: P) -> None:
+        self._draw(self.format_progress(progress))
+
+    def pin(self, text: str) -> None:
+        self.pinned = text
+        self._draw("")
+
+    def _draw(self, progress: str) -> None:
+        from rich.text import Text
+
+        lines, room = self.pinned.splitlines(), max(2, self.live.console.height - 2)
+        if len(lines) > room:  # lines that scroll away cannot be erased
+            lines[room - 1 :] = ["... the report has the rest"]
+        above = "".join(f"{line}\n" for line in lines)
+        self.live.update(
+            Text.assemble(above, (progress, "dim"), no_wrap=True, overflow="ellipsis"), refresh=True
+        )
 
 
 @contextmanager

@@ -25,7 +25,7 @@ class Budget:
 
     With `whole_levels`, a breadth-first search that reaches `max_states` finishes the current level. Its
     result then does not depend on the order within a level, which varies with the engine and the number of
-    workers.
+    workers. `python_states` is a further limit for the reference engine, which is a thousand times slower.
     """
 
     max_states: int | None = None
@@ -33,6 +33,7 @@ class Budget:
     timeout_s: float | None = None
     memory_gib: float | None = None
     whole_levels: bool = False
+    python_states: int | None = None
 
 
 @frozen
@@ -269,8 +270,12 @@ class Meter:
 
 
 def label_progress(sink: ProgressSink | None, about: str) -> ProgressSink | None:
-    """Return a sink that passes progress on with a label, or None if there is no sink."""
-    return None if sink is None else lambda progress: sink(evolve(progress, about=about))
+    """Return a sink that passes progress on with a label before its own, or None if there is no sink."""
+
+    def label(progress: Progress) -> Progress:
+        return evolve(progress, about=f"{about}: {progress.about}" if progress.about else about)
+
+    return None if sink is None else lambda progress: sink(label(progress))
 
 
 def out_of_states(limit: int) -> Diagnostic:

@@ -49,7 +49,8 @@ class CheckOptions:
 
     With `walks`, the search is a simulation. `cut_loops` enables the warning that a bound may hide a liveness violation.
     Without `hangs`, only a state without successors is a deadlock. Without `advice`, a search that runs out of budget
-    does not look for cheaper constants, which takes a new declaration for each.
+    does not look for cheaper constants, which takes a new declaration for each. Without `witnesses`, the native engine
+    rebuilds no trace for a `sometimes`.
     """
 
     properties: Sequence[str] | None = None
@@ -73,6 +74,7 @@ class CheckOptions:
     cut_loops: bool = True
     hangs: bool = True
     advice: bool = True
+    witnesses: bool = True
     unbounded_network: bool = False
     any_crashes: bool = False
 

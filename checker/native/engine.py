@@ -222,7 +222,7 @@ class NativeSearch:
             depth=counts.depth,
             seconds=seconds,
             violations=violations,
-            reached=outcome.reached(),
+            reached=outcome.reached(traces=self.options.witnesses),
             actions=outcome.actions(),
             bounds=outcome.bounds(),
             stopped=self._stopped(reason, stopped),

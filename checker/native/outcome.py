@@ -99,8 +99,8 @@ class Outcome:
                 violations += self._with_fallback(Kind.DEADLOCK, STUCK, predicate, deadlocks)
         return tuple(sorted(violations, key=lambda violation: violation.depth))
 
-    def reached(self) -> tuple[Violation, ...]:
-        """Return a witness for each `sometimes` property that was reached.
+    def reached(self, *, traces: bool = True) -> tuple[Violation, ...]:
+        """Return a witness for each `sometimes` property that was reached, or without `traces` only its depth.
 
         Rebuilding traces may use half of the remaining time; after that, witnesses have no trace. The other
         half is reserved for printing and freeing the traces, which takes about as long.
@@ -108,10 +108,13 @@ class Outcome:
         witnesses: list[Violation] = []
         with self.meter.grace_period(GRACE_S), self.meter.share(2):
             for number, predicate in self.predicates.of(Kind.SOMETIMES):
+                depth = self._witness(Kind.SOMETIMES, number)[0]
                 try:
-                    witnesses += self._rebuild_witness(Kind.SOMETIMES, number, predicate, satisfies)
+                    if traces:
+                        witnesses += self._rebuild_witness(Kind.SOMETIMES, number, predicate, satisfies)
+                    elif depth:
+                        witnesses.append(Violation(predicate.name, (), "no witness was requested", depth))
                 except OutOfBudget as error:
-                    depth = self._witness(Kind.SOMETIMES, number)[0]
                     witnesses.append(Violation(predicate.name, (), error.reason, depth))
         return tuple(witnesses)
 

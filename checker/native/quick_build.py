@@ -6,7 +6,7 @@ import re
 
 from checker.native import cache, graph, library
 
-CAPACITIES = {"WORDS": 8, "ACTIONS": 64, "BOUNDS": 32, "WITNESSES": 64, "LETTER_WORDS": 4}
+CAPACITIES = {"WORDS": 32, "ACTIONS": 64, "BOUNDS": 32, "WITNESSES": 64, "LETTER_WORDS": 4}
 """The capacities of the usual runtime. A model that exceeds one gets a runtime with all of them multiplied."""
 
 GROWTH = 4

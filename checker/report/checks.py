@@ -118,7 +118,9 @@ class CheckReport(Report):
             return f"{outcome.spec}\n" + "".join(f"not checked: {p.what}\n" for p in outcome.error.problems)
         result = outcome.result
         if outcome.elapsed_s is not None:
-            result = evolve(result, seconds=outcome.elapsed_s)
+            loading_s = max(0.0, outcome.elapsed_s - sum(seconds for _, seconds in result.phases))
+            phases = (("loading", loading_s), *result.phases) if result.phases else ()
+            result = evolve(result, seconds=outcome.elapsed_s, phases=phases)
         if self.brief:
             return text.render_brief(result, width=width, colour=colour, witnesses=self.witnesses)
         return text.render(result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose)

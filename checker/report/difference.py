@@ -8,6 +8,7 @@ import attrs
 from rich.console import RenderableType
 from rich.text import Text
 
+from checker.diagnostics import StopReason, stop_reason_of
 from checker.display.show import show
 from checker.lang.errors import counted
 from checker.report.behaviour import trace_lines
@@ -120,6 +121,10 @@ def _format_caveats(diff: Difference, width: int) -> Iterator[Line]:
         if diff.exit_code == 3 and reason != diff.behaviours
     ]
     texts += [f"note: {diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered else []
+    if diff.old_stopped is not None:
+        is_budget = stop_reason_of(diff.old_stopped) is StopReason.STATE_LIMIT
+        remedy = "; --max-states raises it" if is_budget else ""
+        texts.append(f"note: the old version was not searched to its end: {diff.old_stopped}{remedy}")
     texts += [f"warning: {warning}" for warning in diff.warnings]
     if texts:
         yield line()

@@ -228,7 +228,9 @@ def _counts(result: Result, states: Counts, width: int) -> list[Line]:
         f"{distinct if states.distinct else ''}{states.generated:,} generated, "
         f"depth {states.depth}; {result.seconds:.2f} s ({result.mode}, engine {_engine(result)})"
     )
-    return [*wrapped(text, width), *_symmetry(result, states, width), *_compaction(result, width)]
+    phases = ", ".join(f"{name} {seconds:.1f} s" for name, seconds in result.phases)
+    times = wrapped(f"time: {phases}", width) if phases else []
+    return [*wrapped(text, width), *times, *_symmetry(result, states, width), *_compaction(result, width)]
 
 
 def _count_sets(result: Result, states: Counts, width: int) -> list[Line]:

@@ -229,6 +229,8 @@ class Difference(InNotebook):
     """Actions that are taken, processes that have an effect, and fields that change, in the old version only."""
     not_lowered: str = ""
     """If the coroutines of the versions were run, a sentence that says why."""
+    old_stopped: Diagnostic | None = None
+    """Why the old version was not searched to its end; None if it was."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together

@@ -185,6 +185,7 @@ class Result(InNotebook):
       never a pass.
     - `of_real_nodes`: true if the result is about an implementation, and not about a spec.
     - `cluster`: the nodes, crashes and messages that the verdict covers, if the model is a `Cluster`.
+    - `phases`: the seconds that `quorate check` spent compiling, searching and rechecking.
     """
 
     spec: str
@@ -213,6 +214,7 @@ class Result(InNotebook):
     of_real_nodes: bool = False
     cluster: ClusterSize | None = None
     unfinished_claims: tuple[Larger, ...] = ()
+    phases: tuple[tuple[str, float], ...] = ()
 
     @property
     def holds(self) -> bool:

@@ -6,7 +6,7 @@ import ctypes
 import mmap
 from array import array
 from collections.abc import Callable, Generator, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from ctypes import CFUNCTYPE, POINTER, c_uint32, c_uint64
 from enum import IntEnum, IntFlag
 from functools import cache
@@ -16,6 +16,7 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.lang.errors import CallError
 from checker.native import cache as build_cache
 from checker.native.compiler import require_compiler
 from checker.native.loading import load
@@ -115,7 +116,15 @@ class Candidate:
     losses: Sequence[Sequence[int]] = ()
 
 
-ENGINE = build_cache.Unit("".join(f'#include "{name}.c"\n' for name in SOURCES), "tables", Path(__file__).parent)
+ENGINE = build_cache.Unit(
+    "".join(f'#include "{name}.c"\n' for name in SOURCES), "tables", Path(__file__).parent
+)
+
+
+def build_engine_ahead() -> None:
+    """Start to compile the engine on another core. `load_library` reports any problem with the compiler."""
+    with suppress(CallError):
+        build_cache.build_ahead(ENGINE, require_compiler())
 
 
 @cache

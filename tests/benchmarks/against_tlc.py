@@ -8,7 +8,7 @@ import tempfile
 from collections.abc import Mapping
 from statistics import median
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from tests.benchmarks.cases import PAXOS_SAFETY, TWO_PHASE, TWO_PHASE_SAFETY
 from tests.benchmarks.expected import PAXOS_THREE_BALLOTS, PAXOS_TWO_BALLOTS, Counts, two_phase
@@ -30,10 +30,11 @@ class Case:
     module_constants: str
     invariants: tuple[str, ...]
     expected: Counts
+    liveness: str = ""
 
     @property
     def model(self) -> str:
-        return f"{self.spec}, {self.constants}"
+        return f"{self.spec}, {self.constants}" + (", liveness" if self.liveness else "")
 
 
 @frozen
@@ -65,13 +66,15 @@ def build_paxos(max_ballot: int, expected: Counts) -> Case:
 def list_cases(*, quick: bool) -> list[Case]:
     """Return a small instance of each protocol and, unless `quick`, a medium one."""
     small = [build_two_phase(3), build_paxos(1, PAXOS_TWO_BALLOTS)]
-    return small if quick else [*small, build_two_phase(7), build_paxos(2, PAXOS_THREE_BALLOTS)]
+    live = evolve(build_two_phase(6), liveness="everyone_decides")
+    return small if quick else [*small, live, build_two_phase(7), build_paxos(2, PAXOS_THREE_BALLOTS)]
 
 
 def run_quorate(case: Case) -> Process:
     """Check a case with an empty cache. The engine is left to `quorate check`, as it is for a user."""
     options = ["--workers", str(WORKERS), "--format", "json", "--no-symmetry", "--no-larger-bounds"]
-    options += [word for name in (*case.invariants, "deadlock_freedom") for word in ("--property", name)]
+    names = filter(None, (*case.invariants, case.liveness, "deadlock_freedom"))
+    options += [word for name in names for word in ("--property", name)]
     options += [word for pair in case.constants.split() for word in ("-c", pair)]
     with tempfile.TemporaryDirectory() as cache:
         command = [sys.executable, "-m", "checker", "check", case.spec, *options]
@@ -87,7 +90,9 @@ def run_quorate(case: Case) -> Process:
 
 def run_tlc(tlc: Tlc, case: Case) -> Process:
     """Check a case with TLC."""
-    process = tlc.check(case.module, case.module_constants, case.invariants, workers=WORKERS)
+    process = tlc.check(
+        case.module, case.module_constants, case.invariants, workers=WORKERS, liveness=case.liveness
+    )
     require_counts("TLC", case, parse_counts(process))
     return process
 

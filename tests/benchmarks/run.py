@@ -1,10 +1,11 @@
 """The benchmarks, in one command; prints tables in Markdown.
 
     python tests/benchmarks/run.py [--runs 3] [--quick] [--section NAME] [--without NAME] [--engine python]
-                                   [--output FILE] [--page docs/performance.md]
+                                   [--against COMMIT] [--output FILE] [--page docs/performance.md]
 
 The sections are `searches`, `tlc`, `large`, `proofs`, `any-size`, `inference`, `liveness`, `processes`, `coroutines`,
-`network`, `larger-bounds`, `changes`, `histories`, `stores`, `catch-up` and `reference`.  By default all are measured.
+`network`, `larger-bounds`, `rechecks`, `changes`, `variants`, `slowdowns`, `histories`, `stores`, `catch-up` and
+`reference`.  By default all are measured.
 
 Each program that can be built on this machine runs once a round.  The others are listed with the reason.
 If a program counts other states than the model has, the command ends with exit code 1.  Programs are
@@ -38,9 +39,12 @@ from tests.benchmarks import (
     network,
     page,
     processes,
+    rechecks,
     reference_engine,
+    slowdowns,
     stores,
     table,
+    variants,
 )
 from tests.benchmarks.measure import Peer, Run, Unavailable, WrongResult, checked_run, warm_memory
 from tests.benchmarks.peers.ceiling import Ceiling
@@ -60,7 +64,10 @@ SECTIONS = (
     "coroutines",
     "network",
     "larger-bounds",
+    "rechecks",
     "changes",
+    "variants",
+    "slowdowns",
     "histories",
     "stores",
     "catch-up",
@@ -90,6 +97,9 @@ def arguments() -> argparse.Namespace:
     )
     parser.add_argument(
         "--without", action="append", default=[], metavar="NAME", help="leave a program out; may be repeated"
+    )
+    parser.add_argument(
+        "--against", default=slowdowns.RELEASED, metavar="COMMIT", help="what `slowdowns` compares with"
     )
     parser.add_argument("--output", type=Path, metavar="FILE", help="write the tables there as well")
     parser.add_argument(
@@ -251,6 +261,12 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from larger_bounds.section(runs=runs, quick=quick)
         case "changes":
             yield from changes.section(runs=runs, quick=quick)
+        case "rechecks":
+            yield from rechecks.section(runs=runs, quick=quick)
+        case "variants":
+            yield from variants.section(runs=runs, quick=quick)
+        case "slowdowns":
+            yield from slowdowns.section(given.against, runs=runs, quick=quick)
         case "proofs":
             yield from proved(runs, cache, quick=quick)
         case "any-size":

@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.benchmarks import changes, large
+from tests.benchmarks import large, slowdowns, variants
+from tests.benchmarks.commands import Command
 from tests.benchmarks.expected import two_phase
 from tests.benchmarks.measure import Run, WrongResult
 
@@ -33,4 +34,29 @@ def test_a_search_that_runs_out_of_memory_is_no_row(tmp_path: Path) -> None:
 @pytest.mark.slow
 def test_a_command_with_another_exit_code_is_no_row() -> None:
     with pytest.raises(WrongResult, match="exit 2"):
-        changes.Command("diff no-such-spec", 1).run()
+        Command("diff no-such-spec", 1).run()
+
+
+def test_a_slower_command_is_named() -> None:
+    """One slow round is noise, and a slow machine slows both sides."""
+    noisy, slower = Command("list"), Command("check paxos")
+    seconds = {noisy: [(1.0, 3.0), (4.0, 4.0), (1.0, 1.0)], slower: [(1.0, 2.0), (2.0, 4.0), (1.0, 1.0)]}
+    assert slowdowns.format_table(seconds, "abc")[-1] == "Slower by 25% or more: `quorate check paxos`."
+
+
+@pytest.mark.slow
+def test_a_released_commit_runs_its_own_code(tmp_path: Path) -> None:
+    slowdowns.export(slowdowns.RELEASED, tmp_path)
+    command = Command("diff --help", 0)
+    assert ("--max-states" in command.run().output, "--max-states" in command.run(tmp_path).output) == (
+        True,
+        False,
+    )
+    with pytest.raises(WrongResult, match="git cannot export absent"):
+        slowdowns.export("absent", tmp_path)
+
+
+def test_variants_are_listed_slowest_first_after_their_median() -> None:
+    lines = variants.format_table({("p", "quick"): [(1.0, 2.0)], ("p", "slow"): [(2.0, 8.0)]})
+    assert lines[2:4] == ["| median of 2 | 1.5 | 5.0 | 3.0 |", "| slow | 2.0 | 8.0 | 4.0 |"]
+    assert lines[-1] == "The ratio is above 3 for 1 of them, and at most 4.0."

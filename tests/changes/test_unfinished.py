@@ -6,10 +6,12 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from attrs import evolve
 
-from checker.api import check
 from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.versions import two_versions
+from checker.checking.whole_check import check_with_recheck
+from checker.explore.budget import Budget
 from checker.lang.errors import SpecError
 from checker.report.difference import render
 from checker.result.difference import Difference
@@ -65,12 +67,13 @@ def interrupt(folder: Path, patch: pytest.MonkeyPatch, versions: tuple[str, str]
     """Compare two versions, and stop every search after the first violation."""
     violations: list[Result] = []
 
-    def limited(model: Any, **options: Any) -> Result:
-        result = check(model, **options | ({"max_states": 1} if violations else {}))
+    def limited(model: Any, options: Any, *arguments: Any) -> Result:
+        options = evolve(options, budget=Budget(max_states=1)) if violations else options
+        result = check_with_recheck(model, options, *arguments)
         violations.extend([result] if result.violated else [])
         return result
 
-    patch.setattr("checker.changes.searching.check", limited)
+    patch.setattr("checker.changes.searching.check_with_recheck", limited)
     (folder / "spec.py").write_text(IMPORTS + SPEC)
     loaded = two_versions(*(f"{folder / 'spec.py'}:{name}" for name in versions))
     return compare_versions(*loaded, ComparisonRequest(stopped=lambda: bool(violations)))

@@ -88,10 +88,10 @@ def tried(model: Counters, **given: object) -> list[tuple[dict[str, int], str]]:
 
 def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
     """Neither the size of a sort nor what bounds nothing is raised."""
-    assert tried(Counters())[:3] == [
+    assert tried(Counters()) == [
         ({"most": 3}, "holds"),
         ({"other": 3}, "holds"),
-        ({"most": 3, "other": 3}, "holds"),
+        ({"most": 6, "other": 6}, "holds"),
     ]
 
 
@@ -352,8 +352,19 @@ def test_deadlocks_and_step_properties_are_shortened_too(no_room, model, name, m
     assert [step.action for step in result[name].trace.steps[1:]] == actions
 
 
-def test_a_small_model_needs_no_walks():
-    assert tried(Counters())[3:] == [({"most": 6, "other": 6}, "holds")]
+def test_an_instance_out_of_proportion_is_left_to_the_walks(monkeypatch):
+    monkeypatch.setattr(larger_bounds, "MIN_FURTHER_STATES", 0)
+    monkeypatch.setattr(larger_bounds, "FURTHER_MULTIPLE", 2)
+    together, walks = check(Counters(), larger_bounds=True, engine="python").larger_bounds[2:]
+    assert (dict(together.constants), together.outcome) == ({"most": 3, "other": 3}, "holds")
+    assert (dict(walks.constants), walks.outcome) == ({"most": 5, "other": 5}, "sampled")
+
+
+def test_the_first_result_is_announced_only_if_a_recheck_follows():
+    announced = []
+    for free in (["most"], ["step"]):
+        check(Counters(bad=4), larger_bounds=free, before_recheck=announced.append)
+    assert [(result.holds, result.larger_bounds) for result in announced] == [(True, ())]
 
 
 def test_a_violation_is_reported_with_the_smallest_bounds_that_were_jumped_over():

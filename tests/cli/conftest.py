@@ -31,4 +31,4 @@ def specs() -> Path:
 @pytest.fixture
 def timeless() -> Callable[[str], str]:
     """A report without how long it took."""
-    return lambda text: re.sub(r"\d+\.\d\d s \(", "0.00 s (", text)
+    return lambda text: re.sub(r"\d+\.\d\d s \(", "0.00 s (", re.sub(r"(?m)^time: loading .*\n", "", text))

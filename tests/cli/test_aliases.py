@@ -63,13 +63,13 @@ def test_serializable_may_be_spelled_either_way(quorate, spelling: str) -> None:
 @pytest.mark.slow
 def test_diff_passes_workers_to_every_search(quorate, monkeypatch) -> None:
     requested = []
-    check = searching.check
+    check = searching.check_with_recheck
 
-    def record(model, *, workers, **options):
-        if options.get("engine") != "python":
-            requested.append(workers)
-        return check(model, **options)  # without `workers`, nothing has to be compiled
+    def record(model, options, *arguments):
+        if options.engine != "python":
+            requested.append(options.workers)
+        return check(model, options, *arguments)
 
-    monkeypatch.setattr(searching, "check", record)
+    monkeypatch.setattr(searching, "check_with_recheck", record)
     assert quorate("diff", "transaction-commit-aborts-late", "-c", "rms=2", "--workers", 3).exit_code == 1
     assert set(requested) == {3}

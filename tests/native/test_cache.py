@@ -48,9 +48,9 @@ def test_who_comes_second_waits_for_a_library(
     built: list[Path] = []
     build = cache._build
 
-    def building(text: str, name: str, compiler: Compiler, parts: Path, path: Path) -> None:
+    def building(unit: cache.Unit, compiler: Compiler, path: Path) -> None:
         built.append(path)
-        build(text, name, compiler, parts, path)
+        build(unit, compiler, path)
 
     monkeypatch.setattr(cache, "_build", building)
     with ThreadPoolExecutor() as pool:

@@ -30,14 +30,22 @@ class Tlc:
     classpath: Path
 
     def check(
-        self, module: str, constants: str, invariants: Sequence[str], *, workers: int, timeout_s: int = 0
+        self,
+        module: str,
+        constants: str,
+        invariants: Sequence[str],
+        *,
+        workers: int,
+        timeout_s: int = 0,
+        liveness: str = "",
     ) -> Process:
-        """Check the invariants and deadlock freedom of a module, in an empty folder."""
+        """Check the invariants, deadlock freedom and any `liveness` property of a module, in an empty folder."""
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
             shutil.copy(MODULES / f"{module}.tla", folder)
+            behaviours = f"SPECIFICATION Spec\nPROPERTY {liveness}" if liveness else "INIT Init\nNEXT Next"
             (folder / f"{module}.cfg").write_text(
-                f"INIT Init\nNEXT Next\nCONSTANTS {constants}\nINVARIANTS {' '.join(invariants)}\n"
+                f"{behaviours}\nCONSTANTS {constants}\nINVARIANTS {' '.join(invariants)}\n"
             )
             # TLC may send usage statistics unless this file in the home folder opts out.
             (folder / ".tlaplus").mkdir()

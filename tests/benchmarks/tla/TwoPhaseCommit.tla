@@ -54,4 +54,14 @@ Next ==
 no_disagreement == ~ \E a, b \in RM : phase[a] = "committed" /\ phase[b] = "aborted"
 
 commits_only_what_all_prepared == decision = "commit" => \A rm \in RM : Prepared(rm) \in sent
+
+vars == <<phase, decision, heard, sent>>
+
+Spec ==
+    /\ Init /\ [][Next]_vars
+    /\ WF_vars(tm_aborts)
+    /\ WF_vars(\E rm \in RM : rm_learns_commit(rm))
+    /\ WF_vars(\E rm \in RM : rm_learns_abort(rm))
+
+everyone_decides == <>(\A rm \in RM : phase[rm] \in {"committed", "aborted"})
 =============================================================================

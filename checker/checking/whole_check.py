@@ -1,0 +1,43 @@
+"""A check as a user asks for it: the main search and, after a pass, the recheck."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Callable, Collection
+from typing import Any
+
+from checker.checking.caveats import flag_unexpected_pass
+from checker.checking.larger_bounds import with_larger_bounds
+from checker.checking.larger_instances import require_valid_claims
+from checker.checking.one_check import run_check
+from checker.explore.options import CheckOptions
+from checker.explore.stopwatch import timed
+from checker.frontend.declarations import Declaration
+from checker.lang.cluster import Cluster
+from checker.lang.model import Model
+from checker.result.result import Result
+
+
+def check_with_recheck(
+    model: Model[Any] | Declaration,
+    options: CheckOptions,
+    larger_bounds: bool | Collection[str] = False,
+    before_recheck: Callable[[Result], None] | None = None,
+) -> Result:
+    """Check a model. `checker.api.check` documents the arguments and the errors."""
+    if isinstance(model, Model):
+        require_valid_claims(model)
+    if options.unbounded_network:
+        from checker.checking.unbounded import check_with_unbounded_network
+
+        return flag_unexpected_pass(check_with_unbounded_network(model, options), model)
+    if not larger_bounds or not isinstance(model, Model) or options.disk or options.ray:
+        return flag_unexpected_pass(run_check(model, options), model)
+    if isinstance(model, Cluster) and options.engine != "python" and sys.platform != "emscripten":
+        from checker.tables.engine import build_engine_ahead
+
+        build_engine_ahead()
+    result = run_check(model, options)
+    with timed("recheck"):
+        result = with_larger_bounds(model, result, options, larger_bounds, before_recheck)
+    return flag_unexpected_pass(result, model)

@@ -1,0 +1,37 @@
+"""Attributes the time of a command to its phases. Only reports read these times."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import Literal
+
+Phase = Literal["compiling", "recheck"]
+
+_seconds: ContextVar[dict[Phase, float] | None] = ContextVar("seconds", default=None)
+
+
+@contextmanager
+def stopwatch() -> Iterator[dict[Phase, float]]:
+    """Yield the seconds that the block spends in each phase."""
+    seconds: dict[Phase, float] = {"compiling": 0.0, "recheck": 0.0}
+    token = _seconds.set(seconds)
+    try:
+        yield seconds
+    finally:
+        _seconds.reset(token)
+
+
+@contextmanager
+def timed(phase: Phase) -> Iterator[None]:
+    """Charge the block to a phase, including any phases inside it."""
+    seconds, began = _seconds.get(), time.monotonic()
+    token = _seconds.set(None)
+    try:
+        yield
+    finally:
+        _seconds.reset(token)
+        if seconds is not None:
+            seconds[phase] += time.monotonic() - began

@@ -1,0 +1,38 @@
+"""Runs `quorate` as a user does after an edit: the whole command, with an empty cache."""
+
+from __future__ import annotations
+
+import sys
+import tempfile
+from pathlib import Path
+
+from attrs import frozen
+
+from tests.benchmarks.measure import Process, WrongResult, measured
+from tests.benchmarks.page import ROOT
+
+
+@frozen
+class Command:
+    """The arguments of `quorate`, and the expected exit code. None accepts every verdict."""
+
+    arguments: str
+    exit_code: int | None = None
+
+    def run(self, root: Path = ROOT, limit_s: float | None = None) -> Process:
+        """Run the Quorate in `root` among the specs of the tests. Raises WrongResult for another exit code.
+
+        A command that is killed after `limit_s` seconds has a negative exit code.
+        """
+        command = [sys.executable, "-P", root / "checker" / "installation" / "launcher.py", "checker"]
+        with tempfile.TemporaryDirectory() as cache:
+            done = measured(
+                [*command, *self.arguments.split()],
+                cwd=ROOT / "tests" / "changes",
+                env={"QUORATE_CACHE": cache},
+                limit_s=limit_s,
+            )
+        expected = (0, 1, 3) if self.exit_code is None else (self.exit_code,)
+        if done.exit_code not in expected and not (limit_s and done.wall_s >= limit_s):
+            raise WrongResult(f"quorate {self.arguments}: exit {done.exit_code}\n{done.output}{done.errors}")
+        return done

@@ -1,0 +1,111 @@
+"""`diff` announces a violation before anything else, and every later search has a name and a budget."""
+
+from __future__ import annotations
+
+import pytest
+
+from checker.changes import diff as comparison
+from checker.changes import searching
+from checker.changes.diff import ComparisonRequest, compare_versions
+from checker.changes.versions import two_versions
+from checker.explore.budget import Progress
+from checker.report.difference import render
+from checker.report.difference_data import difference_data
+from tests.changes.comparing import IMPORTS, outcomes
+
+pytestmark = pytest.mark.slow
+
+SPEC = """
+@frozen
+class State:
+    x: Annotated[int, Between(0, 399)] = 0
+
+@frozen
+class Good(Model[State]):
+    @action
+    def move(self, s: State) -> State:
+        return State((s.x + 1) % 399)
+
+    @always
+    def small(self, s: State) -> bool:
+        return s.x < 399
+
+@frozen
+class Bad(Good):
+    def move(self, s: State) -> State:
+        return State(399 if s.x >= 20 else s.x + 1)
+
+@frozen
+class Stuck(Good):
+    def move(self, s: State) -> State | None:
+        return None if s.x == 300 else State(s.x + 1)
+
+@frozen
+class BadAndStuck(Stuck):
+    @always
+    def never_five(self, s: State) -> bool:
+        return s.x != 5
+
+@frozen
+class BadOnly(Good):
+    never_five = BadAndStuck.never_five
+"""
+
+
+@pytest.fixture
+def compare(tmp_path):
+    file = tmp_path / "spec.py"
+    file.write_text(IMPORTS + SPEC)
+    return lambda old, new, **request: compare_versions(
+        *two_versions(f"{file}:{old}", f"{file}:{new}"), ComparisonRequest(**request)
+    )
+
+
+def test_the_violation_comes_first_and_later_searches_have_a_phase_and_a_budget(compare, monkeypatch) -> None:
+    events, check = [], searching.check_with_recheck
+
+    def record(model, options, *arguments):
+        options.progress(Progress(0, 0, 0, 0, 0, 0))
+        return check(model, options, *arguments)
+
+    monkeypatch.setattr(searching, "check_with_recheck", record)
+    compare(
+        "Good",
+        "Bad",
+        progress=lambda progress: events.append(progress.about),
+        on_violation=lambda result: events.append(result.violated[0].name),
+    )
+    assert [*dict.fromkeys(events)][:4] == [
+        "new version",
+        "small",
+        "old version (budget 200,000)",
+        "further violations (budget 50,000)",
+    ]
+
+
+@pytest.mark.parametrize(("states", "outcome"), [(10, "violated"), (100, "lost")])
+def test_a_violation_decides_although_the_old_version_is_not_exhausted(compare, states, outcome) -> None:
+    diff = compare("Good", "Bad", max_states=states)
+    assert (diff.exit_code, outcomes(diff)["small"]) == (1, outcome)
+    assert f"the old version was not searched to its end: the budget of {states} states" in render(diff)
+    assert "old_stopped" in difference_data(diff)
+
+
+def test_an_exhausted_old_version_gets_no_note(compare) -> None:
+    assert "not searched to its end" not in render(compare("Good", "Bad"))
+
+
+def test_a_budget_never_hides_a_regression_behind_a_shared_violation(compare, monkeypatch) -> None:
+    assert compare("BadOnly", "BadAndStuck", max_states=50).exit_code == 3
+    monkeypatch.setattr(comparison, "PYTHON_STATES", 50)
+    monkeypatch.setenv("CC", "false")
+    monkeypatch.setattr("checker.changes.searching.TRIAL_STATES", 1)
+    assert outcomes(compare("BadOnly", "BadAndStuck"))["deadlock_freedom"] in ("lost", "violated")
+
+
+def test_an_old_version_that_cannot_be_compiled_gets_a_smaller_budget(compare, monkeypatch) -> None:
+    monkeypatch.setattr(comparison, "PYTHON_STATES", 50)
+    monkeypatch.setenv("CC", "false")
+    monkeypatch.setattr("checker.changes.searching.TRIAL_STATES", 1)
+    diff = compare("Good", "Bad")
+    assert (diff.exit_code, diff.old_stopped) == (1, "the budget of 50 states ran out")

@@ -1,0 +1,91 @@
+"""A terminal shows a result as soon as it is known, and Ctrl-C keeps it."""
+
+from __future__ import annotations
+
+import os
+import pty
+import re
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+pytestmark = pytest.mark.slow
+
+SPEC = """
+import time
+from typing import Annotated
+from quorate import Between, Model, action, always, frozen
+
+@frozen
+class State:
+    x: Annotated[int, Between(0, "most")] = 0
+
+@frozen
+class Endless(Model[State]):
+    most: int = 2
+
+    @action
+    def move(self, s: State) -> State:
+        for _ in range(10**9 if s.x == 3 else 0):
+            time.sleep(0.01)
+        return State(s.x + 1 if s.x < self.most else 0)
+
+    @always
+    def moves_by_one(self, s: State, t: State) -> bool:
+        return t.x <= s.x + 1
+
+@frozen
+class Jumps(Endless):
+    def move(self, s: State) -> State:
+        return State(2)
+"""
+
+
+def interrupt_after(text: str, folder: Path, *arguments: str) -> tuple[int, str, str]:
+    """Press Ctrl-C once the terminal shows `text`. Return the exit code, that screen and the report."""
+    (folder / "spec.py").write_text(SPEC)
+    reader, terminal = pty.openpty()
+    with subprocess.Popen(
+        [sys.executable, "-m", "checker", *arguments],
+        cwd=folder,
+        stdout=subprocess.PIPE,
+        stderr=terminal,
+        text=True,
+        env={**os.environ, "TERM": "xterm", "LINES": "50"},
+    ) as command:
+        os.close(terminal)
+        screen = b""
+        while text.encode() not in screen:
+            screen += os.read(reader, 65536)  # raises if the command has ended
+        command.send_signal(signal.SIGINT)
+        report, _ = command.communicate(timeout=120)
+    os.close(reader)
+    return command.returncode, screen.decode(errors="replace"), report
+
+
+def test_ctrl_c_in_the_recheck_keeps_the_pass(tmp_path: Path) -> None:
+    code, screen, report = interrupt_after("3 distinct states", tmp_path, "check", "spec.py:Endless")
+    assert "Ctrl-C skips the recheck" in screen
+    assert (code, "PASS" in report, "the recheck was cut short: interrupted" in report) == (0, True, True)
+
+
+def test_diff_shows_the_counterexample_before_it_has_finished(tmp_path: Path) -> None:
+    arguments = "diff", "spec.py:Endless", "spec.py:Jumps", "-c", "most=4"
+    code, screen, report = interrupt_after("violated: moves_by_one", tmp_path, *arguments)
+    assert "the new version violates moves_by_one" in screen
+    assert (code, "moves_by_one fails in the new version" in report) == (1, True)
+
+
+def test_a_log_gets_one_line_for_a_violation(quorate) -> None:
+    result = quorate("diff", "transaction-commit-aborts-late", "-c", "rms=2")
+    assert re.fullmatch(r"transaction-commit-aborts-late: the new version violates .*\n", result.stderr)
+
+
+def test_the_report_splits_the_time(quorate) -> None:
+    report = quorate("check", "two-phase-commit", "--no-cache", "--engine", "native").stdout
+    total = float(re.search(r"([\d.]+) s \(check", report)[1])
+    parts = re.search(r"time: loading (.*) s, compiling (.*) s, search (.*) s, recheck (.*) s", report)
+    assert sum(map(float, parts.groups())) == pytest.approx(total, abs=0.21)
