@@ -10,7 +10,8 @@ from typing import Any, assert_never, cast
 
 import attrs
 
-from checker.compiler import build, strings
+from checker.compiler import build, containers, strings
+from checker.compiler.byte_strings import is_bytes
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context, Handler
 from checker.compiler.displays import as_mutable, item_hint
@@ -236,8 +237,10 @@ def _length(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | N
         return Aggregate("count", iteration.qualifiers, None, type=INT, at=ctx.at(node))
     value = as_tuple(ctx, ctx.downcast(ctx.expr(node.args[0], scope), scope))
     require_flavour(value.type, ctx.at(node), *REITERABLE)
-    if is_string(value.type):
+    if is_string(value.type) or is_bytes(value.type):
         return strings.tabulate(ctx, [value], len, node)
+    if containers.defines(value.type, "__len__"):
+        return containers.build_length(ctx, value, node)
     if isinstance(value.type, TupleType):
         return ctx.share(value, "value", lambda _: build.number(len(value.type.items), ctx.at(node)))  # type: ignore[union-attr]
     iteration = domain_of(ctx, value, scope, node.args[0])

@@ -10,6 +10,7 @@ from typing import Any, get_origin
 
 from checker.compiler import strings
 from checker.compiler.builtins import BUILTINS
+from checker.compiler.byte_strings import is_bytes
 from checker.compiler.context import Context
 from checker.compiler.errors import Hoist, aliasing_error, subset_error, unknown_name
 from checker.compiler.functions import call_closure, call_function, call_method, call_record
@@ -47,7 +48,7 @@ def compile_call(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteTyp
 
 
 def _expand_arguments(ctx: Context, node: ast.Call, scope: Scope) -> ast.Call:
-    """Spell out `*items` for a tuple of fixed length, and `**keywords` for the function's own keywords."""
+    """Spell out `*items` for a tuple of fixed length, and `**keywords` for the function's own or a global dict."""
     arguments: list[ast.expr] = []
     for argument in node.args:
         items = (
@@ -71,6 +72,8 @@ def _expand_arguments(ctx: Context, node: ast.Call, scope: Scope) -> ast.Call:
             keywords += [
                 ast.keyword(name, ctx.name(hidden, keyword)) for name, hidden in bound.variables.items()
             ]
+        elif keyword.arg is None and (spelled := _global_keywords(ctx, keyword.value, scope)) is not None:
+            keywords += spelled
         else:
             keywords.append(keyword)
     if (arguments, keywords) == (node.args, node.keywords):
@@ -79,6 +82,20 @@ def _expand_arguments(ctx: Context, node: ast.Call, scope: Scope) -> ast.Call:
         raise subset_error("subset/arguments", "this call passes a keyword twice", "Python raises a TypeError.",
                            "Remove one of them.", ctx.at(node))  # fmt: skip
     return ast.copy_location(ast.Call(node.func, arguments, keywords), node)
+
+
+def _global_keywords(ctx: Context, node: ast.expr, scope: Scope) -> list[ast.keyword] | None:
+    """Return the keywords for `**node` if it names a global dict whose keys are strings, and otherwise None."""
+    table = ctx.source.static(node, {*scope.names, *ctx.local_names})
+    if type(table) is not dict or any(type(key) is not str for key in table):
+        return None
+    keywords = []
+    for name, value in table.items():
+        item: ast.expr = ast.Subscript(node, ast.copy_location(ast.Constant(name), node), ast.Load())
+        if value is None or type(value) in (bool, int, str, bytes):
+            item = ast.Constant(value)  # a lookup would have the type of all values together
+        keywords.append(ast.keyword(name, ast.copy_location(item, node)))
+    return keywords
 
 
 def _dispatch(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
@@ -252,7 +269,7 @@ def _call_value_method(
         if is_named_tuple(option.type) and name == "_replace":
             check_arguments(ctx, node, 0, 0, *dict(getattr(option.type, "fields", ())))
             return evolve_record(ctx, option, function.value, node, scope)
-        if is_string(option.type):
+        if is_string(option.type) or is_bytes(option.type):
             check_arguments(ctx, node, 0, 9)
             return strings.compile_string_method(ctx, option, node, function, scope)
         return compile_method(ctx, option, node, function, scope, expected)
@@ -263,6 +280,7 @@ def _call_value_method(
         if find_method(type_, name)
         or _record_method(type_, name)
         or (is_string(type_) and hasattr(str, name))
+        or (is_bytes(type_) and hasattr(bytes, name))
         or (is_named_tuple(type_) and name == "_replace")
     )
     if not receivers or not hasattr(owner.type, "options"):

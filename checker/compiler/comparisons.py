@@ -8,7 +8,7 @@ from functools import partial
 from itertools import product
 from typing import Any
 
-from checker.compiler import build, dicts, strings
+from checker.compiler import build, containers, dicts, strings
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
 from checker.compiler.errors import order_error, subset_error, type_mismatch
@@ -339,6 +339,8 @@ def _compile_membership(ctx: Context, left: ast.expr, right: ast.expr, scope: Sc
     collection = ctx.downcast(ctx.expr(right, scope), scope)
     if flavour(collection.type) == DICT:
         return dicts.contains(ctx, collection, value, node)
+    if containers.defines(collection.type, "__contains__"):
+        return containers.build_contains(ctx, collection, value, node)
     if is_string(collection.type):
         return strings.tabulate(ctx, [collection, value], operator.contains, node)
     return build_membership(ctx, value, as_tuple(ctx, collection), scope, node)

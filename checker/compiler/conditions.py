@@ -14,6 +14,7 @@ from typing import Any, Union, get_args, get_origin
 from attrs import field, frozen
 
 from checker.compiler import build
+from checker.compiler.byte_strings import is_bytes
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
 from checker.compiler.flavours import (
@@ -269,6 +270,8 @@ _FLAVOUR_CLASSES: dict[tuple[type[Any], str], type[Any]] = {
 
 def is_instance_type(type_: FiniteType, cls: type[Any]) -> bool:
     """True if the values of a non-union type are instances of a Python class."""
+    if is_bytes(type_):
+        return issubclass(bytes, cls)
     if isinstance(type_, RecordType | EnumType | SortType):
         return issubclass(str if is_text(type_) else python_class(type_.cls), cls)
     if flavour(type_) != PLAIN:

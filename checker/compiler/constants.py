@@ -8,6 +8,7 @@ from typing import Any
 import attrs
 
 from checker.compiler import build
+from checker.compiler.byte_strings import freeze_bytes
 from checker.compiler.flavours import DICT, MUTABLE, PLAIN, join_flavoured
 from checker.compiler.ir.nodes import Expr, Fill, Literal, MakeRecord, MakeSet, Put, Stuck
 from checker.compiler.ir.typing import holds_identity, options
@@ -62,10 +63,13 @@ def build_constant(
     if cls is str:
         text = text_class([value])
         return Literal(text(value), type=EnumType(text), at=at)
+    if cls is bytes:
+        frozen, bytes_type = freeze_bytes(value)
+        return Literal(frozen, type=bytes_type, at=at)
     if isinstance(value, Each) and tables and not dict.keys(value):
         return Fill(convert(value.value, tables[0].value), type=tables[0], at=at)
     if not any(
-        type(part) in (str, list, set, dict) or is_plain_class(type(part)) for part in parts_of(value)
+        type(part) in (str, bytes, list, set, dict) or is_plain_class(type(part)) for part in parts_of(value)
     ):
         return Literal(value, type=unit.types.of_value(value, at, identities=identities), at=at)
     if cls is tuple:

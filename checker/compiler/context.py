@@ -17,6 +17,7 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from checker.compiler import build
+from checker.compiler.byte_strings import is_bytes
 from checker.compiler.constants import build_constant
 from checker.compiler.control_flow import assigned_names
 from checker.compiler.errors import (
@@ -323,8 +324,11 @@ class Context:
         if value.type == NOTHING:
             return build.coerce(value, BoolType())
         cls = python_class(value.type.cls) if isinstance(value.type, RecordType) else object
-        if is_hand_written(cls, "__bool__") or is_hand_written(cls, "__len__"):
-            raise subset_error("subset/record", f"`{value.type}` defines its own truth value", "The compiler takes every record for true.",
+        has_length = is_bytes(value.type) or is_hand_written(cls, "__len__")
+        if has_length and not hasattr(cls, "__bool__"):
+            return self.template("len(value) > 0", node, value=value)
+        if has_length or is_hand_written(cls, "__bool__"):
+            raise subset_error("subset/record", f"`{value.type}` defines its own truth value", "The compiler takes every record without a length for true.",
                                "Test a field, or call a method with another name.", self.at(node))  # fmt: skip
         if isinstance(value.type, UnionType):
             return self.each_option(value, scope, lambda option: self.truthiness(option, scope, node))

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.compiler import build, strings
+from checker.compiler import build, containers, strings
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
 from checker.compiler.errors import Hoist, subset_error, unknown_field
@@ -58,8 +58,8 @@ from checker.lang.types import (
 
 
 def compile_constant(ctx: Context, node: ast.Constant, scope: Scope, expected: FiniteType | None) -> Expr:
-    """Compile an integer, bool, string or None constant. Reject all others, such as floats."""
-    if isinstance(node.value, bool | int | str) or node.value is None:
+    """Compile an integer, bool, string, bytes or None constant. Reject all others, such as floats."""
+    if isinstance(node.value, bool | int | str | bytes) or node.value is None:
         return ctx.literal(node.value, node)
     raise subset_error(
         "subset/expression",
@@ -255,6 +255,8 @@ def compile_subscript(ctx: Context, node: ast.Subscript, scope: Scope, expected:
         require_flavour(value.type, ctx.at(node), MUTABLE, RANGE)
         return _slice(ctx, value, node.slice, scope, ctx.at(node))
     owner = ctx.downcast(value, scope).type
+    if containers.defines(owner, "__getitem__"):
+        return containers.build_item(ctx, ctx.downcast(value, scope), ctx.expr(node.slice, scope), node)
     hint = owner.key if isinstance(owner, MapType) else owner.item if isinstance(owner, BagType) else None
     return _as_stored(ctx, node, read_step(ctx, value, ctx.expr(node.slice, scope, hint), scope, node), scope)
 

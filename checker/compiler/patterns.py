@@ -283,7 +283,7 @@ def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> Com
         return CompiledPattern(build.FALSE, type_test.if_true, type_test.if_false)
     inner = scope.assume(type_test.if_true)
     narrowed = inner.narrow(value)
-    if node.patterns and cls in (bool, int, str, tuple, list, set, frozenset, dict):
+    if node.patterns and cls in (bool, int, str, bytes, tuple, list, set, frozenset, dict):
         return _with_subpatterns(ctx, [(node.patterns[0], narrowed)], type_test, inner)
     names = list(getattr(cls, "__match_args__", ()))[: len(node.patterns)] + list(node.kwd_attrs)
     if len(names) != len(node.patterns) + len(node.kwd_attrs):

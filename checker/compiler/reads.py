@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from checker.compiler import build, dicts
+from checker.compiler.byte_strings import is_bytes
 from checker.compiler.context import Context
 from checker.compiler.errors import aliasing_error, subset_error, type_mismatch, unknown_field
 from checker.compiler.flavours import DICT, MUTABLE, RANGE, flavour, require_flavour
@@ -143,7 +144,7 @@ def build_field_access(ctx: Context, value: Expr, name: str, scope: Scope, node:
 def _field(ctx: Context, value: Expr, name: str, node: Any) -> Expr:
     if value.type == NOTHING:
         return value
-    if isinstance(value.type, RecordType):
+    if isinstance(value.type, RecordType) and not is_bytes(value.type):
         type_ = dict(value.type.fields).get(name)
         if type_ is not None:
             return Field(value, name, type=type_, at=ctx.at(node))
@@ -153,5 +154,6 @@ def _field(ctx: Context, value: Expr, name: str, node: Any) -> Expr:
 def _unknown_field_error(
     ctx: Context, type_: FiniteType, types: tuple[FiniteType, ...], name: str, node: Any
 ) -> Exception:
-    candidates = [field for option in types if isinstance(option, RecordType) for field, _ in option.fields]
+    records = [option for option in types if isinstance(option, RecordType) and not is_bytes(option)]
+    candidates = [field for record in records for field, _ in record.fields]
     return unknown_field(name, str(type_), candidates, ctx.at(node))

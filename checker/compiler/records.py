@@ -12,6 +12,7 @@ import attrs
 from attrs import frozen
 
 from checker.compiler import build
+from checker.compiler.byte_strings import is_bytes
 from checker.compiler.constants import parts_of
 from checker.compiler.context import Context
 from checker.compiler.control_flow import used_names
@@ -52,7 +53,7 @@ class CallArguments:
                 "subset/arguments",
                 "arguments are unpacked with `*` or `**`",
                 "Arguments must be matched to parameters at compile time, so their number and names must be known.",
-                "Pass each argument explicitly, or unpack a tuple of fixed length or the function's own **keywords.",
+                "Pass each argument explicitly, or unpack a tuple of fixed length, a global dict or the function's own **keywords.",
                 ctx.at(star or double_star),
             )
         return cls(tuple(node.args), {k.arg: k.value for k in node.keywords if k.arg is not None})
@@ -315,7 +316,7 @@ def evolve_record(ctx: Context, record: Expr, record_node: ast.expr, node: ast.C
 
     def update(option: Expr) -> Expr:
         type_ = option.type
-        if not isinstance(type_, RecordType):
+        if not isinstance(type_, RecordType) or is_bytes(type_):
             return option if type_ == NOTHING else ctx.stuck("this is not a record", node)
         fields, names = dict(type_.fields), {a.alias or a.name: a.name for a in attrs.fields(type_.cls)}
         is_fixed = (
@@ -423,7 +424,7 @@ def _extend_record(
     node: ast.Call,
     scope: Scope,
 ) -> Expr:
-    if not isinstance(record.type, RecordType):
+    if not isinstance(record.type, RecordType) or is_bytes(record.type):
         return (
             record
             if record.type == NOTHING

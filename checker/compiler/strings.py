@@ -13,12 +13,13 @@ from math import prod
 from typing import Any
 
 from checker.compiler import build
+from checker.compiler.byte_strings import is_bytes, thaw_scalar
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error, unknown_method
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
 from checker.compiler.ir.typing import is_string, join_all, options
 from checker.compiler.scope import Scope
-from checker.lang.plain import Text, is_text, text_class
+from checker.lang.plain import is_text, text_class
 from checker.lang.types import BoolType, EnumType, FiniteType, IntType, NoneType
 
 MAX_CASES = 256
@@ -28,11 +29,14 @@ COMMON_INTEGERS = range(16)
 """The values that are tabulated for an integer without narrow bounds. Any other value is stuck."""
 
 METHODS = frozenset(
-    {"capitalize", "count", "endswith", "find", "format", "index", "isalnum", "isalpha", "isdigit", "islower",
+    {"capitalize", "count", "encode", "endswith", "find", "format", "index", "isalnum", "isalpha", "isdigit", "islower",
      "isupper", "join", "lower", "lstrip", "partition", "removeprefix", "removesuffix", "replace", "rpartition",
      "rstrip", "startswith", "strip", "title", "upper", "zfill"}
 )  # fmt: skip
 """The methods of `str` that can be compiled."""
+
+BYTES_METHODS = frozenset({"decode"})
+"""The methods of `bytes` that can be compiled."""
 
 
 def tabulate(ctx: Context, operands: Sequence[Expr], function: Callable[..., Any], node: Any) -> Expr:
@@ -79,7 +83,7 @@ def _candidates(ctx: Context, operand: Expr, node: Any) -> list[Any]:
         if isinstance(option, IntType):
             is_narrow = None not in (option.low, option.high) and option.count() <= 2 * len(COMMON_INTEGERS)
             values += option.members() if is_narrow else COMMON_INTEGERS
-        elif isinstance(option, BoolType | EnumType | NoneType):
+        elif isinstance(option, BoolType | EnumType | NoneType) or is_bytes(option):
             values += option.members()
         else:
             raise subset_error(
@@ -94,7 +98,7 @@ def _candidates(ctx: Context, operand: Expr, node: Any) -> list[Any]:
 
 def _result(ctx: Context, function: Callable[..., Any], values: tuple[Any, ...], node: Any) -> Expr:
     try:
-        result = function(*(value.value if isinstance(value, Text) else value for value in values))
+        result = function(*map(thaw_scalar, values))
     except (LookupError, TypeError, ValueError, AttributeError):
         return ctx.stuck("the operation raises an exception", node)
     return ctx.literal(result, node)
@@ -103,10 +107,11 @@ def _result(ctx: Context, function: Callable[..., Any], values: tuple[Any, ...],
 def compile_string_method(
     ctx: Context, text: Expr, node: ast.Call, function: ast.Attribute, scope: Scope
 ) -> Expr:
-    """Compile a call of a method of `str`."""
+    """Compile a call of a method of `str` or `bytes`."""
     name, arguments = function.attr, node.args
-    if name not in METHODS:
-        raise unknown_method(name, text.type, sorted(METHODS), ctx.at(function))
+    methods = BYTES_METHODS if is_bytes(text.type) else METHODS
+    if name not in methods:
+        raise unknown_method(name, text.type, sorted(methods), ctx.at(function))
     if name == "join":
         match arguments:
             case [ast.Tuple(elts=parts) | ast.List(elts=parts)] if ast.Starred not in map(type, parts):

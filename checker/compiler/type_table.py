@@ -8,13 +8,14 @@ identical.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
 from functools import partial
 from typing import Annotated, Any, Literal, TypeVar, Union, get_args, get_origin
 
 import attrs
 
+from checker.compiler.byte_strings import mentions_bytes
 from checker.compiler.errors import subset_error
 from checker.compiler.flavours import RANGE
 from checker.compiler.ir.nodes import INT
@@ -76,7 +77,7 @@ class TypeTable:
             return None
         if hint is range:
             return SeqType(INT, None, RANGE)
-        if not bounded and _mentions_plain_type(hint):
+        if not bounded and (_mentions_plain_type(hint) or mentions_bytes(hint)):
             return None
         try:
             type_ = self._resolver.resolve(hint, place, bounded=bounded)
@@ -207,6 +208,8 @@ class TypeTable:
         written = python_class(cls)
         names: tuple[str, ...] = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
         names += ("__iter__", "__getitem__", "__len__", "__contains__") * issubclass(written, tuple)
+        if written is cls and issubclass(cls, Sequence | Mapping):
+            names += ("__len__",)  # `match` would take it apart like a tuple or a dict
         special = next((name for name in names if is_hand_written(written, name)), None)
         if special is not None:
             raise subset_error(
@@ -313,7 +316,7 @@ class TypeTable:
 
 
 _SPECIAL_METHODS = ("__attrs_post_init__", "__eq__", "__hash__", "__getattribute__", "__getattr__", "__new__",
-            "__bool__", "__len__", "__init__")  # fmt: skip
+            "__bool__", "__init__")  # fmt: skip
 
 
 _PLAIN_SPECIAL_METHODS = ("__eq__", "__ne__", "__hash__", "__getattribute__", "__getattr__", "__setattr__", "__new__",

@@ -60,7 +60,7 @@ EXPRESSIONS = {
     "a list in a set": ("{(1, [2])}", "mutable", "(1, [2])"),
     "sorted records": ("sorted(s.log)", "operator", "sorted(s.log)"),
     "fraction": ("1.5 < s.n", "expression", "1.5"),
-    "bytes": ('b"x" == s.n', "expression", 'b"x"'),
+    "an item of bytes": ('b"x"[0]', "type", 'b"x"[0]'),
     "lambda alone": ("[lambda x: x]", "expression", "lambda x: x"),
     "generator": ("(e for e in s.log) == s.log", "expression", "(e for e in s.log)"),
     "function as a value": ("double == 1", "expression", "double"),
