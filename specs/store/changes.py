@@ -45,7 +45,7 @@ def diff_states(before: State, after: State) -> list[Change]:
         if old is None and new is None:
             continue
         end = before.ends[key]
-        expired = old is before.entries[key] and end is not None and end * TICK_MS <= after.now_ms
+        expired = new is None and end is not None and end * TICK_MS <= after.now_ms
         revision = min(before.revision + 1 + index, after.revision)
-        changes.append(Change(revision, key, None if new is None else new.value, expired and new is None))
+        changes.append(Change(revision, key, None if new is None else new.value, expired))
     return changes

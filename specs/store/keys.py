@@ -25,7 +25,7 @@ from specs.store.world import (
     Transacted,
     Word,
     answer_to_image,
-    from_image,
+    load,
     measure,
     to_image,
 )
@@ -171,7 +171,7 @@ def committed_writes(reply: Reply | None) -> tuple[op.Write, ...]:
 
 def unexpired(s: State) -> dict[str, Known]:
     """Return the keys that exist when the last request is executed."""
-    return {k.key: k for k in s.known if k.until_ms is None or s.time.now_ms < k.until_ms}
+    return {k.key.value: k for k in s.known if k.until_ms is None or s.time.now_ms < k.until_ms}
 
 
 def known_after(s: State) -> dict[str, Known]:
@@ -202,7 +202,7 @@ class Keys(Model[State]):
     def send(self, s: State, operation: Name, timing: Timing, time: Time | None) -> State | None:
         if s.reply is not None or time is None:
             return None
-        before = from_image(s.store)
+        before = load(s.store)
         after, answer = self.rules().apply(before, time.stamp(OPERATIONS[operation], timing, UNIT_MS))
         events = tuple(
             Event(c.revision, Word(c.key), to_word(c.value), c.expired) for c in self.changes(before, after)
@@ -307,7 +307,7 @@ class StoreTransactions(Keys):
     @always
     def transactions_are_atomic(self, s: State) -> bool:
         """The store has all writes of an acknowledged request, at one revision, and none of a rejected one."""
-        return s.store.entries == {(key, known.entry) for key, known in known_after(s).items()}
+        return s.store.entries == {(known.key, known.entry) for known in known_after(s).values()}
 
     @sometimes
     def two_keys_change_at_once(self, s: State) -> bool:
@@ -346,7 +346,7 @@ class StoreLeases(Keys):
     @always
     def keys_expire_when_due(self, s: State) -> bool:
         """A key exists until the first tick at or after the end of its last write's lease, and no longer."""
-        return {key for key, _ in s.store.entries} == set(known_after(s))
+        return {key.value for key, _ in s.store.entries} == set(known_after(s))
 
     @sometimes
     def two_keys_expire_at_once(self, s: State) -> bool:

@@ -9,8 +9,6 @@ Invariant: this module never reads a real clock. Time is the state's `now_ms`, w
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from checker.lang import evolve, frozen
 from specs.store.tables import Table
 
@@ -42,10 +40,8 @@ class Leases:
         return evolve(self, ends=ends, due=due)
 
 
-def expired_keys(due: Due, before_ms: int, now_ms: int) -> Iterator[str]:
-    """Yield the keys whose leases expired between two times, in expiry order."""
+def expired_keys(due: Due, before_ms: int, now_ms: int) -> list[str]:
+    """Return the keys whose leases expired between two times, in expiry order."""
     first, last = before_ms // TICK_MS + 1, now_ms // TICK_MS
-    ticks = range(first, last + 1) if last - first < len(due) else sorted(due)
-    for tick in ticks:
-        if tick <= last:
-            yield from sorted(due[tick] or ())
+    ticks = range(first, last + 1) if last - first < len(due) else sorted(tick for tick, _ in due.items())
+    return [key for tick in ticks if tick <= last for key in sorted(due[tick] or frozenset())]

@@ -25,7 +25,7 @@ from specs.store.world import (
     Transacted,
     Word,
     answer_to_image,
-    from_image,
+    load,
     measure,
     to_image,
 )
@@ -76,7 +76,7 @@ def to_operation(request: Request) -> op.Operation:
     """Return the store's operation for a request."""
     match request:
         case Acquire(owner, lease_ms):
-            return op.Acquire(LOCK, owner, lease_ms)
+            return op.Acquire(LOCK, owner.value, lease_ms)
         case Release(token):
             return op.Release(LOCK, token)
         case Write(token, also):
@@ -150,7 +150,7 @@ class StoreLocks(Model[State]):
         time = s.time.after(timing, 1, self.max_ms)
         if s.reply is not None or time is None:
             return None
-        store, answer = self.rules().apply(from_image(s.store), time.stamp(to_operation(request), timing, 1))
+        store, answer = self.rules().apply(load(s.store), time.stamp(to_operation(request), timing, 1))
         leases = frozenset(lease for lease in s.leases if time.now_ms < lease.until_ms)
         reply = Reply(request, answer_to_image(answer))
         return evolve(s, store=to_image(store), time=time, reply=reply, leases=leases)

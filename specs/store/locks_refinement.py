@@ -1,4 +1,4 @@
-"""Refinement of `specs.locks.abstract_lease` by the store's state machine, which the prover cannot compile."""
+"""Refinement of `specs.locks.abstract_lease` by the store's state machine."""
 
 from checker.lang import frozen, refines
 from specs.locks.abstract_lease import AbstractLease, Lease, Leases

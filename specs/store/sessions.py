@@ -14,7 +14,7 @@ from checker.lang import Model, action, always, evolve, final, frozen, initial, 
 from specs.store import machine, pictures
 from specs.store import operations as op
 from specs.store.machine import Machine, Outcome
-from specs.store.world import Answer, Image, Transacted, answer_to_image, from_image, measure, to_image
+from specs.store.world import Answer, Image, Transacted, answer_to_image, load, measure, to_image
 
 
 class Name(Enum):
@@ -72,7 +72,7 @@ class StoreSessions(Model[State]):
     def client_opens(self, s: State) -> State | None:
         if s.reply is not None or len(s.opened) == self.sessions:
             return None
-        store, answer = self.rules().apply(from_image(s.store), op.Request(op.Open(), 0))
+        store, answer = self.rules().apply(load(s.store), op.Request(op.Open(), 0))
         assert isinstance(answer, op.Opened), "there is always room for a session"
         return evolve(s, store=to_image(store), opened=(*s.opened, answer.session))
 
@@ -93,7 +93,7 @@ class StoreSessions(Model[State]):
         if s.reply is not None:
             return None
         request = op.Request(OPERATIONS[operation], 0, session, serial, digest=operation.value.encode())
-        store, answer = self.rules().apply(from_image(s.store), request)
+        store, answer = self.rules().apply(load(s.store), request)
         reply = Reply(session, serial, operation, answer_to_image(answer))
         return evolve(s, store=to_image(store), reply=reply)
 

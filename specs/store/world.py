@@ -1,15 +1,17 @@
 """What the models of the store share: its state as a checker's value, the leaders' clocks, and size accounting.
 
 A model's state cannot hold `bytes` or a `Table`, so it holds an `Image` of the store's state. Each step rebuilds
-the state from the image, calls `Machine.apply`, and takes a new image.
+the state from the image, calls `Machine.apply`, and takes a new image. The rebuilt state has a `SmallTable` for
+each `Table`, which is the only difference from a running store.
 """
 
 from enum import Enum, StrEnum
-from typing import Annotated
+from typing import Annotated, Any
 
-from checker.lang import Between, frozen
+from checker.lang import Between, evolve, frozen
 from specs.store import machine
 from specs.store import operations as op
+from specs.store.small_tables import SmallTable
 from specs.store.tables import Table
 
 Number = Annotated[int, Between(0, 100_000)]
@@ -137,8 +139,8 @@ def to_image(state: machine.State) -> Image:
     )
 
 
-def from_image(image: Image) -> machine.State:
-    """The inverse of `to_image`."""
+def load(image: Image) -> machine.State:
+    """Return the state to which a model applies a request: like `from_image`, with small tables."""
     return machine.State(
         image.revision,
         image.now_ms,
@@ -146,15 +148,46 @@ def from_image(image: Image) -> machine.State:
         image.read_ms,
         image.size,
         image.forgot_ms,
-        Table((key, entry_from_image(entry)) for key, entry in image.entries),
-        Table(image.counters),
-        Table((name, machine.Lock(lock.owner, lock.token, lock.until_ms)) for name, lock in image.locks),
-        Table(
-            (n, machine.Session(each.serial, answer_from_image(each.answer), each.used, each.digest.encode()))
-            for n, each in image.sessions
+        as_table(frozenset((key.value, entry_from_image(entry)) for key, entry in image.entries)),
+        as_table(frozenset((name.value, value) for name, value in image.counters)),
+        as_table(
+            frozenset(
+                (name.value, machine.Lock(lock.owner.value, lock.token, lock.until_ms))
+                for name, lock in image.locks
+            )
         ),
-        Table(image.ends),
-        Table(image.due),
+        as_table(
+            frozenset(
+                (
+                    n,
+                    machine.Session(
+                        each.serial, answer_from_image(each.answer), each.used, each.digest.encode()
+                    ),
+                )
+                for n, each in image.sessions
+            )
+        ),
+        as_table(frozenset((key.value, end) for key, end in image.ends)),
+        as_table(frozenset((tick, frozenset(key.value for key in keys)) for tick, keys in image.due)),
+    )
+
+
+def as_table(pairs: frozenset[tuple[Any, Any]]) -> Any:
+    """Return a substitute for the `Table` with these pairs."""
+    return SmallTable(pairs)
+
+
+def from_image(image: Image) -> machine.State:
+    """The inverse of `to_image`: the state as a running store holds it."""
+    state = load(image)
+    return evolve(
+        state,
+        entries=Table(state.entries.items()),
+        counters=Table(state.counters.items()),
+        locks=Table(state.locks.items()),
+        sessions=Table(state.sessions.items()),
+        ends=Table(state.ends.items()),
+        due=Table(state.due.items()),
     )
 
 
@@ -188,7 +221,7 @@ def answer_from_image(answer: Answer) -> op.Answer:
     if isinstance(answer, Entry):
         return entry_from_image(answer)
     if isinstance(answer, Held):
-        return op.Held(answer.owner, answer.left_ms)
+        return op.Held(answer.owner.value, answer.left_ms)
     if not isinstance(answer, Transacted):
         return answer
     found = tuple(None if entry is None else entry_from_image(entry) for entry in answer.found)

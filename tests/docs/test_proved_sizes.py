@@ -122,6 +122,8 @@ def not_proved(spec: str) -> str:
     entry = OBSTACLES[spec]
     if "like" in entry:
         return f"`{spec}` has no proof of its own: it extends `{entry['like']}` and adds no lemmas."
+    if "too_large" in entry:
+        return f"`{spec}` has no proof: its steps are too large for the prover, because {entry['too_large']}."
     lemmas = len(declare(find(spec)()).lemmas)
     inherited = promises("raft") if lemmas and issubclass(find(spec), find("raft")) else []
     names = in_code([name for name in promises(spec) if name not in inherited])

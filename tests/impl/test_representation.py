@@ -16,7 +16,10 @@ import attrs
 import pytest
 
 import impl
+from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import declare
 from checker.lang import Map, NodeProtocol, Receive, Request, Send, Timeout, evolve, frozen
+from checker.lang.guesses import restart_if_outgrown
 from checker.library.discovery import library
 from impl.cluster.settings import Timing
 from impl.node import Input
@@ -34,7 +37,9 @@ from specs.consensus.raft_snapshots import Compaction, InstallSnapshot
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.causal_replicas import CausalReplicas, Ranking
 from specs.consistency.histories import Replica
-from specs.store import machine
+from specs.store import keys, locks, machine, sessions, world
+from specs.store.small_tables import SmallTable
+from specs.store.tables import Table
 from tests.impl.parts import PROTOCOL
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -356,6 +361,50 @@ def test_messages_are_cut_as_in_the_model_if_the_sizes_are_in_proportion() -> No
     running, model = evolve(PROTOCOL, max_message_size=3 * CONFIGURATION_BYTES), DeployedServer()
     for log in ((a, b, c) for a in entries for b in entries for c in entries):
         assert running.in_one_message(log) == model.in_one_message(log)
+
+
+# -- the tables of the store's state machine --------------------------------------------------------
+
+
+def test_a_table_reads_like_the_small_table_of_the_models() -> None:
+    rng = Random(0)
+    table, small = Table[int, int]([(0, 5)]), SmallTable[int, int](frozenset({(0, 5)}))
+    versions = [(table, small)]
+    for _ in range(100):
+        key, value = rng.randrange(3), rng.choice([None, None, 0, 1])
+        table, small = table.set(key, value), small.set(key, value)
+        assert (len(table), bool(table), {*table.items()}) == (len(small), bool(small), small.items())
+        assert sorted(table) == sorted(small)
+        for key in range(4):
+            assert (table[key], table.get(key), key in table) == (small[key], small.get(key), key in small)
+            assert table.get(key, "other") == small.get(key, "other")
+        versions.append((table, small))
+        older, small_older = rng.choice(versions)
+        assert table.set_after(older) == small.set_after(small_older)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "model", [keys.StoreTransactions, keys.StoreLeases, locks.StoreLocks, sessions.StoreSessions]
+)
+def test_a_model_of_the_store_takes_the_same_steps_on_real_tables(
+    model: type[Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    @restart_if_outgrown
+    def list_steps() -> dict[Any, list[Any]]:
+        system, steps = ReferenceSystem(declare(model())), {}
+        pending = [*system.initial()]
+        while pending:
+            state = pending.pop()
+            if state not in steps:
+                steps[state] = [*system.successors(state)]
+                pending += [after for *_, after in steps[state]]
+        return steps
+
+    expected = list_steps()
+    monkeypatch.setattr(sys.modules[model.__module__], "load", world.from_image)
+    assert len(expected) >= 600
+    assert list_steps() == expected
 
 
 # -- the hooks of the causal store ------------------------------------------------------------------

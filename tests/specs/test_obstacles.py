@@ -15,7 +15,9 @@ from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.library.discovery import find
 from checker.proofs.session import Session
+from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.theory import Theory
+from checker.result.proof import WELL_DEFINED
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
@@ -23,7 +25,7 @@ OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
 
 @pytest.mark.full
 @pytest.mark.parametrize(
-    "entry", [one for one in OBSTACLES if "like" not in one], ids=lambda one: one["spec"]
+    "entry", [one for one in OBSTACLES if "conjuncts" in one], ids=lambda one: one["spec"]
 )
 def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any]) -> None:
     """Although all promises and lemmas are assumed before the step."""
@@ -35,6 +37,22 @@ def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any
                 [*map(theory.hypothesis, theory.invariants), *claim.context, claim.violation]
             )
             assert (name, answer.status, claim.inexact) == (name, "sat", "")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "entry", [one for one in OBSTACLES if "too_large" in one], ids=lambda one: one["spec"]
+)
+def test_a_step_is_too_large_for_the_reason_in_the_manifest(entry: dict[str, Any]) -> None:
+    program = compile_model(declare(find(entry["spec"])(**entry["constants"])))
+
+    def encode_steps() -> None:
+        theory = Theory(program)
+        for action in program.actions:
+            theory.preserved(WELL_DEFINED, action.name)
+
+    with pytest.raises(TooLarge, match=entry["too_large"]):
+        encode_steps()
 
 
 @pytest.mark.slow

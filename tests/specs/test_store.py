@@ -10,6 +10,9 @@ import immutables
 import pytest
 
 from checker.api import check
+from checker.compiler.compile_model import compile_model
+from checker.frontend.declarations import declare
+from checker.library.discovery import find
 from impl.services.store import protocol
 from specs.store import machine, tables, world
 from specs.store import operations as op
@@ -43,6 +46,13 @@ def test_an_image_loses_nothing(content: type, monkeypatch: pytest.MonkeyPatch) 
         assert world.from_image(snapshot) == before
         assert hash(world.from_image(world.to_image(state))) == hash(state)
     assert ([*state.entries], world.measure(world.to_image(state))) == (["a"], state.size)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("spec", ["store-transactions", "store-leases", "store-locks", "store-sessions"])
+def test_the_rules_of_the_running_store_are_compiled(spec: str) -> None:
+    program = compile_model(declare(find(spec)()))
+    assert {"Machine.apply", "Machine.with_entry"} <= {function.title for function in program.functions}
 
 
 @pytest.mark.slow

@@ -16,9 +16,9 @@ from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.interpreter.test_twins import BROKEN, declared
 from tests.proofs.symbolic.twins import Twins, same_in_all
-from tests.tiers import PYTHON_ONLY, tiered
+from tests.tiers import PYTHON_ONLY, TOO_LARGE, tiered
 
-SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY]
+SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY | TOO_LARGE]
 
 OTHERS: list[tuple[str, dict[str, Any]]] = [
     ("two-phase-commit", {"rms": 2}),
