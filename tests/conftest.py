@@ -108,6 +108,7 @@ def pytest_make_parametrize_id(val: object, argname: str) -> str | None:
 def _no_progress(monkeypatch: pytest.MonkeyPatch) -> None:
     """On a busy machine a command would print progress lines, and many tests compare standard error."""
     monkeypatch.setattr(watch, "FIRST_LINE_S", float("inf"))
+    monkeypatch.setattr("checker.cli.watch.EARLY_RESULT_S", 3600)
 
 
 @pytest.fixture

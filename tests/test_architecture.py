@@ -38,7 +38,7 @@ ALLOWED = {
     "checker.history": {"checker.explore.budget", "checker.files", "checker.lang", "attrs", "networkx", "psutil"},
     "checker.library": {"specs", "checker.result.codec", "checker.lang", "attrs"},
     "checker.lint": {"checker.lang", "attrs"},
-    "checker.checking": {"checker.compiler", "checker.coroutines", "checker.explore", "checker.library.discovery", "checker.library.manifest", "checker.lint", "checker.native",
+    "checker.checking": {"checker.tables.engine", "checker.compiler", "checker.coroutines", "checker.explore", "checker.library.discovery", "checker.library.manifest", "checker.lint", "checker.native",
                          "checker.network", "checker.result", "checker.temporal", "checker.lang", "attrs"},
     "checker.proofs": {"checker.checking", "checker.compiler", "checker.explore", "checker.native", "checker.result",
                        "checker.installation", "checker.network.conditions", "checker.temporal", "checker.lang", "attrs", "psutil", "z3", "cvc5"},

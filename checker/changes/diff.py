@@ -412,7 +412,7 @@ class _Comparison:
         same_fairness = all(matcher.same_fairness() for matcher in matchers)
         known = properties_of(self.declared[0])
         matches = {}
-        for name in (*known, DEADLOCK):
+        for name in self._list_compared(0):
             prop = known.get(name)
             doubts = (
                 not same_boundary,
@@ -423,6 +423,13 @@ class _Comparison:
             matches[name] = max(self.matcher.match(name), Match.UNKNOWN if any(doubts) else Match.SAME)
         return matches
 
+    def _list_compared(self, version: int) -> list[str]:
+        """Return the properties of a version, without the lemmas that the request leaves out."""
+        requested = {*self.request.lemmas, *(self.request.properties or ())}
+        unused = {lemma.name for lemma in self.declared[version].lemmas} - requested
+        names = names_of(self.declared[1]) if version else (*properties_of(self.declared[0]), DEADLOCK)
+        return [name for name in names if name not in unused]
+
     @property
     def _has_new_claims(self) -> bool:
         return bool(list_dropped_claims(self.new_model, self.old_model))
@@ -432,7 +439,7 @@ class _Comparison:
         return (
             same_program
             and not self._has_new_claims
-            and all(self.matches.get(name) is Match.SAME for name in names_of(self.declared[1]))
+            and all(self.matches.get(name) is Match.SAME for name in self._list_compared(1))
         )
 
     def _properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:

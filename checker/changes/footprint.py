@@ -26,7 +26,7 @@ from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes
 from checker.frontend.declarations import Declaration
 from checker.frontend.definitions import body_nodes, definition
-from checker.frontend.marks import marked_methods
+from checker.frontend.marks import roles_in
 from checker.frontend.methods import Method, calls_in, find_method, mangled, name_of_model
 from checker.frontend.owners import is_trusted_module
 from checker.frontend.references import MISSING, free_paths, has_hidden_inputs, is_mangled, lookup, member
@@ -89,7 +89,7 @@ class _Collector(Walker):
         reached = ReachedCode(declaration).classes if declaration.tabulation else ()
         self.helpers = [cls for cls in reached if cls not in self.state_classes]
         """The classes of a tabulated model whose objects may be in a field without a type."""
-        self.actions = {name for name, (_, role) in marked_methods(self.cls).items() if role.kind == "action"}
+        self.actions = {name for name, role in roles_in(self.cls).items() if role.kind == "action"}
         self.result = Footprint()
         self.strings: set[str] = set()
 

@@ -13,7 +13,7 @@ from checker.changes.counterparts import classes_in
 from checker.changes.tabulated import tables_of
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.marks import marked_methods
+from checker.frontend.marks import roles_in
 from checker.lang import source
 from checker.lang.model import Role, constants_of
 from checker.lang.plain import python_class
@@ -32,7 +32,7 @@ def as_written(declaration: Declaration) -> Declaration:
     lowering = lowering_of(declaration.model)
     if lowering is None:
         return declaration
-    own = marked_methods(lowering.original)
+    own = roles_in(lowering.original)
     groups: dict[str, Any] = {
         group: tuple(item for item in getattr(declaration, group) if item.name in own)
         for group in ("actions", "fairness", "final")
@@ -69,11 +69,12 @@ def _is_generated(cls: type[Any]) -> bool:
 
 def role_in(declaration: Declaration, name: str) -> str | None:
     """Return the kind of the decorator on one of the user's methods; None for a generated method."""
-    marked = marked_methods(written_class(declaration))
-    return marked[name][1].kind if name in marked else None
+    role = roles_in(written_class(declaration)).get(name)
+    return None if role is None else role.kind
 
 
 def process_roles(declaration: Declaration) -> dict[str, Role]:
     """Return the options of each process, by name."""
-    marked = marked_methods(written_class(declaration))
-    return {name: role for name, (_, role) in marked.items() if role.kind == "process"}
+    return {
+        name: role for name, role in roles_in(written_class(declaration)).items() if role.kind == "process"
+    }

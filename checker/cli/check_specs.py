@@ -179,7 +179,7 @@ def _load_and_check(
             ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
             unbounded_network=options["unbounded_network"],
             any_crashes=options["any_crashes"],
-            before_recheck=None if watch.pin is None else partial(_show_main_result, watch.pin),
+            before_recheck=partial(_show_main_result, watch.pin) if watch.is_terminal else None,
         )
         if result.violated and not watch.pressed and result.engine != "tables":
             result = _search_past_violation(model, result, options, watch, time.monotonic() - began)

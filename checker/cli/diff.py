@@ -129,17 +129,11 @@ def run(
     return report.exit_code
 
 
-def _show_violation(pin: Callable[[str], None] | None, result: Result) -> None:
-    """Show the new version's counterexample on a terminal. A log gets one line, since the report repeats the rest."""
-    from checker.display.escaping import escape
+def _show_violation(pin: Callable[[str], None], result: Result) -> None:
     from checker.report.text import render_brief
 
-    names = ", ".join(prop.name for prop in result.violated)
-    headline = escape(f"{result.spec}: the new version violates {names}; now comparing it with the old one")
-    if pin is None:
-        click.echo(headline, err=True)
-    else:
-        pin(f"{headline}\n\n{render_brief(result, width=width_of(sys.stderr))}")
+    report = render_brief(result, width=width_of(sys.stderr))
+    pin(f"The new version has a violation. The comparison with the old one follows.\n\n{report}")
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:

@@ -39,12 +39,14 @@ READING_GRACE_S = 1.0
 class Watch(Generic[P]):
     """The progress callback and the Ctrl-C flag of a run.
 
-    On a terminal, `pin` shows an early result above the progress line, until the report replaces both.
+    `pin` shows an early result. A terminal has it above the progress line, until the report replaces both. A log
+    gets it unless the report follows at once.
     """
 
     sink: Callable[[P], None] | None = None
     pressed: bool = False
-    pin: Callable[[str], None] | None = None
+    pin: Callable[[str], None] = lambda _: None
+    is_terminal: bool = False
 
     def stopped(self) -> bool:
         """True if Ctrl-C was pressed."""
@@ -118,11 +120,30 @@ def _watching(
     with _interruptible(watch):
         if sys.stderr is None or not sys.stderr.isatty():
             watch.sink = in_log() if in_log is not None and sys.stderr is not None else None
-            yield watch
+            with _logging_early_results() as watch.pin:
+                yield watch
             return
         with display() as sink:
-            watch.sink, watch.pin = sink, sink.pin if isinstance(sink, _LiveLine) else None
+            watch.sink, watch.is_terminal = sink, True
+            if isinstance(sink, _LiveLine):
+                watch.pin = sink.pin
             yield watch
+
+
+@contextmanager
+def _logging_early_results() -> Iterator[Callable[[str], None]]:
+    timers: list[threading.Timer] = []
+
+    def log(text: str) -> None:
+        timers.append(threading.Timer(EARLY_RESULT_S, click.echo, [text], {"err": True}))
+        timers[-1].start()
+
+    try:
+        yield log
+    finally:
+        for timer in timers:
+            timer.cancel()
+            timer.join()
 
 
 @contextmanager
@@ -158,6 +179,8 @@ REDRAWS_S = 0.2
 """Minimum number of seconds between two updates of the progress line."""
 FIRST_LINE_S = 10.0
 """Seconds until a log gets its first progress line. The interval then doubles."""
+EARLY_RESULT_S = 0.5
+"""Seconds until a log gets an early result. A report that comes sooner would only repeat it."""
 LONGEST_SILENCE_S = 600.0
 """Maximum number of seconds between two progress lines in a log."""
 

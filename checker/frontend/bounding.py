@@ -15,6 +15,7 @@ from types import FunctionType
 from typing import Any
 
 from checker.frontend.inference.assignments import find_assignments
+from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import lookup, static_value
 from checker.lang.source import function_node
@@ -28,6 +29,7 @@ _Variable = str | tuple[FunctionType, str]
 _STATE = "<state>"
 
 
+@once_per_class
 def written_constants(cls: type[Any]) -> frozenset[str]:
     """Return the names of the attributes that the model's methods store in an object or pass to a call."""
     flow, hooks = _DataFlow(), picture_hooks(cls)

@@ -35,25 +35,29 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
     Given `errors`, adds the mistakes there instead, and leaves those methods out.
     """
     found = Errors() if errors is None else errors
-    roles: dict[str, Role] = {}
     for owner in reversed(cls.__mro__):
         for name, value in vars(owner).items():
-            role = role_of(value)
-            if role is not None:
-                roles[name] = role
             if isinstance(value, Formula):
                 found.add(_misplaced_formula_error(cls, name, value))
     methods: Marked = {}
-    for name, role in roles.items():
-        value = inspect.getattr_static(cls, name)
-        if value is not None and name not in getattr(cls, UNMARKED, ()):
-            with found.collect():
-                method = _validate_method(cls, name, value, role)
-                capture(method)  # raises if the method closes over the variable of a finished loop
-                methods[name] = method, role
+    for name, role in roles_in(cls).items():
+        with found.collect():
+            method = _validate_method(cls, name, inspect.getattr_static(cls, name), role)
+            capture(method)  # raises if the method closes over the variable of a finished loop
+            methods[name] = method, role
     if errors is None:
         found.raise_all()
     return methods
+
+
+def roles_in(cls: type[Any]) -> dict[str, Role]:
+    """Return the role of each marked method, without validating the methods. Use it for a declared class."""
+    roles, values = dict[str, Role](), dict[str, Any]()
+    for owner in reversed(cls.__mro__):
+        values |= vars(owner)
+        roles |= {name: role for name, value in vars(owner).items() if (role := role_of(value)) is not None}
+    unmarked = getattr(cls, UNMARKED, ())
+    return {name: role for name, role in roles.items() if values[name] is not None and name not in unmarked}
 
 
 def role_of(value: Any) -> Role | None:

@@ -9,6 +9,8 @@ Invariant: this module never reads a real clock. Time is the state's `now_ms`, w
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from checker.lang import evolve, frozen
 from specs.store.tables import Table
 
@@ -40,7 +42,12 @@ class Leases:
         return evolve(self, ends=ends, due=due)
 
 
-def expired_keys(due: Due, before_ms: int, now_ms: int) -> list[str]:
+def expired_keys(due: Due, before_ms: int, now_ms: int) -> Iterator[str]:
+    """Yield the keys of `list_expired`."""
+    yield from list_expired(due, before_ms, now_ms)
+
+
+def list_expired(due: Due, before_ms: int, now_ms: int) -> list[str]:
     """Return the keys whose leases expired between two times, in expiry order."""
     first, last = before_ms // TICK_MS + 1, now_ms // TICK_MS
     ticks = range(first, last + 1) if last - first < len(due) else sorted(tick for tick, _ in due.items())

@@ -19,7 +19,7 @@ from collections.abc import Iterable
 
 from checker.lang import evolve, frozen
 from specs.store import operations as op
-from specs.store.leases import Leases, expired_keys
+from specs.store.leases import Leases, list_expired
 from specs.store.tables import Table
 
 MAX_SESSIONS = 10_000
@@ -139,7 +139,7 @@ class Machine:
 
     def expire_keys(self, state: State, before_ms: int) -> State:
         """Delete the keys that have expired since `before_ms`. Each deletion gets its own revision."""
-        for key in expired_keys(state.due, before_ms, state.now_ms):
+        for key in list_expired(state.due, before_ms, state.now_ms):
             state = self.with_entry(state, key, None, state.revision + 1)
         return state
 

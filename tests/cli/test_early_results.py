@@ -8,9 +8,12 @@ import re
 import signal
 import subprocess
 import sys
+import threading
 from pathlib import Path
 
 import pytest
+
+from checker.cli import watch
 
 pytestmark = pytest.mark.slow
 
@@ -75,13 +78,19 @@ def test_ctrl_c_in_the_recheck_keeps_the_pass(tmp_path: Path) -> None:
 def test_diff_shows_the_counterexample_before_it_has_finished(tmp_path: Path) -> None:
     arguments = "diff", "spec.py:Endless", "spec.py:Jumps", "-c", "most=4"
     code, screen, report = interrupt_after("violated: moves_by_one", tmp_path, *arguments)
-    assert "the new version violates moves_by_one" in screen
+    assert "The new version has a violation" in screen
     assert (code, "moves_by_one fails in the new version" in report) == (1, True)
 
 
-def test_a_log_gets_one_line_for_a_violation(quorate) -> None:
-    result = quorate("diff", "transaction-commit-aborts-late", "-c", "rms=2")
-    assert re.fullmatch(r"transaction-commit-aborts-late: the new version violates .*\n", result.stderr)
+def test_a_log_gets_an_early_result_only_if_the_report_is_late(monkeypatch, capsys) -> None:
+    with watch.watching() as run:
+        run.pin("too soon")
+        monkeypatch.setattr(watch, "EARLY_RESULT_S", 0)
+        before = {*threading.enumerate()}
+        run.pin("worth knowing")
+        for timer in {*threading.enumerate()} - before:
+            timer.join()
+    assert capsys.readouterr().err == "worth knowing\n"
 
 
 def test_the_report_splits_the_time(quorate) -> None:
