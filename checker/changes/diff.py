@@ -50,6 +50,7 @@ from checker.changes.written import as_written, python_classes, role_in, state_t
 from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
+from checker.explore.budget import Progress
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
@@ -90,7 +91,7 @@ VIOLATED_STATES = 200_000
 DETAIL_STATES = 50_000
 """State limit of a search that only adds detail to a regression, and the least for finding further violations."""
 
-PYTHON_STATES = 2_000
+VIOLATED_PYTHON_STATES = 2_000
 """The least limit after a violation for a version that cannot be compiled. It rises like VIOLATED_STATES."""
 
 PHASE_STATES, PHASE_FACTOR = 2_000_000, 20
@@ -115,6 +116,8 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
     Raises SpecError for an error in either version, and CallError for an invalid request.
     """
     searching = Searching(request)
+    if request.progress is not None:
+        request.progress(Progress(0, 0, 0, 0, 0, 0, about="reading both versions", compiling=True))
     regressions: list[Difference] = []  # kept across restarts, which may have no time left to find them again
 
     @restart_if_outgrown
@@ -242,11 +245,14 @@ class _Comparison:
                     found = self._with_old_definitions_at(larger, found, new)
         if found.lost:
             self.regressions.append(found)
-        found = attrs.evolve(found, cut_short=self.searching.is_over() and not self._is_unchanged(same))
+        found = attrs.evolve(
+            found, cut_short=found.cut_short or (self.searching.is_over() and not self._is_unchanged(same))
+        )
         found = self._with_confirmed_gains(found, new)
         if not same:  # after the properties, so that a timeout leaves the more important answer
             with self.searching.phase("comparing steps"):
-                found = self._with_steps(found)
+                # A wider guess cannot undo a regression, so then it need not restart the whole comparison.
+                found = (restart_if_outgrown(self._with_steps) if found.lost else self._with_steps)(found)
         if found.still_failing and (self.original.model != self.old_model or self._has_new_claims):
             with self.searching.phase("old version with its own bounds"):
                 found = attrs.evolve(found, exposed=self._exposed(found))
@@ -266,10 +272,15 @@ class _Comparison:
                 found = self._with_evidence(found)
         if found.exit_code == 0 and not same:
             found = self._with_lost_work(found, old, new)
-        return attrs.evolve(found, seconds=time.monotonic() - self.searching.began)
+        return attrs.evolve(
+            found,
+            cut_short=found.cut_short or self.searching.is_starved,
+            not_native=self.searching.not_native,
+            seconds=time.monotonic() - self.searching.began,
+        )
 
     def _search_new(self, same: bool) -> Result:
-        """Check the new version as `quorate check` does, announce a violation, and set the budget of later searches."""
+        """Check the new version as `quorate check` does, announce the result, and set the budget of later searches."""
         searching = self.searching
         searching.max_states = searching.python_states = None
         with searching.phase("new version"):
@@ -278,8 +289,9 @@ class _Comparison:
                 properties=self._select_properties(1),
                 larger_bounds=False if self._is_unchanged(same) else self.free,
             )
-        if new.violated and self.request.on_violation is not None:
-            self.request.on_violation(new)
+        if self.request.on_first_result is not None and not searching.has_announced:
+            searching.has_announced = bool(new.violated)
+            self.request.on_first_result(new)
         searching.max_states = max(PHASE_STATES, PHASE_FACTOR * _count_states(new))
         return new
 
@@ -345,8 +357,10 @@ class _Comparison:
     def _with_steps(self, diff: Difference) -> Difference:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
-            return attrs.evolve(diff, behaviours="not all behaviours were compared: time ran out")
-        if self.searching.obstacle:  # the searches may have outdated the tables
+            return attrs.evolve(diff, behaviours="not all behaviours were compared: the run was stopped")
+        if self.shared is not None and (
+            diff.lost or self.searching.obstacle
+        ):  # the searches may have outdated it
             declared = map(self.searching.declare, (self.old_model, self.new_model))
             self.shared = SharedSteps(
                 next(declared), next(declared), self.searching.is_over, self.request.progress
@@ -445,10 +459,11 @@ class _Comparison:
     def _properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:
         """Decide each property in both versions, given the new version's first search. Also return the old one's."""
         searching, results = self.searching, {prop.name: prop for prop in new.properties}
-        budget = max(MAX_STATES, 2 * _count_states(new))
+        old_budget = budget = max(MAX_STATES, 2 * _count_states(new))
+        is_larger = dict(new.constants) != constants_of(self.new_model)
         if new.violated:
             searched = 0 if new.states is None else new.states.distinct
-            searching.python_states = max(PYTHON_STATES, 2 * searched)
+            searching.python_states = max(VIOLATED_PYTHON_STATES, 2 * searched)
             old_budget = max(VIOLATED_STATES, 2 * searched)
         with searching.phase("old version"):
             old = new
@@ -456,11 +471,11 @@ class _Comparison:
                 old = searching.check_each(
                     self.old_model,
                     self._select_properties(0),
-                    max_states=old_budget if new.violated else budget,
+                    max_states=old_budget,
                     witnesses=False,
                 )
             before = {prop.name: prop for prop in old.properties}
-            if dict(new.constants) != constants_of(self.new_model) or _is_from_deep_search(new):
+            if is_larger or _is_from_deep_search(new):
                 before |= self._check_old_for_violations(results, new)
                 before |= {prop.name: prop for prop in old.violated if prop.trace}
         if not any(classify_outcome(before.get(prop.name), prop) in LOSSES for prop in new.violated):
@@ -472,8 +487,7 @@ class _Comparison:
             unsettled = {
                 name: prop
                 for name, prop in further.items()
-                if dict(new.constants) != constants_of(self.new_model)
-                or classify_outcome(before.get(name), prop) == "violated"
+                if is_larger or classify_outcome(before.get(name), prop) == "violated"
             }
             with searching.phase("old version"):
                 before |= self._check_old_for_violations(unsettled, new)
@@ -601,6 +615,8 @@ class _Comparison:
         )
         if failing:
             diff = attrs.evolve(diff, properties=properties, constants=new.constants)
+        elif new.stopped:  # so no recheck has followed
+            diff = attrs.evolve(diff, cut_short=True)
         return diff, new
 
     def _exposed(self, diff: Difference) -> tuple[str, ...]:

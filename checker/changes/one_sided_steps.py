@@ -16,7 +16,7 @@ from checker.display.changes import ABSENT, Change, changes
 from checker.display.show import call, show
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.constants import with_shared_constants
-from checker.frontend.declarations import Declaration, declare
+from checker.frontend.declarations import STEPS, Declaration, declare
 from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
 from checker.result.difference import OneSided
@@ -69,9 +69,9 @@ class OneSidedSteps:
         if not all(isinstance(value, int) for value in changed.values()):
             return f"behaviours were not compared: the constants {', '.join(map(repr, changed))} differ"
         result = self.searching.check(
-            self._with_step_refinement(model, other), properties=[MAPPING], deadlock=False, **options
+            self._with_step_refinement(model, other), properties=[MAPPING + STEPS], deadlock=False, **options
         )
-        verdict = result[MAPPING]
+        verdict = result[MAPPING + STEPS]
         if verdict.verdict.evidence is Evidence.VIOLATED:
             assert verdict.trace is not None
             if len(verdict.trace.steps) == 1:

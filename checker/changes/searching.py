@@ -12,7 +12,7 @@ from attrs import define, evolve, field, frozen
 from checker.checking.engines import TRIAL_STATES, skipping_trial
 from checker.checking.whole_check import check_with_recheck
 from checker.checking.wide_walks import walk_widely
-from checker.diagnostics import NoteCode
+from checker.diagnostics import NoteCode, StopReason
 from checker.display.process_view import format_place
 from checker.explore.budget import Budget, ProgressSink, label_progress
 from checker.explore.options import CheckOptions, Engine
@@ -57,8 +57,8 @@ class ComparisonRequest:
     """The number of threads for each native search; None for one per processor."""
     max_states: int | None = None
     """The state budget of each search after the first. It replaces the budgets that the comparison chooses."""
-    on_violation: Callable[[Result], None] | None = None
-    """Is called with the new version's result if that has a violation, before the old version is searched."""
+    on_first_result: Callable[[Result], None] | None = None
+    """Is called with the new version's result, before the old version is searched."""
 
 
 @define
@@ -78,6 +78,12 @@ class Searching:
     """The state budget of a search that sets none."""
     python_states: int | None = None
     """A lower budget for versions that cannot be compiled, once the searches can only add detail."""
+    is_starved: bool = False
+    """True once a requested budget that is lower than the usual one has stopped a search."""
+    not_native: str | None = None
+    """Why a search could not use the native engine."""
+    has_announced: bool = False
+    """True once `on_first_result` got a violation. A comparison that restarts finds it again."""
     failures: dict[type[Any], Result] = field(factory=dict)
     """The first search with a counterexample, for each class of model."""
     obstacle: str = ""
@@ -109,9 +115,12 @@ class Searching:
         finally:
             self.label = before
 
-    def progress(self, max_states: int | None = None) -> ProgressSink | None:
+    def progress(
+        self, max_states: int | None = None, python_states: int | None = None
+    ) -> ProgressSink | None:
         """Return the progress callback for a search in the current phase."""
-        label = f"{self.label} (budget {max_states:,})" if max_states else self.label
+        slow = f", or {python_states:,} in Python" if python_states else ""
+        label = f"{self.label} (budget {max_states:,}{slow})" if max_states else self.label
         return label_progress(self.request.progress, label) if self.label else self.request.progress
 
     def left(self) -> float | None:
@@ -143,15 +152,15 @@ class Searching:
         """
         large = self.most > TRIAL_STATES or (alike and self.engine == "native")
         options |= {"engine": "tables"} if self._runs(model) else {}
-        python_states = self.python_states
+        usual, python_states = max_states or self.max_states, self.python_states
+        max_states = usual
         if self.max_states is not None and self.request.max_states is not None:
             max_states, python_states = self.request.max_states, None
-        max_states = max_states or self.max_states
         watchdog = Watchdog(self.left(), self.request.stopped, [self.request.progress])
         checking = CheckOptions(
             budget=Budget(max_states, max_depth, self.left(), whole_levels=True, python_states=python_states),
             workers=None if options.get("engine") == "python" else self.request.workers,
-            progress=self.progress(max_states),
+            progress=self.progress(max_states, python_states),
             stopped=watchdog,
             advice=False,
             **options,
@@ -162,6 +171,8 @@ class Searching:
             notes = (note for note in result.notes if note.code is NoteCode.COROUTINES_RUN)
             self._switch_engine(next(notes, RUN))
         self.engine = result.engine
+        self.not_native = self.not_native or result.not_native
+        self.is_starved |= result.stop_reason is StopReason.STATE_LIMIT and (max_states or 0) < (usual or 0)
         if result.states is not None:
             self.most = max(self.most, result.states.distinct)
         if isinstance(model, Model) and any(prop.trace for prop in result.violated):

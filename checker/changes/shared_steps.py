@@ -73,7 +73,7 @@ class SharedSteps:
             try:
                 moves = unmatched_behaviour(own, other, view)
             except TooLarge:
-                limit = "time ran out" if self._stopped() else f"the limit is {own.limit:,} states"
+                limit = "the run was stopped" if self._stopped() else f"the limit is {own.limit:,} states"
                 caveat = f"not all behaviours were compared: {limit}"
                 continue
             except SpecError as error:

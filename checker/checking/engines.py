@@ -103,7 +103,7 @@ def explore(task: Task) -> Explored:
     try:
         if options.engine == "python":
             return _search_slowly(task)
-        if options.engine == "native" or options.compact_bits or options.ray or options.disk:
+        if options.engine == "native" or options.is_large:
             return _search_natively(task)
         if not _skip_trial.get():
             so_far, more = _trial(task, so_far)
@@ -169,7 +169,11 @@ def _size_of(state: State) -> int:
 
 
 def _search_natively(task: Task) -> Explored:
-    from checker.checking.native_search import search_by_native_code  # small models never need this import
+    from checker.native.quick_build import build_runtime_ahead  # small models never need these imports
+
+    if not task.options.is_large:
+        build_runtime_ahead()
+    from checker.checking.native_search import search_by_native_code
 
     try:
         return search_by_native_code(task)

@@ -4,7 +4,8 @@ A bound that is too small hides bugs, and a search cannot detect that. So three 
 
 1. For a cluster, searches on an unbounded network: see `network_recheck`.
 2. Exhaustive searches, for the properties that those leave open. The instances that `@tolerates` declares come
-   first. Then each bound is raised by one, then all of them together, as far as is in proportion to the first search.
+   first. Then each bound is raised by one, then all of them together, then all by more, in proportion to the
+   first search.
    An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
    large instance stays shallow.
 3. Unless all of those finish, random walks with every bound two above the largest instance that did.
@@ -56,14 +57,14 @@ MULTIPLE = 4
 MIN_STATES = 200_000
 """Minimum state budget of the exhaustive searches."""
 
-PYTHON_MULTIPLE, PYTHON_STATES = 40, range(2_000, 20_001)
-"""The limit for an instance that cannot be compiled: this multiple within this range, or else MULTIPLE."""
+MIN_PYTHON_STATES = 2_000
+"""The same for a declared instance that cannot be compiled."""
 
-FURTHER_MULTIPLE, MIN_FURTHER_STATES = 100, 5_000
-"""Bounds are raised by more than one only for an instance of at most this multiple of the first, or this size.
+PROPORTION = 100
+"""The multiple of the first search that an instance may have if it is slow, or its bounds are raised by more than one."""
 
-Each instance costs a compilation, and the walks go further anyway.
-"""
+PROPORTIONAL_STATES = 20_000
+"""Such an instance may always have this many states if it is compiled, and else never more."""
 
 COMPILATION_STATES = 40_000
 """The least that an instance costs in the budget if it is large enough to be compiled."""
@@ -93,7 +94,8 @@ def with_larger_bounds(
     Returns the first result with a violation. If there is none, returns the original result, `first`, with a
     list of the attempts. `free` names the constants that may be raised; True means all that have their
     default values. Constants that the model rejects are reported in the result and do not raise.
-    `announce` gets `first` if there is anything to recheck. Raises SpecError if the spec fails with its own or declared constants.
+    `announce` gets `first` if there is anything to recheck.
+    Raises SpecError if the spec fails with its own or declared constants.
     """
     if first.states is None or first.stopped or not all(map(_passes, first.properties)):
         return first
@@ -114,7 +116,7 @@ def with_larger_bounds(
     except OutOfBudget:  # the watchdog has ended the work between two searches
         if not recheck.must_stop():
             raise
-        return search.report_pass()
+        return search.report_pass() if search.violation is None else search.violation
 
 
 def _passes(prop: PropertyResult) -> bool:
@@ -132,7 +134,8 @@ class _LargerBoundsSearch:
     sizes: dict[Larger, int] = attrs.Factory(dict)
     """The number of states of each instance that finished."""
     left: int = 0
-    _unfinished: Larger | None = None
+    violation: Result | None = None
+    """A violation for which smaller bounds are being tried. An interrupt must not lose it."""
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
@@ -219,8 +222,6 @@ class _LargerBoundsSearch:
             factor = prod(growth[name] for name, _ in larger)
             if base * factor > self.left:
                 self._skip(larger)
-            elif len(larger) > 1:
-                return self._search_together(0, factor)
             elif (violation := self._check(larger, estimate=base * factor)) is not None:
                 return violation
             if len(larger) == 1 and larger in self.sizes:
@@ -228,35 +229,31 @@ class _LargerBoundsSearch:
         return None
 
     def _search_further(self) -> Result | None:
-        """Raise all bounds again for as long as a search finishes and predicts that a larger one will."""
+        """Raise all bounds as far as is likely to finish. Going one by one would cost a compilation for each."""
         before, size_before = 0, max(1, self.recheck.counts.distinct)
-        while (covered := self._covered) > before and self._unfinished is None:
+        proportional = max(PROPORTION * size_before, PROPORTIONAL_STATES)
+        while (covered := self._covered) > before:
             size = self.sizes[all_raised(self.bounds, covered)]
-            violation = self._search_together(covered, pow(size / size_before, 1 / (covered - before)))
-            if violation is not None:
-                return violation
+            growth = pow(size / size_before, 1 / (covered - before))
+            estimates = {
+                all_raised(self.bounds, amount): estimate
+                for amount in range(covered + 1, ROUNDS + 1)
+                if (estimate := size * growth ** (amount - covered)) <= self.left
+                and valid_instance(self.recheck.model, all_raised(self.bounds, amount)) is not None
+            }
+            instances = [larger for larger, estimate in estimates.items() if estimate <= proportional]
+            if not instances:
+                if estimates:
+                    reason = "it is out of proportion to the first search"
+                    self.recheck.tried.append(WithLarger(next(iter(estimates)), "skipped", said=reason))
+                break
+            *smaller, largest = instances
+            self.violation = self._check(largest, estimate=estimates[largest])
+            if largest not in self.sizes:  # a violation or an error, which smaller bounds may show or avoid
+                results = map(self._check, smaller)
+                return next((result for result in results if result is not None), self.violation)
             before, size_before = covered, size
         return None
-
-    def _search_together(self, covered: int, growth: float) -> Result | None:
-        """Raise all bounds beyond `covered`, as far as is likely to finish. Going one by one would cost a compilation for each."""
-        base = max(1, self.recheck.counts.distinct)
-        size = self.sizes[all_raised(self.bounds, covered)] if covered else base
-        limit = min(self.left, max(FURTHER_MULTIPLE * base, MIN_FURTHER_STATES))
-        estimates = {
-            all_raised(self.bounds, amount): estimate
-            for amount in range(covered + 1, ROUNDS + 1)
-            if ((estimate := size * growth ** (amount - covered)) <= limit or amount == 1)
-            and valid_instance(self.recheck.model, all_raised(self.bounds, amount)) is not None
-        }
-        if not estimates:
-            return None
-        *smaller, largest = estimates
-        violation = self._check(largest, limit if smaller or covered else None, estimates[largest])
-        if largest in self.sizes:
-            return None
-        self._unfinished = largest  # a violation, an error or a limit, which smaller bounds may show or avoid
-        return next((result for result in map(self._check, smaller) if result is not None), violation)
 
     @property
     def _covered(self) -> int:
@@ -273,8 +270,8 @@ class _LargerBoundsSearch:
         if model is None or self.recheck.must_stop():
             return None
         base = self.recheck.counts.distinct
-        proportional = 0 if larger in self.declared else min(PYTHON_MULTIPLE * base, PYTHON_STATES[-1])
-        python_states = max(MULTIPLE * base, proportional, PYTHON_STATES[0])
+        proportional = 0 if larger in self.declared else min(PROPORTION * base, PROPORTIONAL_STATES)
+        python_states = max(MULTIPLE * base, proportional, MIN_PYTHON_STATES)
         options = self.recheck.options_for(names, larger, limit or self.left)
         options = evolve(options, budget=evolve(options.budget, python_states=python_states))
         try:

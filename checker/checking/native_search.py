@@ -100,10 +100,9 @@ def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
     sorts = reduction.group.sorts if reduction else ()
     letters = None if task.liveness is None else task.liveness.letters
     options, poll = task.options, task.meter.report_compiling
-    quick = not (options.disk or options.ray or options.compact_bits)  # these are meant for large models
     try:
         with timed("compiling"), task.meter.ending_within(1.0):  # stopping a compilation loses no results
-            model = compiled(task.declaration, sorts, letters, poll, quick)
+            model = compiled(task.declaration, sorts, letters, poll, quick=not options.is_large)
             if model.is_quick and is_worth_waiting_for(model.source):
                 path = build_optimised(model.source, poll)
                 return model if path is None else with_optimised_library(model, path, task.declaration)

@@ -37,6 +37,7 @@ from checker.explore.options import CheckOptions
 from checker.explore.reference.clocks import CLOCK, service_types
 from checker.explore.reference.hangs import list_hidden_properties
 from checker.explore.search import DEADLOCK
+from checker.explore.stopwatch import timed
 from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes, redeclare
 from checker.frontend.lowering.lowered import lowering_of
@@ -71,7 +72,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     start_meter = cache(options.start_meter)  # all attempts share one budget
     attempts, obstacles = count(), list[Problem]()
     prefers_tables = options.engine == "auto"
-    needs_native = options.engine == "native" or bool(options.disk or options.ray or options.compact_bits)
+    needs_native = options.engine == "native" or options.is_large
 
     @restart_if_outgrown
     def attempt(start_meter: Callable[[], Meter]) -> Result:
@@ -116,12 +117,14 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     return result
 
 
+@timed("loading")
 def declare_for(model: Model[Any], options: CheckOptions) -> Declaration:
     """Declare a model for the engine that the options name."""
     is_requested = options.engine == "tables" and has_processes(model)
     return declare_tabulated(model) if is_requested else declare(model)
 
 
+@timed("compiling")
 def _require_compilable(declaration: Declaration) -> None:
     from checker.compiler.compile_model import compile_model  # small models never need this import
 
@@ -157,7 +160,7 @@ def _check(
         guards, warnings = (), (*warnings, UNGUARDED)
     names = [*[DEADLOCK] * chosen.deadlock, *(prop.name for prop in (*chosen.properties, *guards))]
     hangs = list_hidden_properties(declaration, names) if options.hangs else ()
-    if hangs and (options.compact_bits or options.disk or options.ray):
+    if hangs and options.is_large:
         reason = "That needs the state graph, which --compact, --disk and --ray do not keep."
         hangs, warnings = (), (*warnings, warn_of_unchecked_hangs(hangs, reason))
     task = Task(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -17,6 +17,8 @@ from checker.cli.streams import Command, tuning_collector, width_of
 if TYPE_CHECKING:
     from checker.changes.searching import ComparisonRequest
     from checker.changes.since import Listed, Pair
+    from checker.cli.watch import Watch
+    from checker.explore.budget import Progress
     from checker.result.difference import Difference
     from checker.result.gaps import Gap
     from checker.result.result import Result
@@ -102,7 +104,7 @@ def run(
             assumptions=assumptions,
             workers=workers,
             max_states=max_states,
-            on_violation=partial(_show_violation, watch.pin),
+            on_first_result=partial(_show_first_result, watch),
         )
         if len(versions) == 1 and is_revision(versions[0]):
             pairs, gaps = _find_changed_specs(versions[0], request)
@@ -129,11 +131,13 @@ def run(
     return report.exit_code
 
 
-def _show_violation(pin: Callable[[str], None], result: Result) -> None:
+def _show_first_result(watch: Watch[Progress], result: Result) -> None:
     from checker.report.text import render_brief
 
-    report = render_brief(result, width=width_of(sys.stderr))
-    pin(f"The new version has a violation. The comparison with the old one follows.\n\n{report}")
+    if result.violated or (watch.is_terminal and result.holds):
+        outcome = "has a violation" if result.violated else "passes its own check"
+        report = render_brief(result, width=width_of(sys.stderr))
+        watch.pin(f"The new version {outcome}. The comparison with the old one follows.\n\n{report}")
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:

@@ -218,16 +218,16 @@ class _LiveLine(Generic[P]):
         self._draw(self.format_progress(progress))
 
     def pin(self, text: str) -> None:
-        self.pinned = text
+        fits = text.count("\n") + 2 < self.live.console.height  # lines that scroll away cannot be erased
+        self.pinned = text if fits else ""
+        if not fits:
+            self.live.console.out(text, highlight=False)
         self._draw("")
 
     def _draw(self, progress: str) -> None:
         from rich.text import Text
 
-        lines, room = self.pinned.splitlines(), max(2, self.live.console.height - 2)
-        if len(lines) > room:  # lines that scroll away cannot be erased
-            lines[room - 1 :] = ["... the report has the rest"]
-        above = "".join(f"{line}\n" for line in lines)
+        above = "".join(f"{line}\n" for line in self.pinned.splitlines())
         self.live.update(
             Text.assemble(above, (progress, "dim"), no_wrap=True, overflow="ellipsis"), refresh=True
         )

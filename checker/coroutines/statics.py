@@ -450,7 +450,7 @@ class Statics:
         cls = type(value)
         if cls is types.CellType:
             self._add_and_follow(
-                name, is_users, lambda: gc.get_referents(value), functools.partial(_fill, value)
+                name, is_users, functools.partial(_read_closure, value), functools.partial(_fill, value)
             )
         elif issubclass(cls, threading.local):
             self._follow(self._add_dict(name, is_users, value.__dict__).saved, name, is_users)
@@ -566,6 +566,13 @@ def _write_buffer(buffer: Any, contents: list[Any]) -> None:
 
 def _set_defaults(function: types.FunctionType, contents: list[Any]) -> None:
     function.__defaults__ = tuple(contents)
+
+
+def _read_closure(cell: types.CellType) -> list[Any]:
+    try:
+        return [cell.cell_contents]
+    except ValueError:  # the variable is unbound
+        return []
 
 
 def _fill(cell: types.CellType, contents: list[Any]) -> None:

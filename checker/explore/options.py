@@ -88,6 +88,11 @@ class CheckOptions:
         """The number of threads of a native search: `workers`, or one for each processor."""
         return self.workers or processors()
 
+    @property
+    def is_large(self) -> bool:
+        """True with an option that is meant for large models, which only the native engine supports."""
+        return bool(self.disk or self.ray or self.compact_bits)
+
     def start_meter(self) -> Meter:
         """Return a meter for the budget, whose clock starts now."""
         meter = Meter(self.budget, self.progress, self.stopped)

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import Literal
 
-Phase = Literal["compiling", "recheck"]
+Phase = Literal["loading", "compiling", "recheck"]
 
 _seconds: ContextVar[dict[Phase, float] | None] = ContextVar("seconds", default=None)
 
@@ -16,7 +16,7 @@ _seconds: ContextVar[dict[Phase, float] | None] = ContextVar("seconds", default=
 @contextmanager
 def stopwatch() -> Iterator[dict[Phase, float]]:
     """Yield the seconds that the block spends in each phase."""
-    seconds: dict[Phase, float] = {"compiling": 0.0, "recheck": 0.0}
+    seconds: dict[Phase, float] = {"loading": 0.0, "compiling": 0.0, "recheck": 0.0}
     token = _seconds.set(seconds)
     try:
         yield seconds

@@ -22,7 +22,7 @@ from checker.native.generate import generate_code
 from checker.native.host import Codec
 from checker.native.library import Library
 from checker.native.loading import copy_library
-from checker.native.quick_build import model_unit, runtime_unit
+from checker.native.quick_build import model_unit
 from checker.temporal.alphabet import Letters
 from checker.temporal.refinement.program import with_refinements
 
@@ -64,8 +64,6 @@ def compiled(
     With `quick`, a model whose optimised library is not in the cache gets a quick build.
     """
     compiler = evolve(require_compiler(), quick=quick and not flags.has_fixed_level(), poll=poll)
-    if compiler.quick:
-        cache.build_ahead(runtime_unit(), compiler)
     if letters is not None:
         cache.build_ahead(LASSO_SEARCH, evolve(compiler, quick=False))
     is_shared = declaration.first is None and (letters is None or not declaration.temporal)

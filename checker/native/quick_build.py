@@ -3,13 +3,25 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 
-from checker.native import cache, graph, library
+from attrs import evolve
+
+from checker.lang.errors import CallError
+from checker.native import cache, flags, graph, library
+from checker.native.compiler import require_compiler
 
 CAPACITIES = {"WORDS": 32, "ACTIONS": 64, "BOUNDS": 32, "WITNESSES": 64, "LETTER_WORDS": 4}
 """The capacities of the usual runtime. A model that exceeds one gets a runtime with all of them multiplied."""
 
 GROWTH = 4
+
+
+def build_runtime_ahead() -> None:
+    """Start to compile the usual runtime on another core. The build of the model reports any problem."""
+    with suppress(CallError):
+        if not flags.has_fixed_level():
+            cache.build_ahead(runtime_unit(), evolve(require_compiler(), quick=True))
 
 
 def runtime_unit(factor: int = 1) -> cache.Unit:

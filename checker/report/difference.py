@@ -121,15 +121,24 @@ def _format_caveats(diff: Difference, width: int) -> Iterator[Line]:
         if diff.exit_code == 3 and reason != diff.behaviours
     ]
     texts += [f"note: {diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered else []
-    if diff.old_stopped is not None:
-        is_budget = stop_reason_of(diff.old_stopped) is StopReason.STATE_LIMIT
-        remedy = "; --max-states raises it" if is_budget else ""
-        texts.append(f"note: the old version was not searched to its end: {diff.old_stopped}{remedy}")
+    texts += [f"note: {text}" for text in _list_budget_notes(diff)]
     texts += [f"warning: {warning}" for warning in diff.warnings]
     if texts:
         yield line()
     for text in texts:
         yield from wrapped(text, width)
+
+
+def _list_budget_notes(diff: Difference) -> Iterator[str]:
+    reason = stop_reason_of(diff.old_stopped)
+    if reason is not None:  # its time budget was only what the first search had left
+        why = "time ran out" if reason is StopReason.TIME_LIMIT else diff.old_stopped
+        yield f"the old version was not searched to its end: {why}"
+    is_cut = any(prop.new and prop.new.verdict.evidence is Evidence.BOUNDED for prop in diff.undecided)
+    if reason is StopReason.STATE_LIMIT or (is_cut and not diff.cut_short):
+        yield "--max-states raises the budget of the searches that did not finish"
+    if diff.not_native is not None:
+        yield diff.not_native
 
 
 def describe_recheck(prop: ComparedProperty) -> str:

@@ -224,13 +224,15 @@ class Difference(InNotebook):
     warnings: tuple[Diagnostic, ...] = ()
     """Limits of the checker that may hide a bug in the new version."""
     cut_short: bool = False
-    """True if the time limit or an interrupt ended the checks of the properties."""
+    """True if a budget or an interrupt ended the checks of the properties."""
     idle: tuple[str, ...] = ()
     """Actions that are taken, processes that have an effect, and fields that change, in the old version only."""
     not_lowered: str = ""
     """If the coroutines of the versions were run, a sentence that says why."""
     old_stopped: Diagnostic | None = None
     """Why the old version was not searched to its end; None if it was."""
+    not_native: str | None = None
+    """Why a version was searched by the much slower Python engine."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together

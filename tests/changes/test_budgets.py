@@ -73,13 +73,14 @@ def test_the_violation_comes_first_and_later_searches_have_a_phase_and_a_budget(
         "Good",
         "Bad",
         progress=lambda progress: events.append(progress.about),
-        on_violation=lambda result: events.append(result.violated[0].name),
+        on_first_result=lambda result: events.append(result.violated[0].name),
     )
-    assert [*dict.fromkeys(events)][:4] == [
+    assert [*dict.fromkeys(events)][:5] == [
+        "reading both versions",
         "new version",
         "small",
-        "old version (budget 200,000)",
-        "further violations (budget 50,000)",
+        "old version (budget 200,000, or 2,000 in Python)",
+        "further violations (budget 50,000, or 2,000 in Python)",
     ]
 
 
@@ -97,15 +98,73 @@ def test_an_exhausted_old_version_gets_no_note(compare) -> None:
 
 def test_a_budget_never_hides_a_regression_behind_a_shared_violation(compare, monkeypatch) -> None:
     assert compare("BadOnly", "BadAndStuck", max_states=50).exit_code == 3
-    monkeypatch.setattr(comparison, "PYTHON_STATES", 50)
+    monkeypatch.setattr(comparison, "VIOLATED_PYTHON_STATES", 50)
     monkeypatch.setenv("CC", "false")
     monkeypatch.setattr("checker.changes.searching.TRIAL_STATES", 1)
     assert outcomes(compare("BadOnly", "BadAndStuck"))["deadlock_freedom"] in ("lost", "violated")
 
 
 def test_an_old_version_that_cannot_be_compiled_gets_a_smaller_budget(compare, monkeypatch) -> None:
-    monkeypatch.setattr(comparison, "PYTHON_STATES", 50)
+    monkeypatch.setattr(comparison, "VIOLATED_PYTHON_STATES", 50)
     monkeypatch.setenv("CC", "false")
     monkeypatch.setattr("checker.changes.searching.TRIAL_STATES", 1)
     diff = compare("Good", "Bad")
     assert (diff.exit_code, diff.old_stopped) == (1, "the budget of 50 states ran out")
+    assert "the C compiler `false` failed" in " ".join(render(diff).split())
+
+
+SHARED_VIOLATION = """
+@frozen
+class State:
+    x: Annotated[int, Between(0, 9)] = 0
+    y: Annotated[int, Between(0, 99)] = 0
+    n: Annotated[int, Between(0, "max_n")] = 0
+
+@frozen
+class Old(Model[State]):
+    max_n: int = 2
+
+    @action
+    def move(self, s: State) -> State:
+        return evolve(s, x=(s.x + 1) % 4)
+
+    @action
+    def count(self, s: State) -> State:
+        if s.n < self.max_n and s.n < 2:
+            return evolve(s, n=s.n + 1)
+        return evolve(s, n=0)
+
+    @always
+    def not_three(self, s: State) -> bool:
+        return s.x != 3
+
+    @always
+    def few(self, s: State) -> bool:
+        return s.n < 3
+
+    def is_one(self, s: State) -> bool:
+        return s.x == 1
+
+    @temporal
+    def progress(self):
+        return eventually(self.is_one)
+
+@frozen
+class New(Old):
+    def move(self, s: State) -> State:
+        return evolve(s, x=(s.x + 1) % 3, y=(s.y + 1) % 100)
+
+    def count(self, s: State) -> State:
+        if s.n < self.max_n:
+            return evolve(s, n=s.n + 1)
+        return evolve(s, n=0)
+"""
+
+
+@pytest.mark.parametrize(("states", "exit_code"), [(None, 1), (100, 3)])
+def test_a_budget_that_prevents_the_recheck_is_no_pass(tmp_path, states, exit_code) -> None:
+    """Both versions violate `progress`, and the new one also `few`, but only with a larger bound."""
+    file = tmp_path / "shared.py"
+    file.write_text(IMPORTS + SHARED_VIOLATION)
+    versions = two_versions(f"{file}:Old", f"{file}:New")
+    assert compare_versions(*versions, ComparisonRequest(max_states=states)).exit_code == exit_code

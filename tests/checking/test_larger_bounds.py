@@ -11,6 +11,7 @@ from checker.checking import larger_bounds, native_search
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.cli.verdict_cache import is_reproducible
 from checker.diagnostics import NoteCode
+from checker.explore.budget import INTERRUPTED, OutOfBudget
 from checker.explore.options import CheckOptions, Walks
 from checker.lang import (
     Between,
@@ -91,6 +92,7 @@ def test_each_bound_is_raised_in_turn_and_then_all_together() -> None:
     assert tried(Counters()) == [
         ({"most": 3}, "holds"),
         ({"other": 3}, "holds"),
+        ({"most": 3, "other": 3}, "holds"),
         ({"most": 6, "other": 6}, "holds"),
     ]
 
@@ -353,11 +355,27 @@ def test_deadlocks_and_step_properties_are_shortened_too(no_room, model, name, m
 
 
 def test_an_instance_out_of_proportion_is_left_to_the_walks(monkeypatch):
-    monkeypatch.setattr(larger_bounds, "MIN_FURTHER_STATES", 0)
-    monkeypatch.setattr(larger_bounds, "FURTHER_MULTIPLE", 2)
-    together, walks = check(Counters(), larger_bounds=True, engine="python").larger_bounds[2:]
+    monkeypatch.setattr(larger_bounds, "PROPORTIONAL_STATES", 0)
+    monkeypatch.setattr(larger_bounds, "PROPORTION", 2)
+    together, skipped, walks = check(Counters(), larger_bounds=True, engine="python").larger_bounds[2:]
     assert (dict(together.constants), together.outcome) == ({"most": 3, "other": 3}, "holds")
+    assert (dict(skipped.constants), skipped.outcome) == ({"most": 4, "other": 4}, "skipped")
     assert (dict(walks.constants), walks.outcome) == ({"most": 5, "other": 5}, "sampled")
+
+
+def test_an_interrupt_keeps_a_violation_for_which_smaller_bounds_are_being_tried(monkeypatch):
+    results, stops, run_check = [], [], larger_bounds.run_check
+
+    def interrupted_after_a_violation(model, options):
+        if any(result.violated for result in results):
+            stops.append(True)
+            raise OutOfBudget(INTERRUPTED)
+        results.append(run_check(model, options))
+        return results[-1]
+
+    monkeypatch.setattr(larger_bounds, "run_check", interrupted_after_a_violation)
+    result = check(Counters(bad=6), larger_bounds=["most"], stopped=lambda: bool(stops))
+    assert (result.exit_code, stops) == (1, [True])
 
 
 def test_the_first_result_is_announced_only_if_a_recheck_follows():
@@ -484,3 +502,17 @@ def test_interrupted_walks_are_reported_with_their_cause():
     attempt = WithLarger((("most", 4),), "not finished", said="interrupted", sample=Sample(0, 3, 90, 0))
     text = render_brief(evolve(check(Counters()), larger_bounds=(attempt,)))
     assert "no violation in 3 random walks (90 steps; interrupted) with most=4" in text
+
+
+@frozen
+class Parity(Counters):
+    """Fails only if both bounds are odd, which they are neither one by one nor at the largest amount."""
+
+    @always
+    def one_bound_is_even(self, s: State) -> bool:
+        return s.n != self.most or s.m != self.other or s.n % 2 == 0 or s.m % 2 == 0
+
+
+def test_all_bounds_are_raised_by_one_although_more_would_fit():
+    result = check(Parity(), larger_bounds=True)
+    assert (result.exit_code, dict(result.larger_bounds[-1].constants)) == (1, {"most": 3, "other": 3})

@@ -74,7 +74,7 @@ def test_where_nothing_was_begun_that_is_said(monkeypatch: pytest.MonkeyPatch) -
     def refused(*_: object) -> None:
         raise MemoryError
 
-    monkeypatch.setattr("checker.api.run_check", refused)
+    monkeypatch.setattr("checker.checking.whole_check.run_check", refused)
     with pytest.raises(SpecError, match=f"stopped without a result: {NO_MEMORY}") as raised:
         check(Growing())
     assert raised.value.problem.code == "run/unfinished"

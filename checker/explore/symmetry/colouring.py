@@ -115,9 +115,8 @@ def _combine_unordered(signatures: Iterable[Signature]) -> Signature:
 def _record(kind: RecordType, inner: SignerFactory, indices: Indices) -> Signer:
     fields = [(name, inner(field_type)) for name, field_type in kind.fields]
 
-    @lru_cache(
-        maxsize=CACHE_SIZE
-    )  # a step that changes a set or a map leaves most of its records as they are
+    # A step that changes a set or a map leaves most of its records as they are.
+    @lru_cache(maxsize=CACHE_SIZE)
     def sign(value: Any, colours: Colours) -> Signature:
         return _combine_ordered([sign_field(getattr(value, name), colours) for name, sign_field in fields])
 
