@@ -102,7 +102,7 @@ def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
     options, poll = task.options, task.meter.report_compiling
     try:
         with timed("compiling"), task.meter.ending_within(1.0):  # stopping a compilation loses no results
-            model = compiled(task.declaration, sorts, letters, poll, quick=not options.is_large)
+            model = compiled(task.declaration, sorts, letters, poll, not options.is_large)
             if model.is_quick and is_worth_waiting_for(model.source):
                 path = build_optimised(model.source, poll)
                 return model if path is None else with_optimised_library(model, path, task.declaration)
