@@ -358,9 +358,8 @@ class _Comparison:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
             return attrs.evolve(diff, behaviours="not all behaviours were compared: the run was stopped")
-        if self.shared is not None and (
-            diff.lost or self.searching.obstacle
-        ):  # the searches may have outdated it
+        may_be_outdated = diff.lost or self.searching.obstacle  # searches widen guesses and tables
+        if self.shared is not None and may_be_outdated:
             declared = map(self.searching.declare, (self.old_model, self.new_model))
             self.shared = SharedSteps(
                 next(declared), next(declared), self.searching.is_over, self.request.progress

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
 from statistics import median
 
 from checker.lang.model import identify
@@ -12,6 +13,8 @@ from tests.benchmarks.commands import Command
 from tests.benchmarks.table import head, row
 
 LIMIT_S = 120
+JOBS = 2
+"""Pairs measured at a time. One at a time, a round takes most of an hour."""
 SHOWN = 6
 AIM = 3
 """A `diff` should take at most this multiple of the variant's `check`."""
@@ -49,17 +52,19 @@ def format_table(seconds: Mapping[Pair, list[tuple[float, float]]]) -> list[str]
     ]
 
 
+def measure(pair: Pair) -> tuple[float, float]:
+    """Return the times of a variant's `check` and `diff`."""
+    protocol, variant = pair
+    commands = Command(f"check {variant}"), Command(f"diff {protocol} {variant}")
+    check, diff = (command.run(limit_s=LIMIT_S) for command in commands)
+    progress = f"{variant}: check {check.wall_s:.1f} s, diff {diff.wall_s:.1f} s, exit {diff.exit_code}"
+    print(progress, file=sys.stderr, flush=True)
+    return check.wall_s, diff.wall_s
+
+
 def section(*, runs: int, quick: bool) -> list[str]:
     """Measure every pair, and return the table."""
     pairs = [("two-phase-commit", "two-phase-commit-decides-early")] if quick else list_pairs()
-    seconds: dict[Pair, list[tuple[float, float]]] = {pair: [] for pair in pairs}
-    for _ in range(runs):
-        for (protocol, variant), rounds in seconds.items():
-            commands = Command(f"check {variant}"), Command(f"diff {protocol} {variant}")
-            check, diff = (command.run(limit_s=LIMIT_S) for command in commands)
-            rounds.append((check.wall_s, diff.wall_s))
-            progress = (
-                f"{variant}: check {check.wall_s:.1f} s, diff {diff.wall_s:.1f} s, exit {diff.exit_code}"
-            )
-            print(progress, file=sys.stderr, flush=True)
-    return format_table(seconds)
+    with ThreadPoolExecutor(JOBS) as pool:
+        rounds = [list(pool.map(measure, pairs)) for _ in range(runs)]
+    return format_table({pair: [*times] for pair, *times in zip(pairs, *rounds, strict=True)})

@@ -54,11 +54,12 @@ class _Made(BaseException):
 def c_of(model: Any, monkeypatch: pytest.MonkeyPatch) -> str:
     """The C that a check of a model would compile."""
 
-    def give(text: str, *_: Any) -> None:
-        raise _Made(text)
+    def give(unit: cache.Unit, *_: Any) -> None:
+        raise _Made(unit.text)
 
     with monkeypatch.context() as patch:
-        patch.setattr(cache, "find_library", give)  # `library` is not called for a cached model
+        patch.setattr(cache, "build_ahead", lambda *_: None)
+        patch.setattr(cache, "find", give)  # which first looks for the optimised library
         with pytest.raises(_Made) as made:
             check(model, engine="native")
     return str(made.value.args[0])

@@ -12,9 +12,10 @@ import pytest
 from checker import check
 from checker.library.discovery import library
 from checker.native.cache import RUNTIME
+from checker.native.quick_build import model_unit, runtime_unit
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.native.other_machines import MACHINES, c_of, complaints
+from tests.native.other_machines import MACHINES, WARNINGS, c_of, complaints
 from tests.native.runtime.harness import MODELS
 from tests.native.specs import Ladder
 from tests.tiers import PYTHON_ONLY
@@ -40,8 +41,12 @@ def test_clang_takes_generated_code(
 ) -> None:
     """Letters of temporal properties and symmetry are part of it."""
     source = tmp_path / "model.c"
-    source.write_text(c_of(model, monkeypatch), encoding="utf-8")
-    assert complaints(source, machine) == ""
+    text = c_of(model, monkeypatch)
+    for unit in (text, model_unit(text, "model").text, runtime_unit().text):
+        source.write_text(unit, encoding="utf-8")
+        # In the shared runtime the model's sizes are ints that the compiler cannot know to be positive.
+        signs = [] if unit is text else ["-Wno-sign-compare"]
+        assert complaints(source, machine, warnings=[*WARNINGS, *signs]) == ""
 
 
 @pytest.mark.full
