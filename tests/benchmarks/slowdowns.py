@@ -31,7 +31,7 @@ COMMANDS = [
     Command("check raft --no-larger-bounds", 0),
     Command("check raft-forgets-vote", 1),
     Command("simulate paxos"),
-    Command("prove two-phase-commit", 0),
+    Command("prove two-phase-commit"),
     Command("diff two-phase-commit two-phase-commit-decides-early", 1),
     Command("diff raft raft-keeps-conflicts", 1),
     Command("mutate two-phase-commit", 0),
