@@ -94,6 +94,12 @@ DETAIL_STATES = 50_000
 VIOLATED_PYTHON_STATES = 2_000
 """The least limit after a violation for a version that cannot be compiled. It rises like VIOLATED_STATES."""
 
+DETAIL_S = 20.0
+"""The time for all detail once a regression is certain, or twice that of the first search.
+
+This is a last resort for states that are very slow to expand. The exit code does not depend on it.
+"""
+
 PHASE_STATES, PHASE_FACTOR = 2_000_000, 20
 """State limit of all other searches after the first, and the multiple of that one's states to which it rises."""
 
@@ -256,6 +262,7 @@ class _Comparison:
         if found.still_failing and (self.original.model != self.old_model or self._has_new_claims):
             with self.searching.phase("old version with its own bounds"):
                 found = attrs.evolve(found, exposed=self._exposed(found))
+        self.searching.detail_until = None  # the user has asked for what follows
         try:
             if self.request.rolling:
                 with self.searching.phase("rolling upgrade"):
@@ -282,7 +289,7 @@ class _Comparison:
     def _search_new(self, same: bool) -> Result:
         """Check the new version as `quorate check` does, announce the result, and set the budget of later searches."""
         searching = self.searching
-        searching.max_states = searching.python_states = None
+        searching.max_states = searching.python_states = searching.detail_until = None
         with searching.phase("new version"):
             new = searching.check(
                 self.new_model,
@@ -479,6 +486,8 @@ class _Comparison:
                 before |= {prop.name: prop for prop in old.violated if prop.trace}
         if not any(classify_outcome(before.get(prop.name), prop) in LOSSES for prop in new.violated):
             searching.python_states = None  # the exit code is still open
+        else:
+            searching.detail_until = time.monotonic() + max(DETAIL_S, 2 * new.seconds)
         if new.violated and old.states is not None:
             with searching.phase("further violations"):
                 further = self._check_remaining(new, max(DETAIL_STATES, old.states.distinct))

@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from math import inf
 from typing import Any, Final, Literal, NoReturn
 
 from attrs import define, evolve, field, frozen
@@ -78,6 +79,8 @@ class Searching:
     """The state budget of a search that sets none."""
     python_states: int | None = None
     """A lower budget for versions that cannot be compiled, once the searches can only add detail."""
+    detail_until: float | None = None
+    """The time, by `time.monotonic`, at which searches end that can no longer change the exit code."""
     is_starved: bool = False
     """True once a requested budget that is lower than the usual one has stopped a search."""
     not_native: str | None = None
@@ -156,9 +159,12 @@ class Searching:
         max_states = usual
         if self.max_states is not None and self.request.max_states is not None:
             max_states, python_states = self.request.max_states, None
+        seconds = self.left()
+        if self.detail_until is not None and self.request.max_states is None:
+            seconds = min(seconds or inf, max(0.01, self.detail_until - time.monotonic()))
         watchdog = Watchdog(self.left(), self.request.stopped, [self.request.progress])
         checking = CheckOptions(
-            budget=Budget(max_states, max_depth, self.left(), whole_levels=True, python_states=python_states),
+            budget=Budget(max_states, max_depth, seconds, whole_levels=True, python_states=python_states),
             workers=None if options.get("engine") == "python" else self.request.workers,
             progress=self.progress(max_states, python_states),
             stopped=watchdog,

@@ -168,3 +168,17 @@ def test_a_budget_that_prevents_the_recheck_is_no_pass(tmp_path, states, exit_co
     file.write_text(IMPORTS + SHARED_VIOLATION)
     versions = two_versions(f"{file}:Old", f"{file}:New")
     assert compare_versions(*versions, ComparisonRequest(max_states=states)).exit_code == exit_code
+
+
+def test_the_time_for_detail_never_decides_the_exit_code(compare, monkeypatch) -> None:
+    limits, check = [], searching.check_with_recheck
+
+    def record(model, options, *arguments):
+        limits.append(options.budget.timeout_s is not None)
+        return check(model, options, *arguments)
+
+    monkeypatch.setattr(searching, "check_with_recheck", record)
+    assert compare("Good", "Bad").exit_code == 1
+    assert limits[:3] == [False, False, True]
+    limits.clear()
+    assert (compare("BadOnly", "BadAndStuck").exit_code, limits[:3]) == (1, [False] * 3)
