@@ -308,7 +308,7 @@ class _Comparison:
             return diff  # the work may only come later, as the warning says or the recheck has shown
         before, after = self.searching.declare(self.old_model), self.searching.declare(self.new_model)
         changed, effects = self._list_changed_actions(diff), None
-        is_small = new.states and (new.states.represented or new.states.distinct) <= lost_work.MAX_STATES
+        is_small = new.states and _count_states(new) <= lost_work.MAX_STATES
         if is_small or after.tabulation is not None:
             fields = set(self.matcher.code[1].own_writes)
             for method in map(method_name, properties_of(after).values()):

@@ -13,7 +13,7 @@ from checker.changes.step_code import Path, Routine, StepCode, has_word, last_na
 from checker.changes.tabulated import list_budgets
 from checker.changes.written import is_plain, process_roles
 from checker.frontend.bytecode import names_in
-from checker.frontend.marks import marked_methods
+from checker.frontend.marks import roles_in
 from checker.frontend.relaxed import marks_of_constants
 from checker.frontend.same_code import SameCode
 from checker.lang.bounds import Between, Crashes, SizeOf
@@ -41,7 +41,7 @@ class FaultModel:
         self.code = code
         self._suspects = code.own_writes if every_counter else []
         self.constants = constants_of(code.model)
-        self.roles = {name: role for name, (_, role) in marked_methods(type(code.model)).items()}
+        self.roles = roles_in(type(code.model))
 
     @cached_property
     def events(self) -> list[Routine]:

@@ -207,10 +207,8 @@ class _LargerBoundsSearch:
             return inf if () in sets else 1
         return self.recheck.counts.distinct * sets.get(without_in_flight(larger), 1) / sets[()]
 
-    def _skip(self, larger: Larger) -> None:
-        self.recheck.tried.append(
-            WithLarger(larger, "skipped", said="it is unlikely to finish within the budget")
-        )
+    def _skip(self, larger: Larger, reason: str = "it is unlikely to finish within the budget") -> None:
+        self.recheck.tried.append(WithLarger(larger, "skipped", said=reason))
 
     def _search_first_round(self) -> Result | None:
         """Raise each bound by one, then all of them. Measured sizes replace the guesses as they come in."""
@@ -244,8 +242,7 @@ class _LargerBoundsSearch:
             instances = [larger for larger, estimate in estimates.items() if estimate <= proportional]
             if not instances:
                 if estimates:
-                    reason = "it is out of proportion to the first search"
-                    self.recheck.tried.append(WithLarger(next(iter(estimates)), "skipped", said=reason))
+                    self._skip(next(iter(estimates)), "it is out of proportion to the first search")
                 break
             *smaller, largest = instances
             self.violation = self._check(largest, estimate=estimates[largest])
