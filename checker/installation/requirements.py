@@ -19,6 +19,7 @@ REQUIREMENTS = {
         "psutil": "psutil>=6",
         "rich": "rich>=13.7",
         "typing_extensions": "typing_extensions>=4.14",
+        "yaml": "pyyaml>=6",
         "z3": "z3-solver>=4.13",
     },
     "cluster": {
@@ -29,7 +30,6 @@ REQUIREMENTS = {
         "immutables": "immutables>=0.21",
         "msgpack": "msgpack>=1.1",
         "prometheus_client": "prometheus-client>=0.21",
-        "yaml": "pyyaml>=6",
         "starlette": "starlette>=0.41",
         "structlog": "structlog>=25.1",
         "tomli_w": "tomli-w>=1.1",
