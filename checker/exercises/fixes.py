@@ -18,6 +18,8 @@ from attrs import evolve, field, frozen
 from checker.browser.simulator import Simulator
 from checker.checking.one_check import run_check
 from checker.checking.selection import select
+from checker.diagnostics import StopReason
+from checker.exercises.environment import environment_error, is_environment_error
 from checker.exercises.exercise import Exercise, format_assignments, malformed_error
 from checker.exercises.forwarding import ExerciseFailure, Interface
 from checker.exercises.grades import Check, Grade, combine_checks
@@ -169,7 +171,7 @@ def _run(plan: Plan, submission: Submission, name: str, search: Callable[[Submis
         )
         return Outcome(status, failure.text, summary)
     except CallError as error:  # from a later reload, so its text may hold a hidden size
-        if error.problem.code == "exercise/malformed":
+        if error.problem.code == "exercise/malformed" or is_environment_error(error):
             raise
         return Outcome(Status.BREACH, error.problem.what, "the answer does not load a second time")
     return outcome
@@ -244,7 +246,10 @@ def _check(
     options = CheckOptions(
         properties=properties, budget=budget, engine="python", symmetry=False, keep_going=keep_going
     )
-    return run_check(model, options)
+    result = run_check(model, options)
+    if result.stop_reason is StopReason.MEMORY_LIMIT:
+        raise environment_error("the grader has too little memory for its search")
+    return result
 
 
 def _describe_spec_error(error: SpecError) -> Outcome:
