@@ -60,7 +60,7 @@ ALLOWED = {
                         "checker.report", "checker.traces", "checker.lang", "attrs", "ipywidgets", "starlette", "uvicorn"},
     "checker.exercises": {"checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files", "checker.library",
                           "checker.changes", "checker.implementations", "checker.installation", "checker.tables",
-                          "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs"},
+                          "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs", "yaml"},
     "checker.implementations": {"specs", "checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files",
                                 "checker.history", "checker.library", "checker.native", "checker.result", "checker.tables", "checker.lang", "attrs"},
     "checker.redis_service": {"checker.installation", "checker.lang", "redis"},

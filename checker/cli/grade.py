@@ -61,8 +61,9 @@ def _parse_reports(
     "--memory-limit",
     type=click.IntRange(64, 1 << 20),
     metavar="MIB",
-    help="Memory for a submission.  [default: 512]",
+    help="Memory for each process of a submission.  [default: 512; less for a lab in an autograder]",
 )
+@click.option("--user", metavar="NAME", help="Run submissions as this user. Needs root.")
 @click.option("--autograder", metavar="ZIP", help="Write an autograder for Gradescope, and grade nothing.")
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
@@ -86,6 +87,7 @@ def run(
     jobs: int | None,
     time_limit: int | None,
     memory_limit: int | None,
+    user: str | None,
     autograder: str | None,
 ) -> int:
     """Grade or build the autograder, and return the exit code."""
@@ -94,6 +96,7 @@ def run(
     from checker.exercises.exercise import find_exercise
     from checker.exercises.gradebook import summarise_marks
     from checker.exercises.grading import validate_exercise
+    from checker.exercises.interpreters import require_user
     from checker.exercises.roster import collect_entries
 
     if bool(submissions) == bool(autograder):
@@ -101,11 +104,10 @@ def run(
     exercise = find_exercise(name)
     validate_exercise(exercise)
     if autograder is not None:
-        limits = {"--time-limit": time_limit, "--memory-limit": memory_limit}
-        _write_autograder(
-            exercise, autograder, [f"{flag}={value}" for flag, value in limits.items() if value]
-        )
+        _write_autograder(exercise, autograder, time_limit, memory_limit, user)
         return 0
+    limits = _build_limits(time_limit, memory_limit, user)
+    require_user(limits)
     targets = [*reports, (form, output or "-")]
     with TemporaryDirectory(prefix="quorate-grade-", ignore_cleanup_errors=True) as scratch:
         # A second run must not grade the reports of the first.
@@ -117,7 +119,7 @@ def run(
             if os.path.realpath(entry.path) not in written or entry.source in submissions
         ]
         _check_targets(targets, entries)
-        marks = _mark_with_progress(exercise, entries, _build_limits(time_limit, memory_limit), jobs)
+        marks = _mark_with_progress(exercise, entries, limits, jobs)
     complete = len(marks) == len(entries)
     for target in targets:
         _write_target(exercise, marks, *target, complete=complete)
@@ -128,7 +130,7 @@ def run(
     return 0 if complete and all(mark.grade is not None for mark in marks) else 3
 
 
-def _build_limits(time_limit: int | None, memory_limit: int | None) -> Limits:
+def _build_limits(time_limit: int | None, memory_limit: int | None, user: str | None) -> Limits:
     from attrs import evolve
 
     from checker.exercises.limits import DEFAULT_LIMITS
@@ -141,6 +143,7 @@ def _build_limits(time_limit: int | None, memory_limit: int | None) -> Limits:
         cpu_s=round(default.cpu_s * scale),
         reply_s=default.reply_s * scale,
         memory_mib=memory_limit or default.memory_mib,
+        user=user,
     )
 
 
@@ -215,13 +218,21 @@ def _write_target(exercise: Exercise, marks: Sequence[Mark], form: str, file: st
     if file == "-":
         write_report(text, colour=False)
     else:
-        write_file(file, text)
+        # Without a byte order mark, Excel reads a CSV file in the system's legacy encoding.
+        write_file(file, f"\ufeff{text}" if form == "csv" else text)
 
 
-def _write_autograder(exercise: Exercise, file: str, options: Sequence[str]) -> None:
+def _write_autograder(
+    exercise: Exercise, file: str, time_limit: int | None, memory_limit: int | None, user: str | None
+) -> None:
     from checker.cli.report_files import check_writable
-    from checker.exercises.autograder import build_autograder
+    from checker.exercises import autograder
 
     check_writable("--autograder", file)
-    Path(file).write_bytes(build_autograder(exercise, options))
+    memory_mib = memory_limit or autograder.choose_memory_limit(exercise)
+    options = {"--time-limit": time_limit, "--memory-limit": memory_mib, "--user": user or autograder.USER}
+    arguments = [f"{flag}={value}" for flag, value in options.items() if value]
+    Path(file).write_bytes(autograder.build_autograder(exercise, arguments))
     click.echo(f"Upload {file} as the autograder of an assignment with {exercise.points:g} points.")
+    if (needed := autograder.estimate_memory(exercise, memory_mib)) > autograder.CONTAINER_MIB:
+        click.echo(f"In its settings, choose a container with at least {needed:,} MB of memory.")

@@ -60,14 +60,12 @@ def format_csv(exercise: Exercise, marks: Sequence[Mark]) -> str:
     """Format a row for each student. The feedback is the student's, so it reveals no hidden check."""
     text = StringIO()
     writer = csv.writer(text, lineterminator="\n")
-    writer.writerow(("student", "score", "max_score", "result", "feedback", "source"))
+    writer.writerow(("student", "score", "max_score", "result", "feedback", "source", "id", "email"))
     for mark in marks:
-        student, feedback, source = map(
-            _quote_cell, (mark.entry.student, _format_feedback(mark), mark.entry.source)
-        )
-        writer.writerow(
-            (student, _format_score(mark), f"{exercise.points:g}", _describe_status(mark), feedback, source)
-        )
+        entry = mark.entry
+        grade = (_format_score(mark), f"{exercise.points:g}", _describe_status(mark))
+        texts = (_format_feedback(mark), entry.source, entry.id, entry.email)
+        writer.writerow((_quote_cell(entry.student), *grade, *map(_quote_cell, texts)))
     return text.getvalue()
 
 
@@ -100,6 +98,8 @@ def format_json(exercise: Exercise, marks: Sequence[Mark], *, complete: bool = T
                 }
                 for check in (() if mark.grade is None else mark.grade.checks)
             ],
+            "id": mark.entry.id or None,
+            "email": mark.entry.email or None,
         }
         for mark in marks
     ]

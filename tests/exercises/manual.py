@@ -1,7 +1,9 @@
 """The lecturer's spec and exercise of docs/teaching.md, as input for tests."""
 
 import re
+from io import BytesIO
 from pathlib import Path
+from zipfile import ZipFile
 
 from click.testing import CliRunner
 
@@ -17,6 +19,14 @@ def write_example(folder):
     for name, text in re.findall(r"^# file: (\S+)\n(.*?)^```$", PAGE.read_text("utf-8"), re.M | re.S):
         (folder / name).write_text(text)
     return folder / "late-update.toml"
+
+
+def pack(files):
+    content = BytesIO()
+    with ZipFile(content, "w") as archive:
+        for name, data in files.items():
+            archive.writestr(name, data)
+    return content.getvalue()
 
 
 def quorate(*arguments):

@@ -2,14 +2,8 @@
 
 import csv
 import json
-import subprocess
-import sysconfig
 import tomllib
-import venv
-from io import BytesIO
-from pathlib import Path
 from random import Random
-from zipfile import ZipFile
 
 import pytest
 from attrs import evolve
@@ -25,7 +19,7 @@ from checker.exercises.verification import verify_exercise
 from checker.exercises.wire import Wire, WireError
 from checker.lang.errors import CallError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
-from tests.exercises.manual import SOLUTION, quorate, write_example
+from tests.exercises.manual import SOLUTION, pack, quorate, write_example
 
 FORGERY = """import os
 for fd in range(1, 9):
@@ -58,14 +52,6 @@ ANSWERS = {
 @pytest.fixture
 def exercise(tmp_path):
     return read_exercise(write_example(tmp_path / "course"))
-
-
-def pack(files):
-    content = BytesIO()
-    with ZipFile(content, "w") as archive:
-        for name, data in files.items():
-            archive.writestr(name, data)
-    return content.getvalue()
 
 
 @pytest.mark.slow
@@ -224,29 +210,3 @@ def test_verify_fails_if_the_exercise_leaves_out_a_property(exercise):
     exercise.file.write_text(exercise.file.read_text() + 'properties = ["catches_up"]\n')
     run = quorate("exercise", exercise.file, "--verify")
     assert (run.exit_code, "accepted, but it violates `never_goes_back`" in run.stdout) == (1, True)
-
-
-@pytest.mark.slow
-def test_the_autograder_runs_in_gradescopes_layout(exercise, tmp_path):
-    assert quorate("grade", exercise.file, "--autograder", tmp_path / "grader.zip").exit_code == 0
-    root = tmp_path / "autograder"
-    with ZipFile(tmp_path / "grader.zip") as archive:
-        archive.extractall(root / "source")
-        archive.extract("run_autograder", root)
-    assert SOLUTION not in (root / "source/exercise" / exercise.file.name).read_text()
-    # Like the environment that setup.sh downloads, this one has the dependencies but not Quorate.
-    venv.create(root / "source/venv", symlinks=True)
-    (packages,) = root.glob("source/venv/lib/*/site-packages")
-    for package in Path(sysconfig.get_path("purelib")).iterdir():
-        if "quorate" not in package.name and package.name not in ("checker", "specs", "impl"):
-            (packages / package.name).symlink_to(package)
-    for name in ("submission", "results"):
-        (root / name).mkdir()
-    (root / "submission/mine.py").write_text(build_source(exercise, ANSWERS["small"][0]))
-    subprocess.run(["bash", root / "run_autograder"], check=True)
-    tests = json.loads((root / "results/results.json").read_text())["tests"]
-    assert [(test["score"], test["visibility"]) for test in tests] == [
-        (2, "visible"),
-        (2, "visible"),
-        (0, "after_published"),
-    ]
