@@ -28,6 +28,8 @@ if TYPE_CHECKING:
 @click.option(
     "--verify", is_flag=True, help="Test the exercise with its listed answers and mutants of its solution."
 )
+@click.option("--explore", is_flag=True, help="Open a lab's counterexample in the explorer, with your nodes.")
+@click.option("--page", type=click.Path(dir_okay=False), help="Write a lab's counterexample as an HTML page.")
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """List the course's exercises, show one EXERCISE, or grade an ANSWER.
@@ -48,12 +50,14 @@ def run(
     start: str | None,
     handout: str | None = None,
     verify: bool = False,
+    explore: bool = False,
+    page: str | None = None,
 ) -> int:
     """List, show or grade, depending on the arguments, and return the exit code."""
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.exercises.exercise import course, find_exercise
-    from checker.exercises.sheet import format_exercise, format_exercise_list, format_grade
+    from checker.exercises.sheet import format_exercise, format_exercise_list
 
     stream = reports()
     style: dict[str, Any] = {"width": width_of(stream), "colour": wants_colour(stream)}
@@ -63,10 +67,12 @@ def run(
         raise click.UsageError(
             f"{given[0]} needs an EXERCISE, and excludes {', '.join(m for m in modes if m != given[0])}"
         )
-    if name is None:
+    exercise = None if name is None else find_exercise(name)
+    if (explore or page is not None) and (answer is None or exercise is None or exercise.kind != "lab"):
+        raise click.UsageError("--explore and --page need a lab and an ANSWER")
+    if exercise is None:
         Destination().echo(format_exercise_list(course(), **style))
         return 0
-    exercise = find_exercise(name)
     if start is not None:
         _write_starter_file(exercise, Path(start))
         return 0
@@ -78,17 +84,39 @@ def run(
     if answer is None:
         Destination().echo(format_exercise(exercise, hint=hint, solution=solution, **style))
         return 0
+    return _grade(exercise, answer, style, explore=explore, page=page)
+
+
+def _grade(exercise: Exercise, answer: str, style: dict[str, Any], *, explore: bool, page: str | None) -> int:
+    from contextlib import ExitStack
+
+    from checker.cli.output import Destination
+    from checker.cli.report_files import check_writable
     from checker.exercises.grading import grade_answer
+    from checker.exercises.limits import DEFAULT_LIMITS
+    from checker.exercises.sheet import format_grade
     from checker.report.verdict_line import format_verdict_line
 
-    grade = grade_answer(exercise, answer)
-    code, outcome = (0, "right") if grade.right else (1, "not yet right")
-    verdict = format_verdict_line(code, f"the answer to {exercise.id} is {outcome}")
-    Destination().echo(f"{format_grade(grade, **style)}\n{verdict}\n")
+    if page is not None:
+        check_writable("--page", page)
+    with ExitStack() as stack:
+        if exercise.kind == "lab":
+            from checker.exercises.labs.grading import run_lab
+
+            grade, player = stack.enter_context(run_lab(exercise, Path(answer.strip()), DEFAULT_LIMITS))
+        else:
+            grade, player = grade_answer(exercise, answer), None
+        code, outcome = (0, "right") if grade.right else (1, "not yet right")
+        verdict = format_verdict_line(code, f"the answer to {exercise.id} is {outcome}")
+        Destination().echo(f"{format_grade(grade, **style)}\n{verdict}\n")
+        if explore or page is not None:
+            from checker.cli.explore import show_real_nodes
+
+            show_real_nodes(player, page, is_served=explore)
     return code
 
 
-def grade_command(name: str, program: str) -> int:
+def grade_command(name: str, program: str, *, explore: bool, page: str | None) -> int:
     """Grade a command line as the solution of a lab, for `quorate test --lab`, and return the exit code."""
     from shutil import which
     from tempfile import TemporaryDirectory
@@ -109,7 +137,9 @@ def grade_command(name: str, program: str) -> int:
             f"#!/bin/sh\ncd {shlex.quote(str(Path.cwd()))} && exec {shlex.join(words)}\n", "utf-8"
         )
         script.chmod(0o700)
-        return run(name=name, answer=str(script), hint=False, solution=False, start=None)
+        return run(
+            name=name, answer=str(script), hint=False, solution=False, start=None, explore=explore, page=page
+        )
 
 
 def _write_starter_file(exercise: Exercise, file: Path) -> None:

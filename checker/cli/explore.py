@@ -12,6 +12,7 @@ from checker.cli.streams import Command, write_report
 
 if TYPE_CHECKING:
     from checker.browser.explorer import Explorer
+    from checker.implementations.player import Player
 
 PORT = 8410
 """The default port, fixed so that saved links keep working. If it is in use, any free port is taken."""
@@ -131,6 +132,20 @@ def _find_initial_link(explorer: Explorer, trace_file: str | None, name: str | N
     if trace_file is not None:
         return explorer.link_of_file(read_trace_file(trace_file, name))
     return "" if name is None else explorer.link_of_property(name)
+
+
+def show_real_nodes(player: Player | None, page: str | None, *, is_served: bool) -> None:
+    """Write the counterexample of an implementation or a lab as a page, or serve it, or both."""
+    from checker.implementations.exploration import open_explorer
+
+    if player is None:
+        click.echo("no counterexample, so there is nothing to explore", err=True)
+        return
+    explorer, link = open_explorer(player)
+    if page is not None:
+        save_page(explorer, link, page)
+    if is_served:
+        serve(explorer, f"#at=0&run={link}", port=None, no_open=False)
 
 
 def save_page(explorer: Explorer, link: str, save: str) -> None:

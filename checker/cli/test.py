@@ -69,7 +69,7 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
     "properties_from",
     type=_FILE,
     metavar="FILE",
-    help="Also check the @always methods of the classes in this Python file.",
+    help="Also check the @always and @eventually methods of the classes in this Python file.",
 )
 @click.option("--restarts/--no-restarts", default=True, help="Let nodes crash and restart. [default: yes]")
 @click.option(
@@ -78,7 +78,15 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
     default=1,
     show_default=True,
     metavar="X",
-    help="Multiply each stage's budget of states and real steps by X.",
+    help="Multiply each stage's budget by X. Each doubling also adds larger bounds.",
+)
+@click.option(
+    "--bound",
+    "bounds",
+    multiple=True,
+    callback=_parse_options,
+    metavar="NAME=N",
+    help="Set timeouts, requests, changes, retries, restarts, in_flight, or the steps of a walk. May be repeated.",
 )
 @click.option(
     "--seed", type=int, default=0, show_default=True, metavar="N", help="The seed of walks and audit."
@@ -132,7 +140,7 @@ def command(
     max_states: int | None,
     **given: Any,
 ) -> None:
-    """Search the behaviours of real nodes under message loss, timers, client requests and restarts.
+    """Search the behaviours of real nodes under faults, and check that they recover once the faults stop.
 
     ADAPTER is path/to/file.py[:ClassName], a subclass of `quorate.Adapter`. For other languages, use --command.
 
@@ -145,11 +153,11 @@ def command(
     if lab is not None:
         from checker.cli.exercise import grade_command
 
-        if program is None or options.find_other_option(ctx, {"lab", "program"}):
+        if program is None or options.find_other_option(ctx, {"lab", "program", "explore", "page"}):
             raise click.UsageError(
-                "--lab takes --command and nothing else; for a file, use `quorate exercise LAB FILE`"
+                "--lab takes --command, --explore and --page, and nothing else; for a file, use `quorate exercise LAB FILE`"
             )
-        ctx.exit(grade_command(lab, program))
+        ctx.exit(grade_command(lab, program, explore=explore, page=page))
     if conforms is not None:
         from checker.cli import conformance
 
@@ -225,7 +233,9 @@ def _run(
         report = ImplementationReport((Checked(result, result.exit_code),), brief=is_brief)
         files.write(report, report.verdict_line)
         if explore or page is not None:
-            _explore(outcome, page, is_served=explore)
+            from checker.cli.explore import show_real_nodes
+
+            show_real_nodes(outcome.player, page, is_served=explore)
     return result.exit_code
 
 
@@ -244,17 +254,3 @@ def _save(outcome: Outcome, file: str) -> None:
         return
     write_file(file, format_saved_trace(outcome.saved))
     click.echo(f"the counterexample to {outcome.saved.property} is in {file}", err=True)
-
-
-def _explore(outcome: Outcome, page: str | None, *, is_served: bool) -> None:
-    from checker.cli.explore import save_page, serve
-    from checker.implementations.exploration import open_explorer
-
-    if outcome.player is None:
-        click.echo("no counterexample, so there is nothing to explore", err=True)
-        return
-    explorer, link = open_explorer(outcome.player)
-    if page is not None:
-        save_page(explorer, link, page)
-    if is_served:
-        serve(explorer, f"#at=0&run={link}", port=None, no_open=False)

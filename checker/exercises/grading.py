@@ -52,7 +52,7 @@ def grade_answer(
     """
     answer = answer.strip()
     if exercise.kind == "lab":
-        from checker.exercises.labs import grade_lab  # the static site lacks what labs import
+        from checker.exercises.labs.grading import grade_lab  # the static site lacks what labs import
 
         return grade_lab(exercise, Path(answer), limits)
     if exercise.kind == "fix":
@@ -81,9 +81,9 @@ def validate_exercise(exercise: Exercise) -> None:
         _is_goal_wanted(exercise, simulator)
         _count_known_steps(exercise, simulator)
     elif exercise.kind == "lab":
-        from checker.exercises.labs.scenarios import read_environments
+        from checker.exercises.labs.checks import read_scenarios
 
-        read_environments(exercise)
+        read_scenarios(exercise)
     else:
         GRADERS[exercise.kind](exercise, "none" if exercise.kind == "assumptions" else "1")
 

@@ -11,7 +11,7 @@ from typing import Any
 from checker.display.show import show
 from checker.exercises.answers import find_starter_file
 from checker.exercises.exercise import Exercise, malformed_error, read_exercise_table
-from checker.exercises.spec_files import read_spec_files
+from checker.exercises.spec_files import read_module_files, read_spec_files
 from checker.exercises.traces import build_simulator
 from checker.files.text import read_text
 from checker.lang.errors import CallError
@@ -66,6 +66,14 @@ def build_handout(exercise: Exercise, *, hidden: bool = False) -> dict[str, byte
     if (starter := find_starter_file(exercise)) is not None:
         table["start"] = relative_name(starter)
         add(table["start"], starter.read_bytes())
+    if exercise.kind == "lab":
+        from checker.exercises.labs.checks import find_lab_file  # the static site lacks what labs import
+
+        if (lab_file := find_lab_file(exercise)) is not None:
+            name, cls = relative_name(lab_file), file_and_name(exercise.lab["protocol"])[1]
+            table["lab"]["protocol"] = f"{name}:{cls}" if cls else name
+            for module, content in read_module_files(lab_file).items():
+                add((Path(name).parent / module).as_posix(), content)
     for entry in (home / name for name in exercise.files):
         if not entry.exists():
             raise malformed_error(exercise.file, f"`files` names `{entry}`, which does not exist")

@@ -22,8 +22,13 @@ _SKIPPED_GUARDS = ("__name__ == '__main__'", "'__main__' == __name__", "TYPE_CHE
 
 def read_spec_files(spec: str) -> dict[str, bytes]:
     """Return a lecturer's spec and the modules of theirs that it imports, by path relative to its folder."""
-    main = Path(file_and_name(spec)[0]).resolve()
     loaded = [(module.__name__, module.__file__) for module in find_modules(find(spec))]
+    return read_module_files(Path(file_and_name(spec)[0]), loaded)
+
+
+def read_module_files(main: Path, loaded: Iterable[tuple[str, str | None]] = ()) -> dict[str, bytes]:
+    """Return a Python file and the lecturer's modules that it imports. `loaded` has further names and files."""
+    main = main.resolve()
     pending = [("__main__", str(main)), *loaded]
     files: dict[str, bytes] = {}
     for module, file in pending:  # the list grows

@@ -18,10 +18,12 @@ from checker.implementations.adapter_values import (
     Malformed,
     NotJson,
     parse_data,
+    parse_flag,
     parse_manifest,
     parse_names,
     parse_positive,
     parse_send,
+    parse_string,
 )
 from checker.implementations.interface import (
     Applied,
@@ -33,8 +35,10 @@ from checker.implementations.interface import (
     Reply,
     Request,
     Restart,
+    Sync,
     Timeout,
     Transition,
+    Write,
     thaw,
 )
 from checker.lang import source
@@ -53,7 +57,8 @@ _CHECKER = os.path.dirname(os.path.dirname(__file__)) + os.sep
 class Adapter:
     """One real node behind a fake network, clock and disk. The class attributes are those of `Manifest`.
 
-    Each handler runs the node until it is idle, and reports what it did with `send`, `applied` and `reply`.
+    Each handler runs the node until it is idle, and reports what it did with `send`, `applied`, `reply`, `write`
+    and `sync`.
     """
 
     name: ClassVar[str] = ""
@@ -63,7 +68,10 @@ class Adapter:
     nodes: int = 3
     restarts: ClassVar[bool] = True
     retries: ClassVar[Sequence[str]] = ()
-    object: ClassVar[str | None] = None
+    object: ClassVar[str | type | None] = None
+    duplicating: ClassVar[bool] = False
+    progress_with: ClassVar[str | None] = None
+    must_answer: ClassVar[Sequence[str]] = ()
 
     def __init__(self, me: int, nodes: int) -> None:
         self.me, self.nodes = me, nodes
@@ -78,9 +86,16 @@ class Adapter:
         """Start the node on an empty disk."""
         raise _MissingMethod("boot")
 
-    def restart(self) -> None:
-        """Discard the node, and start it again from its disk."""
+    def restart(self, *args: Any, **options: Any) -> None:
+        """Discard the node, and start it again from its disk.
+
+        An adapter that calls `write` takes the parameter `files`: a dict with what has survived of each file.
+        """
         raise _MissingMethod("restart")
+
+    def may_restart(self) -> bool:
+        """Return False if this node does not crash now, for example because it is a client."""
+        return True
 
     def receive(self, sender: int, message: Any) -> None:
         """Deliver a message."""
@@ -141,10 +156,32 @@ class Adapter:
         except Malformed as error:
             self._record_mistake(error)
 
+    def write(self, file: str, content: Any) -> None:
+        """Report that a file now holds this JSON data, or nothing for None. Until `sync`, a crash may undo that."""
+        try:
+            self._outputs.append(Write(parse_string("a file's name", file), parse_data("a file", content)))
+        except Malformed as error:
+            self._record_mistake(error)
+
+    def sync(self, file: str | None = None) -> None:
+        """Report that the writes to a file, or to all files, are durable."""
+        try:
+            name = None if file is None else parse_string("a file's name", file)
+            self._outputs.append(Sync(name, len(self._sends)))
+        except Malformed as error:
+            self._record_mistake(error)
+
     def _record_mistake(self, error: Malformed) -> None:
         """Keep the error for the end of the step. If it were raised here, the node might catch it."""
         caller = traceback.extract_stack(limit=3)[0]
         self._mistake = self._mistake or _explain_malformed(type(self), error, _locate(caller))
+
+
+class BrokenRule(Exception):
+    """Raised by a handler whose node has violated a property."""
+
+    def __init__(self, rule: str, reason: str) -> None:
+        self.output = Raised(reason, rule=rule)
 
 
 class _MissingMethod(NotImplementedError):
@@ -158,14 +195,11 @@ class InProcess:
     """
 
     def __init__(self, cls: type[Adapter], nodes: int | None, options: Mapping[str, Any]) -> None:
-        declared = {field.name: getattr(cls, field.name, None) for field in attrs.fields(Manifest)}
-        try:
-            self.manifest = parse_manifest({**declared, "name": cls.name or cls.__name__})
-        except Malformed as error:
-            raise _explain_malformed(cls, error, source.at_class(cls)) from None
+        self.manifest = self._read_manifest(cls)
         _check_options(cls, options)
         self.nodes, self.steps = nodes or self.manifest.nodes, 0
         self.adapter, self._options = cls, dict(options)
+        self._takes_files = "files" in signature(cls.restart).parameters
         self._restored: dict[int, Adapter] = {}
         self._timers: dict[int, CallTimer] = {}
         weakref.finalize(self, _stop_timers, self._timers)
@@ -175,7 +209,7 @@ class InProcess:
         node = self._call(self._boot, me)
         for event in events:
             self._call(self._step, node, event)
-        return self._call(_describe, node)
+        return self._call(self._describe, node)
 
     def resume(self, me: int, snapshot: Any, event: Event) -> Transition:
         """Give one event to a node that is restored from a snapshot."""
@@ -184,12 +218,19 @@ class InProcess:
         node = self._restored[me]
         self._call(node.load, snapshot)
         self._call(self._step, node, event)
-        return self._call(_describe, node)
+        return self._call(self._describe, node)
 
     def close(self) -> None:
         """Drop the nodes."""
         self._restored.clear()
         _stop_timers(self._timers)
+
+    def _read_manifest(self, cls: type[Adapter]) -> Manifest:
+        declared = {field.name: getattr(cls, field.name, None) for field in attrs.fields(Manifest)}
+        try:
+            return parse_manifest({**declared, "name": cls.name or cls.__name__})
+        except Malformed as error:
+            raise _explain_malformed(cls, error, source.at_class(cls)) from None
 
     def _call(self, function: Callable[..., T], *arguments: Any) -> T:
         """Run the adapter's code under a time limit, and turn its failures into errors."""
@@ -206,9 +247,15 @@ class InProcess:
         except (Exception, SystemExit, Overrun) as error:
             raise _explain_failure(self.adapter, error) from error
 
+    def _create(self, me: int) -> Adapter:
+        return self.adapter(me, self.nodes)
+
     def _boot(self, me: int) -> Adapter:
-        node = self.adapter(me, self.nodes)
-        node.boot(**deepcopy(self._options))  # the node may keep an option and modify it
+        node = self._create(me)
+        try:
+            node.boot(**deepcopy(self._options))  # the node may keep an option and modify it
+        except BrokenRule as error:
+            node._outputs.append(error.output)
         if node._mistake:
             raise node._mistake
         return node
@@ -224,10 +271,12 @@ class InProcess:
                     node.timeout(timer)
                 case Request(id, operation, value):
                     node.request(id, operation, thaw(value))
-                case Restart():
-                    node.restart()
-        except (_MissingMethod, MemoryError):
+                case Restart(files):
+                    node.restart(**{"files": thaw(files)} if self._takes_files else {})
+        except (_MissingMethod, MemoryError, CallError):
             raise
+        except BrokenRule as error:
+            node._outputs.append(error.output)
         except Exception as error:
             frames = _list_frames(error)
             if not frames:  # the call itself has failed: the handler has the wrong parameters
@@ -237,31 +286,37 @@ class InProcess:
         if node._mistake:
             raise node._mistake
 
+    def _describe(self, node: Adapter) -> Transition:
+        sends, outputs = tuple(node._sends), tuple(node._outputs)
+        types = set(map(type, outputs))
+        if Raised in types:
+            return Transition(None, None, (), (), sends, outputs)
+        if Write in types and self.manifest.restarts and not self._takes_files:
+            raise Malformed("`write` is called, so `restart` needs the parameter `files`, to start from them")
+        fingerprint = node.fingerprint()
+        if fingerprint is None:
+            raise Malformed("`fingerprint` returned None")
+        try:
+            hash(fingerprint)
+        except TypeError as error:
+            raise Malformed(
+                f"the fingerprint cannot be hashed ({error}): use tuples, or return its `repr`"
+            ) from None
+        return Transition(
+            fingerprint,
+            parse_data("the view", node.view()),
+            _list_names("the result of `timers`", node.timers()),
+            _list_names("the result of `operations`", node.operations()),
+            sends,
+            outputs,
+            node.save(),
+            parse_flag("the result of `may_restart`", node.may_restart(), default=False),
+        )
+
 
 def _stop_timers(timers: dict[int, CallTimer]) -> None:
     while timers:
         timers.popitem()[1].stop()
-
-
-def _describe(node: Adapter) -> Transition:
-    fingerprint = node.fingerprint()
-    if fingerprint is None:
-        raise Malformed("`fingerprint` returned None")
-    try:
-        hash(fingerprint)
-    except TypeError as error:
-        raise Malformed(
-            f"the fingerprint cannot be hashed ({error}): use tuples, or return its `repr`"
-        ) from None
-    return Transition(
-        fingerprint,
-        parse_data("the view", node.view()),
-        _list_names("the result of `timers`", node.timers()),
-        _list_names("the result of `operations`", node.operations()),
-        tuple(node._sends),
-        tuple(node._outputs),
-        node.save(),
-    )
 
 
 def _list_names(what: str, names: Any) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from enum import StrEnum
 from typing import Any, TypeVar
 
-from checker.implementations.interface import Family, Manifest, Network, freeze
+from checker.implementations.interface import Family, Manifest, Network, Quorum, freeze
 
 E = TypeVar("E", bound=StrEnum)
 
@@ -25,19 +25,32 @@ class NotJson(Malformed):
 def parse_manifest(fields: Mapping[str, Any]) -> Manifest:
     """Build a manifest. A field that is None counts as missing."""
     given = {name: value for name, value in fields.items() if value is not None}
-    restarts = given.get("restarts", True)
-    if not isinstance(restarts, bool):
-        raise expected("`restarts`", "true or false", restarts)
+    network = _parse_choice("`network`", Network, given.get("network"))
+    family = _parse_choice("`family`", Family, given["family"]) if "family" in given else None
+    duplicating = parse_flag("`duplicating`", given.get("duplicating"), default=False)
+    if duplicating and network is Network.TCP:
+        raise Malformed('a "tcp" network cannot be `duplicating`: declare "fifo" if the transport resends')
+    object, quorum = given.get("object"), Quorum.MAJORITY if family is Family.RAFT else Quorum.ALL
     return Manifest(
         name=parse_string("`name`", given.get("name")),
-        network=_parse_choice("`network`", Network, given.get("network")),
+        network=network,
         fakes=parse_names("`fakes`", given.get("fakes")),
-        family=_parse_choice("`family`", Family, given["family"]) if "family" in given else None,
+        family=family,
         nodes=parse_positive("`nodes`", given.get("nodes", 3)),
-        restarts=restarts,
+        restarts=parse_flag("`restarts`", given.get("restarts"), default=True),
         retries=parse_names("`retries`", given.get("retries")),
-        object=parse_string("`object`", given["object"]) if "object" in given else None,
+        object=object if object is None or isinstance(object, type) else parse_string("`object`", object),
+        duplicating=duplicating,
+        progress_with=_parse_choice("`progress_with`", Quorum, given.get("progress_with", quorum)),
+        must_answer=parse_names("`must_answer`", given.get("must_answer")),
     )
+
+
+def parse_flag(what: str, value: Any, *, default: bool) -> bool:
+    """Return a boolean, or the default for None."""
+    if not isinstance(value, bool | None):
+        raise expected(what, "true or false", value)
+    return default if value is None else value
 
 
 def parse_send(to: Any, message: Any, nodes: int) -> tuple[int, Any]:

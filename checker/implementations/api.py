@@ -17,13 +17,21 @@ from checker.implementations.adapter import InProcess
 from checker.implementations.audit import Auditor
 from checker.implementations.interface import Implementation
 from checker.implementations.loading import open_implementation
-from checker.implementations.model import System
 from checker.implementations.plan import build_plan
-from checker.implementations.properties import Monitor, list_invariants
+from checker.implementations.player import Player
+from checker.implementations.properties import list_own_properties
 from checker.implementations.results import build_plan_result, build_replay_result, build_violation_result
 from checker.implementations.runner import Runner, StageResult
+from checker.implementations.system import System, build_system
 from checker.implementations.table import Table
-from checker.implementations.traces import Action, Player, SavedTrace, format_saved_trace, read_saved_trace
+from checker.implementations.traces import (
+    Action,
+    SavedTrace,
+    format_saved_trace,
+    list_steps,
+    read_saved_trace,
+    take_step,
+)
 from checker.lang.errors import CallError
 from checker.library.discovery import load_file
 from checker.result.result import Result
@@ -47,6 +55,7 @@ class Settings:
     effort: float = 1
     seed: int = 0
     replay: File | None = None
+    bounds: Mapping[str, int] = field(factory=dict)
 
 
 @frozen
@@ -74,12 +83,14 @@ def check_implementation(
     memory_gib: float | None = None,
     save: File | None = None,
     replay: File | None = None,
+    bounds: Mapping[str, int] | None = None,
 ) -> Result:
     """Search the behaviours of real nodes for a violation, as `quorate test` does.
 
     `adapter` is a subclass of `Adapter` or "file.py[:Class]"; `command` starts a program instead. `options` go to
     each node's boot. `properties` and `skip_properties` select properties by name, and `properties_from` is a class
-    with further `@always` methods, or a file of such classes. `effort` scales the budgets. `save` is a file
+    with further `@always` and `@eventually` methods, or a file of such classes. `effort` scales the budgets, and
+    `bounds` sets some of `timeouts`, `requests`, `changes`, `retries`, `restarts`, `in_flight` and `steps`. `save` is a file
     for a counterexample, and `replay` runs such a file instead of searching.
 
     The result is true only for a pass. Raises CallError for invalid arguments or a faulty adapter.
@@ -96,6 +107,7 @@ def check_implementation(
         effort=effort,
         seed=seed,
         replay=replay,
+        bounds=bounds or {},
     )
     with run_test(settings, Meter(Budget(timeout_s=timeout_s, memory_gib=memory_gib))) as outcome:
         if save is not None and outcome.saved is not None:
@@ -116,21 +128,25 @@ def run_test(
     nodes = settings.nodes or (saved.nodes if saved else None)
     options = {**(saved.options if saved else {}), **settings.options}
     with closing(open_implementation(settings.adapter, settings.command, nodes, options)) as implementation:
-        system = _build_system(implementation, settings, merging=saved is None)
+        # A replay merges no states, unless it has to find out whether they repeat.
+        system = _build_system(implementation, settings, merging=saved is None or bool(saved.connected))
+        runner = Runner(system, meter, settings.seed)
         if saved is None:
-            runner = Runner(system, meter, settings.seed)
-            player = runner.run(
-                build_plan(system, restarts=settings.restarts, effort=settings.effort), on_stage
+            plan = build_plan(
+                system, restarts=settings.restarts, effort=settings.effort, bounds=settings.bounds
             )
+            player = runner.run(plan, on_stage)
             result = build_plan_result(runner, player, meter.seconds)
         else:
-            player, result = _replay(system, saved, meter)
+            player, result = _replay(runner, saved, meter)
         if player is None or not player.violations:
             yield Outcome(result)
             return
-        manifest = system.manifest
+        manifest, stall = system.manifest, player.stall
+        steps = tuple(list_steps(player.system, player.taken[: stall.healed] if stall else player.taken))
+        connected = tuple(sorted(stall.connected if stall else ()))
         trace = SavedTrace(
-            manifest.name, player.violations[0], system.nodes, manifest.network, options, tuple(player.steps)
+            manifest.name, player.violations[0], system.nodes, manifest.network, options, steps, connected
         )
         yield Outcome(result, player, trace)
 
@@ -145,10 +161,9 @@ def _build_system(implementation: Implementation, settings: Settings, *, merging
     owners = _load_owners(settings.properties_from)
     if isinstance(implementation, InProcess):
         owners.insert(0, implementation.adapter(0, implementation.nodes))
-    monitor = Monitor(
-        implementation.manifest, implementation.nodes, owners, settings.properties, settings.skip_properties
+    return build_system(
+        Table(implementation, merging=merging), owners, settings.properties, settings.skip_properties
     )
-    return System(Table(implementation, merging=merging), monitor)
 
 
 def _load_owners(source: File | type | None) -> list[object]:
@@ -167,7 +182,8 @@ def _load_owners(source: File | type | None) -> list[object]:
     leaves = [
         cls
         for cls in classes
-        if list_invariants(cls) and not any(cls in other.__mro__[1:] for other in classes)
+        if (list_own_properties(cls) or hasattr(cls, "may_fire") or hasattr(cls, "progress_groups"))
+        and not any(cls in other.__mro__[1:] for other in classes)
     ]
     instead = (
         "Define a class without constructor arguments, with methods such as `@always def name(self, views)`."
@@ -182,7 +198,8 @@ def _load_owners(source: File | type | None) -> list[object]:
         ) from error
 
 
-def _replay(system: System, saved: SavedTrace, meter: Meter) -> tuple[Player, Result]:
+def _replay(runner: Runner, saved: SavedTrace, meter: Meter) -> tuple[Player, Result]:
+    system = runner.system
     if (saved.nodes, saved.network) != (system.nodes, system.manifest.network):
         raise CallError(
             "test/trace-file",
@@ -199,16 +216,28 @@ def _replay(system: System, saved: SavedTrace, meter: Meter) -> tuple[Player, Re
     player, obstacle = Player(system), None
     for number, step in enumerate(saved.steps, 1):
         # This version may have nothing to lose in a reset, or nothing to send at its start.
-        if player.play([step]) is not None and step.action not in (Action.RESET, Action.START):
+        if player.violations:
+            break
+        if not take_step(player, step) and step.action not in (Action.RESET, Action.START):
             obstacle = (
                 f"the trace of {saved.implementation} no longer applies: step {number} of {len(saved.steps)} "
                 f"({step}) is not possible, and no earlier step violates a property"
             )
             break
     Auditor(system.table).repeat_all()
+    if saved.connected and obstacle is None and not player.violations:
+        group = frozenset(saved.connected)
+        if any(each <= group for each in runner.progress.list_groups(player.locals)):
+            player = runner.check_progress(player, group) or player
+        if not runner.progress.recoveries:
+            obstacle = (
+                runner.stop or "the nodes that the trace leaves connected need not make progress on their own"
+            )
     if player.violations:
         note = f"the saved trace of {saved.implementation} was replayed on fresh nodes"
         return player, build_violation_result(player, meter.seconds, [note])
-    if not player.taken:
+    if not player.taken and not saved.connected:
         obstacle = obstacle or "the trace has no step that this version can take"
-    return player, build_replay_result(player, obstacle, meter.seconds)
+    return player, build_replay_result(
+        player, obstacle, meter.seconds, saved.property if saved.connected else None
+    )

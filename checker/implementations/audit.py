@@ -70,7 +70,8 @@ class Auditor:
     def repeat_all(self) -> None:
         """Run the history of every state again. A replay needs this, since it takes each step on a new node."""
         for local, state in enumerate(self._table.states):
-            self.compare(state.node, self._table.history(local))
+            if state.started:
+                self.compare(state.node, self._table.history(local))
 
     def compare(self, node: int, events: Sequence[Event]) -> None:
         """Run events on a fresh node, and raise CallError unless its last step is the table's."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from enum import StrEnum
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from checker.implementations.interface import Event, Manifest, Request, Restart, Timeout
 from checker.implementations.table import Start
@@ -18,7 +18,8 @@ class Stimulus(StrEnum):
     """The classes of local events that bounds and schedules distinguish."""
 
     TIMEOUT = "timeout"  # a timer that starts something new, such as an election
-    WRITE = "write"  # any operation but a read
+    WRITE = "write"  # any operation but a read or a change
+    CHANGE = "change"  # an operation on the cluster and not on its data, such as removing a node
     READ = "read"
     RESTART = "restart"
     ROUTINE = "routine"  # a heartbeat or a retransmission; never limited
@@ -36,6 +37,7 @@ class Offer:
     node: int
     stimulus: Stimulus
     name: str = ""
+    restart: Restart = field(factory=Restart)
 
 
 @frozen(cache_hash=True)
@@ -48,11 +50,15 @@ class Usage:
     requests: int = 0
     retries: int = 0
     restarts: int = 0
+    changes: int = 0
 
 
 @frozen
 class Bounds:
-    """Maximum numbers of messages in flight and of events in a trace. The events of `schedule` are extra."""
+    """Maximum numbers of messages in flight and of events in a trace. The events of `schedule` are extra.
+
+    Changes beyond `changes` count as requests. With `only`, there are no other requests than for that operation.
+    """
 
     in_flight: int
     timeouts: int = 0
@@ -60,6 +66,8 @@ class Bounds:
     retries: int = 0
     restarts: int = 0
     schedule: Schedule = ()
+    changes: int = 0
+    only: str | None = None
 
     def admit(self, usage: Usage, offer: Offer, manifest: Manifest) -> Iterator[tuple[Event | Start, Usage]]:
         """Yield the events that an offer allows within the bounds, each with the usage after it."""
@@ -72,9 +80,11 @@ class Bounds:
                 yield Timeout(offer.name), after
         elif offer.stimulus is Stimulus.RESTART:
             if after := self._spend(usage, offer, "restarts"):
-                yield Restart(), after
-        else:
-            if after := self._spend(usage, offer, "requests"):
+                yield offer.restart, after
+        elif offer.stimulus is Stimulus.CHANGE or self.only in (None, offer.name):
+            is_change = offer.stimulus is Stimulus.CHANGE and usage.changes < self.changes
+            counter = "changes" if is_change or self.only not in (None, offer.name) else "requests"
+            if after := self._spend(usage, offer, counter):
                 issued = (*usage.issued, offer.name)
                 yield build_request(len(issued), offer.name), evolve(after, issued=issued)
             if offer.name in manifest.retries and usage.retries < self.retries:
@@ -89,7 +99,7 @@ class Bounds:
         return evolve(usage, **{counter: used + 1}) if used < getattr(self, counter) else None
 
 
-UNBOUNDED = Bounds(in_flight=64, timeouts=10_000, requests=10_000, retries=10_000, restarts=10_000)
+UNBOUNDED = Bounds(in_flight=999, timeouts=10_000, requests=10_000, retries=10_000, restarts=10_000)
 """Bounds for following a given trace."""
 
 

@@ -7,11 +7,16 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.history import Operation, Outcome, Verdict
-from checker.history.judge import check_history
+from checker.explore.budget import Budget, Meter
+from checker.history import Operation, Outcome
+from checker.history.linearizability import find_linearization
+from checker.history.object_selection import is_supported, require_object
+from checker.history.objects import NO, Deferral, SequentialObject, Step
+from checker.history.objects.catalogue import OBJECTS, make
+from checker.history.operation_forms import SYNONYMS
 from checker.implementations.bounds import READ
-from checker.implementations.interface import Reply, Request, thaw
-from checker.implementations.labels import format_data
+from checker.implementations.interface import Reply, Request, freeze, thaw
+from checker.implementations.labels import format_data, name_type
 from checker.lang.errors import CallError
 
 
@@ -20,7 +25,7 @@ class Call:
     """A request and its first reply. `after` holds the ids of the requests that were answered before it began.
 
     Linearizability depends on no other order, so traces that differ only in that way share a history.
-    `other_results` holds those of further replies to a read, which the client would see if the first were lost.
+    `other_results` holds those of further replies, which the client would see if the first were lost.
     """
 
     request: Request
@@ -34,15 +39,8 @@ Calls = tuple[Call, ...]
 """The calls of a trace, in the order of their ids."""
 
 
-def record_request(calls: Calls, request: Request) -> Calls:
-    """Add a request, unless it is a retry."""
-    if request.id <= len(calls):
-        return calls
-    return (*calls, Call(request, frozenset(call.request.id for call in calls if call.answered)))
-
-
 def record_reply(calls: Calls, reply: Reply) -> Calls:
-    """Add a reply. After the first, only a new result of a read counts."""
+    """Add a reply. After the first, only a new result counts."""
     if not 1 <= reply.id <= len(calls):
         raise CallError(
             "test/unknown-request",
@@ -50,31 +48,108 @@ def record_reply(calls: Calls, reply: Reply) -> Calls:
             instead="Reply with the id that came with the request.",
         )
     call = calls[reply.id - 1]
+    if not call.request.operation:
+        return calls
     if not call.answered:
         call = evolve(call, answered=True, result=reply.value)
-    elif call.request.operation == READ and reply.value not in (call.result, *call.other_results):
+    elif reply.value not in (call.result, *call.other_results):
         call = evolve(call, other_results=(*call.other_results, reply.value))
     return (*calls[: reply.id - 1], call, *calls[reply.id :])
 
 
-@lru_cache(maxsize=1 << 14)
-def is_linearizable(calls: Calls, object: str) -> bool:
-    """True unless the history checker refutes the calls."""
-    if not any(call.answered for call in calls):
-        return True
-    operations = [_build_operation(call, calls) for call in calls]
-    for call in calls:
-        for result in call.other_results:
-            # As a read of its own, with an id that no call waits for, it may take effect at any time until now.
-            request = evolve(call.request, id=len(operations) + 1)
-            operations.append(_build_operation(evolve(call, request=request, result=result), calls))
-    judgement = check_history(operations, object=object)
-    return judgement.verdict is not Verdict.VIOLATED
+class _OwnObject(SequentialObject):
+    """An object that an adapter defines, as a class with `operations`, `initial` and `apply`."""
+
+    deferral = Deferral.ORDERED
+
+    def __init__(self, cls: type) -> None:
+        self._object = cls()
+        self.start = self._object.initial
+
+    def step(self, operation: Operation) -> Step:
+        """Return a step that must give the operation's result, if that is known."""
+
+        def apply(state: Any) -> Any:
+            try:
+                after, result = self._object.apply(state, operation.f, operation.value)
+                hash(after)
+                return after if not operation.known or freeze([result]) == freeze([operation.result]) else NO
+            except Exception as error:
+                raise CallError(
+                    "test/property",
+                    f"`{type(self._object).__name__}.apply` fails for `{operation.f}` in {state!r}: {error!r}",
+                    instead="Return a hashable next state, and the result as JSON data.",
+                ) from error
+
+        return Step(apply)
+
+    def equivalence_key(self, operation: Operation) -> Any:
+        """Pending operations with one name and value have the same effect."""
+        return operation.f, operation.value
 
 
-def has_informative_reply(calls: Calls) -> bool:
-    """True if some reply shows the effect of a write, which neither its mere success nor the initial value does."""
-    return any(call.request.operation != "write" and call.result is not None for call in calls)
+class Checker:
+    """Decides whether calls are linearizable. It ignores the operations that the object lacks, such as `remove 2`."""
+
+    def __init__(self, object: Any) -> None:
+        cls = OBJECTS[require_object(object)] if isinstance(object, str) else object
+        if isinstance(object, type) and not all(
+            hasattr(cls, name) for name in ("operations", "initial", "apply")
+        ):
+            raise CallError(
+                "test/property",
+                f"`{cls.__name__}` is not an object that replies can be compared with",
+                instead="Give it `operations`, `initial`, and `apply(self, state, operation, value)`.",
+            )
+        self.name: str = object if isinstance(object, str) else cls.__name__
+        self._operations, self._object, self._meter = tuple(cls.operations), object, Meter(Budget())
+        self._is_possible = lru_cache(maxsize=1 << 14)(self._search)
+
+    def has_operation(self, operation: str) -> bool:
+        """True if the object has an operation."""
+        return self._rename(operation) in self._operations
+
+    def _rename(self, operation: str) -> str:
+        word = name_type(operation)
+        return word if word in self._operations or is_supported(word) else SYNONYMS.get(word, word)
+
+    def record_request(self, calls: Calls, request: Request) -> Calls:
+        """Add a request, unless it is a retry. One that the object lacks only takes up its id."""
+        if request.id <= len(calls):
+            return calls
+        if not self.has_operation(request.operation):
+            return (*calls, Call(Request(request.id, ""), frozenset()))
+        return (*calls, Call(request, frozenset(call.request.id for call in calls if call.answered)))
+
+    def is_linearizable(self, calls: Calls) -> bool:
+        """True if some order explains the first replies, and each further one in place of the first."""
+        calls = tuple(call for call in calls if self.has_operation(call.request.operation))
+        if not any(call.answered for call in calls):
+            return True
+        operations = [_build_operation(call, calls) for call in calls]
+        histories = [operations]
+        for index, call in enumerate(calls):
+            for result in call.other_results:  # it may have taken effect at any time until now
+                late = evolve(
+                    operations[index], result=result, returned=2 * max(x.request.id for x in calls) + 2
+                )
+                histories.append([*operations[:index], late, *operations[index + 1 :]])
+        return all(self._is_possible(tuple(history)) for history in histories)
+
+    def has_informative_reply(self, calls: Calls) -> bool:
+        """True if some reply shows the effect of a write, which neither its mere success nor the initial value does."""
+        results = (call.result for call in calls if self.has_operation(call.request.operation))
+        return any(result not in (None, "") for result in results)
+
+    def _search(self, history: tuple[Operation, ...]) -> bool:
+        operations = [evolve(each, result=thaw(each.result)) for each in history]
+        if isinstance(self._object, str):
+            operations = [evolve(each, f=self._rename(each.f)) for each in operations]
+        spec = (
+            make(self.name, operations, None) if isinstance(self._object, str) else _OwnObject(self._object)
+        )
+        completed, pending = [x for x in operations if x.known], [x for x in operations if not x.known]
+        return find_linearization(spec, completed, pending, self._meter) is not None
 
 
 def describe_calls(calls: Calls) -> list[str]:
@@ -82,7 +157,7 @@ def describe_calls(calls: Calls) -> list[str]:
     lines = []
     for call in calls:
         request = call.request
-        argument = "" if request.value is None else f" {request.value}"
+        argument = f" {request.value}" if request.operation == "write" else ""
         earlier = ", ".join(map(str, sorted(call.after)))
         began = f", sent after the reply to {earlier}," if earlier else ""
         has_result = request.operation == READ or call.result is not None
@@ -97,12 +172,13 @@ def describe_calls(calls: Calls) -> list[str]:
 def _build_operation(call: Call, calls: Calls) -> Operation:
     """Give a call times that reproduce its order. The sets `after` are nested, so their sizes serve as a clock."""
     request = call.request
-    returned = min((len(later.after) for later in calls if request.id in later.after), default=len(calls) + 1)
+    end = calls[-1].request.id + 1
+    returned = min((len(later.after) for later in calls if request.id in later.after), default=end)
     return Operation(
         process=request.id,
         f=request.operation,
         value=request.value,
-        result=thaw(call.result),
+        result=call.result,
         called=2 * len(call.after) + 1,
         returned=2 * returned if call.answered else None,
         outcome=Outcome.OK if call.answered else Outcome.UNKNOWN,

@@ -2,26 +2,34 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.checking.message_origins import MessageTracker
 from checker.display.drawing import draw_event, draw_lane_state
 from checker.implementations import clients
-from checker.implementations.interface import Applied
+from checker.implementations.bounds import UNBOUNDED
+from checker.implementations.interface import Applied, Sync, Write
 from checker.implementations.labels import format_data, format_event, format_fields, format_output
-from checker.implementations.model import State
+from checker.implementations.model import RealCluster, State, build_model, follow_trace, index_of
+from checker.implementations.player import Move, Player, Stall
+from checker.implementations.progress import list_connected_views
 from checker.implementations.properties import APPLIED_AGREE, LINEARIZABLE, Property, Source
 from checker.implementations.table import Start
-from checker.implementations.traces import Player, Taken
+from checker.implementations.traces import name_action
 from checker.lang import Bag, Map, Packet
+from checker.lang.errors import counted
 from checker.lang.plain import text_class
 from checker.lang.types import BagType, EnumType, FiniteType, MapType, RecordType, SortType
-from checker.result.trace import Event, Step, Trace
+from checker.lang.world import Copy
+from checker.result.trace import Event, KeptAssumption, Lane, Step, Trace
 from checker.result.why.explain import format_reason
 from checker.result.why.walker import walk
 from specs.consensus.raft import Node
+
+_FAIRNESS = "among the connected nodes, every message arrives, and every timer that can expire fires"
 
 
 @frozen
@@ -34,128 +42,183 @@ class Shown:
 
 def build_trace(player: Player) -> Trace:
     """Return the trace that a player has followed."""
-    model = player.model
-    worlds = [player.initial, *(taken.state for taken in player.taken)]
-    views = [_format_views(player, world) for world in worlds]
-    packets = [_format_packets(player, world) for world in worlds]
-    events = _draw_events(player)
+    model, names = build_model(player.system, UNBOUNDED), player.system.manifest.names
+    actions = list(follow_trace(model, player))
+    worlds = [model.boots(frozenset()), *(world for _, _, world in actions)]
+    views = [{node: model.label(world.nodes[node]) or "" for node in world.nodes} for world in worlds]
+    packets = [_format_packets(model, world) for world in worlds]
+    lanes = {node: Lane(names[index_of(node)]) if names else node for node in worlds[0].nodes}
+    events = _draw_events(model, player, actions)
     texts = [text for each in views for text in each.values()] + [text for each in packets for text in each]
     text = text_class(dict.fromkeys([*texts, *(event.label for event in events)]))
     node_type, text_type = SortType(Node, model.nodes), EnumType(text)
-    lanes = model.lanes(player.initial)
     steps = []
     for number, world in enumerate(worlds):
         state = Shown(
             Map({node: text(view) for node, view in views[number].items()}), Bag(map(text, packets[number]))
         )
-        summaries = tuple(draw_lane_state(model, lane, world) for lane in lanes)
+        summaries = tuple(draw_lane_state(model, node, world) for node in lanes)
         if number == 0:
             steps.append(Step(None, (), state, lanes=summaries))
             continue
-        action, event = player.taken[number - 1].step.action.value, events[number - 1]
+        action, event = name_action(player.taken[number - 1]).value, events[number - 1]
         arguments = (("node", event.at), *[("sender", event.sender)] * (event.sender is not None))
         types: tuple[FiniteType, ...] = (*[node_type] * len(arguments), text_type)
+        event = evolve(event, at=lanes[event.at], sender=lanes.get(event.sender))
         steps.append(Step(action, (*arguments, ("event", text(event.label))), state, event, types, summaries))
     capacity = max(map(len, packets))
     fields = ("views", MapType(node_type, text_type)), ("in_flight", BagType(text_type, capacity, capacity))
-    return Trace("counterexample", tuple(steps), RecordType(Shown, fields), lanes)
+    loop = player.stall.loop if player.stall and player.stall.is_exact else None
+    fairness = () if loop is None else (KeptAssumption("no more faults", _FAIRNESS),)
+    return Trace(
+        "counterexample", tuple(steps), RecordType(Shown, fields), tuple(lanes.values()), loop, fairness
+    )
 
 
-def _format_views(player: Player, world: State) -> dict[Node, str]:
-    return {node: format_fields(player.system.table.view(world.nodes[node].id)) for node in world.nodes}
-
-
-def _format_packets(player: Player, world: State) -> list[str]:
+def _format_packets(model: RealCluster, world: State) -> list[str]:
     packets = [*world.in_flight.elements()]
     packets += [Packet(*link, message) for link in world.links for message in world.links[link]]
-    return [f"{packet.sender}→{packet.to} {player.model.label(packet.message)}" for packet in packets]
+    return [f"{model.label(x.sender)}→{model.label(x.to)} {model.label(x.message)}" for x in packets]
 
 
-def _draw_events(player: Player) -> list[Event]:
-    tracker, events = MessageTracker(player.initial), []
-    for number, taken in enumerate(player.taken, 1):
-        drawn = draw_event(player.model, taken.action, taken.arguments, taken.state)
+def _draw_events(
+    model: RealCluster, player: Player, actions: Sequence[tuple[str, dict[str, Any], State]]
+) -> list[Event]:
+    tracker, events, states = MessageTracker(model.boots(frozenset())), [], player.system.table.states
+    for number, (move, (action, arguments, world)) in enumerate(zip(player.taken, actions, strict=True), 1):
+        drawn = draw_event(model, action, arguments, world)
         assert drawn is not None
         lane, label, sender = drawn
-        outputs = () if taken.row is None else map(format_output, taken.row.outputs)
-        sent = tracker.after(number, taken.arguments.values(), taken.state)
+        is_copy = isinstance(move, Move) and move.copy
+        sent = tracker.after(number, [Copy(arguments["packet"])] if is_copy else arguments.values(), world)
         if sent is not None and sent < number - 1:
             # This follows the message directly, since the rest of the label may be about other messages.
-            message = player.model.label(taken.arguments["packet"].message) or ""
+            message = model.label(arguments["packet"].message) or ""
             label = f"{message} (sent in step {sent}){label.removeprefix(message)}"
-        events.append(Event(lane, "; ".join([label, *outputs]), sender, sent, names_origin=True))
+        parts = [label, *["a copy stays in flight"] * is_copy]
+        if isinstance(move, Move):
+            # The order of writes and syncs matters only if a crash can come between them.
+            is_split = not states[move.row.target].started
+            hidden = (
+                () if is_split or len(states[move.row.target].disk.list_restarts()) > 1 else (Write, Sync)
+            )
+            parts += [format_output(output) for output in move.row.outputs if not isinstance(output, hidden)]
+            parts += ["has not synced yet"] * is_split
+        is_first = player.stall is not None and number == player.stall.healed + 1 > 1
+        events.append(
+            Event(lane, "no more faults: " * is_first + "; ".join(parts), sender, sent, names_origin=True)
+        )
     return events
 
 
 def explain(player: Player, prop: Property) -> list[str]:
-    """Return the reason why the player's last state violates a property."""
+    """Return the reason why the player's trace violates a property."""
+    if player.stall is not None:
+        return _explain_stall(player, player.stall, prop)
+    system, last = player.system, player.taken[-1] if player.taken else None
     if prop.source is Source.LIBRARY:
         lines = _explain_views(player, prop)
     elif prop.source is Source.USER:
-        lines = _explain_method(player, prop)
+        lines = _explain_method(prop, _build_arguments(player, prop)) or ["it returned False."]
     elif prop.name == APPLIED_AGREE:
-        lines = _explain_disagreement(player.taken)
+        lines = _explain_disagreement(player)
     elif prop.name == LINEARIZABLE:
-        calls = player.system.monitor.histories.values[player.state.history.history].calls
+        calls = system.monitor.histories.values[player.history].calls
+        assert system.monitor.checker is not None
+        calls = tuple(call for call in calls if system.monitor.checker.has_operation(call.request.operation))
         lines = [
             "no order of these requests explains their replies:",
             *(f"  {x}" for x in clients.describe_calls(calls)),
         ]
     else:
-        row = player.taken[-1].row
-        assert row is not None
-        assert row.raised is not None
-        lines = [
-            f"{Node(player.taken[-1].step.node + 1)} raised {row.raised.error}",
-            *row.raised.stack.splitlines(),
-        ]
-    if not player.taken:
+        assert isinstance(last, Move)
+        raised = last.row.raised
+        assert raised is not None
+        lines = [raised.error if raised.rule else f"{system.names[last.node]} raised {raised.error}"]
+        lines += raised.stack.splitlines()
+    if not isinstance(last, Move):
         return [*lines, "already in the initial state"]
-    last = player.taken[-1]
-    detail = "" if last.event is None or isinstance(last.event, Start) else f": {format_event(last.event)}"
-    return [*lines, f"true until step {len(player.taken)}, at {Node(last.step.node + 1)}{detail}"]
+    detail = "" if isinstance(last.event, Start) else f": {format_event(last.event)}"
+    return [*lines, f"true until step {len(player.taken)}, at {system.names[last.node]}{detail}"]
+
+
+def _explain_stall(player: Player, stall: Stall, prop: Property) -> list[str]:
+    names, length = player.system.names, len(player.taken)
+    connected = ", ".join(names[node] for node in sorted(stall.connected))
+    others = ", ".join(name for node, name in enumerate(names) if node not in stall.connected)
+    start = f"after step {stall.healed} the faults stop" if stall.healed else "there is no fault"
+    group = f"{connected} are connected, and {others} cut off" if others else "all nodes are connected"
+    reasons = [stall.reason]
+    if prop.source is Source.USER:
+        reasons += _explain_method(prop, (list_connected_views(player, stall.connected),))
+    if stall.loop is None:
+        rest = "the trace ends after the first rounds of timers"
+    elif stall.loop == length:
+        rest = f"after step {length}, no timer has any effect" if length else "no timer has any effect"
+    else:
+        steps = (
+            f"step {length} repeats"
+            if stall.loop + 1 == length
+            else f"steps {stall.loop + 1} to {length} repeat"
+        )
+        rest = f"{steps} forever" if stall.is_exact else f"{steps}, perhaps with other numbers"
+    return [
+        f"{start}; {group}",
+        *reasons,
+        f"{rest}; none of {counted(stall.schedules, 'schedule')} of timers does better",
+    ]
+
+
+def _format_views(player: Player) -> list[str]:
+    view = player.system.table.view
+    return [
+        f"{name}: {format_fields(view(x))}"
+        for name, x in zip(player.system.names, player.locals, strict=True)
+    ]
 
 
 def _explain_views(player: Player, prop: Property) -> list[str]:
     """Explain a property of a family by the adapter's views, since the user does not know the library's spec."""
-    views = _format_views(player, player.state)
+    system, monitor = player.system, player.system.monitor
     if prop.is_step:
-        node = Node(player.taken[-1].step.node + 1)
-        before = _format_views(player, _find_previous_state(player))
-        return [f"{node} before: {before[node]}", f"{node} after: {views[node]}"]
-    monitor = player.system.monitor
-    parsed = [monitor.views.values[number][0] for number in player.model.number_views(player.state)]
-    history = monitor.histories.values[player.state.history.history].summary.family
+        last = player.taken[-1]
+        assert isinstance(last, Move)
+        states = {"before": last.source, "after": last.row.target}
+        return [
+            f"{system.names[last.node]} {when}: {format_fields(system.table.view(x))}"
+            for when, x in states.items()
+        ]
+    parsed = {node: monitor.parse(system.table.view(local)) for node, local in enumerate(player.locals)}
+    history = monitor.histories.values[player.history].summary.family
     return [
-        *monitor.family.explain_violation(prop.name, dict(enumerate(parsed)), history),
-        *(f"  {node}: {view}" for node, view in views.items()),
+        *monitor.family.explain_violation(prop.name, parsed, history),
+        *(f"  {x}" for x in _format_views(player)),
     ]
 
 
-def _find_previous_state(player: Player) -> State:
-    return player.taken[-2].state if len(player.taken) > 1 else player.initial
+def _build_arguments(player: Player, prop: Property) -> tuple[Any, ...]:
+    monitor, number_view = player.system.monitor, player.system.number_view
+    summary = monitor.histories.values[player.history].summary
+    if not prop.is_step:
+        return monitor.build_arguments([*map(number_view, player.locals)], summary)[prop.source]
+    last = player.taken[-1]
+    assert isinstance(last, Move)
+    views = number_view(last.source), number_view(last.row.target)
+    return monitor.build_step_arguments(last.node, views, summary)[prop.source]
 
 
-def _explain_method(player: Player, prop: Property) -> list[str]:
-    monitor, model = player.system.monitor, player.model
-    summary = monitor.histories.values[player.state.history.history].summary
-    if prop.is_step:
-        node = player.taken[-1].step.node
-        views = [model.number_views(world)[node] for world in (_find_previous_state(player), player.state)]
-        arguments = monitor.build_step_arguments(node, views, summary)[prop.source]
-    else:
-        arguments = (model.project(player.state, prop),)
+def _explain_method(prop: Property, arguments: tuple[Any, ...]) -> list[str]:
     function = getattr(prop.method, "__func__", None)
     outcome = None if function is None else walk(function, (prop.method.__self__, *arguments))
-    return format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
+    return format_reason(outcome.reason) if outcome and outcome.reason else []
 
 
-def _explain_disagreement(trace: list[Taken]) -> list[str]:
+def _explain_disagreement(player: Player) -> list[str]:
     first: dict[int, tuple[Any, str]] = {}
-    for number, taken in enumerate(trace, 1):
-        for output in () if taken.row is None else taken.row.outputs:
+    for number, move in enumerate(player.taken, 1):
+        for output in move.row.outputs if isinstance(move, Move) else ():
             if isinstance(output, Applied):
-                command, node = format_data(output.command), Node(taken.step.node + 1)
+                command, node = format_data(output.command), player.system.names[move.node]
                 text = f"{node} applies {command} at index {output.index} in step {number}"
                 earlier, earlier_text = first.setdefault(output.index, (output.command, text))
                 if earlier != output.command:

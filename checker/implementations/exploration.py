@@ -5,19 +5,20 @@ from __future__ import annotations
 from checker.browser.explorer import Explorer
 from checker.browser.links import LinkedTrace, NamedStep, encode_link
 from checker.frontend.declarations import declare
-from checker.implementations.traces import Player
+from checker.implementations.bounds import UNBOUNDED
+from checker.implementations.model import build_model, follow_trace
+from checker.implementations.player import Player
 from checker.result.codec import encode
 
 
 def open_explorer(player: Player) -> tuple[Explorer, str]:
     """Return an explorer of the player's nodes, and the link to its trace."""
-    model = player.model
+    model = build_model(player.system, UNBOUNDED)
     actions = {action.name: action for action in declare(model).actions}
     steps: list[NamedStep] = [("boots", {"lost": {"#set": []}})]
-    for taken in player.taken:
-        parameters = actions[taken.action].parameters
+    for name, arguments, _ in follow_trace(model, player):
         steps.append(
-            (taken.action, {each.name: encode(taken.arguments[each.name], each.type) for each in parameters})
+            (name, {each.name: encode(arguments[each.name], each.type) for each in actions[name].parameters})
         )
     constants = [f"{name}={getattr(model, name)}" for name in ("nodes", "fifo", "max_in_flight")]
     explorer = Explorer(player.system.manifest.name, type(model), constants, of_real_nodes=True)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.implementations.interface import Event, Implementation, Raised, Transition
+from checker.implementations.interface import Event, Implementation, Transition
 from checker.implementations.labels import format_data, format_event, format_node
 from checker.lang.errors import CallError
 from specs.consensus.raft import Node
@@ -21,7 +21,7 @@ REPETITIONS = 8
 
 def agree(one: Transition, other: Transition) -> bool:
     """True if two transitions are alike. Any two exceptions are, because their texts may contain addresses."""
-    return one == other or all(any(isinstance(x, Raised) for x in each.outputs) for each in (one, other))
+    return one == other or None not in (one.raised, other.raised)
 
 
 def diagnose_merge(implementation: Implementation, node: int, first: Run, second: Run) -> CallError:
@@ -62,7 +62,7 @@ def _nondeterminism_error(node: int, first: Run, second: Run) -> CallError:
 
 def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
     """Describe each run by its events and the first part of the result in which the runs differ."""
-    parts = ("view", "timers", "operations", "sends", "outputs", "fingerprint")
+    parts = ("view", "timers", "operations", "sends", "outputs", "may_restart", "fingerprint")
     one, other = (transition for _, (_, transition) in runs)
     part = next((name for name in parts if getattr(one, name) != getattr(other, name)), parts[-1])
     texts = [format_data(getattr(transition, part)) for transition in (one, other)]

@@ -39,11 +39,10 @@ class Object(Mapping[str, Any]):
         return self._hash
 
     def __eq__(self, other: object) -> bool:
-        return (
-            isinstance(other, Object)
-            and self._items == other._items
-            and all(_is_same_type(value, other._items[key]) for key, value in self._items.items())
-        )
+        if not isinstance(other, Object):
+            return NotImplemented
+        items = other._items
+        return self._items == items and all(_is_same_type(x, items[key]) for key, x in self._items.items())
 
     def __repr__(self) -> str:
         return repr(self._items)
@@ -56,7 +55,9 @@ class _StrictArray(tuple[Any, ...]):
     __hash__ = tuple.__hash__
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, tuple) and tuple.__eq__(self, other) and all(map(_is_same_type, self, other))
+        if not isinstance(other, tuple):
+            return NotImplemented
+        return tuple.__eq__(self, other) and all(map(_is_same_type, self, other))
 
     def __ne__(self, other: object) -> bool:
         return not self == other
@@ -116,6 +117,14 @@ class Family(StrEnum):
 
     RAFT = "raft"
     ATOMIC_COMMIT = "atomic-commit"
+    CRDT = "crdt"
+
+
+class Quorum(StrEnum):
+    """The nodes that must be connected for the cluster to make progress."""
+
+    ALL = "all"
+    MAJORITY = "majority"
 
 
 @frozen
@@ -129,7 +138,14 @@ class Manifest:
     nodes: int = 3  # the default cluster size
     restarts: bool = True  # False if the implementation does not claim to survive a restart
     retries: tuple[str, ...] = ()  # the operations that a client may send again with the same id
-    object: str | None = None  # what replies must be linearizable as, such as "register"
+    object: Any = None  # what replies must be linearizable as: a name such as "register", or a class
+    duplicating: bool = False  # True if the network may deliver a message again
+    progress_with: Quorum = Quorum.ALL
+    must_answer: tuple[str, ...] = ()  # the operations that every node must answer if it accepts them
+    names: tuple[str, ...] = ()  # of the nodes, if they are not n1, n2 and so on
+    rules: tuple[
+        tuple[str, str], ...
+    ] = ()  # the name and description of each property that a `Raised` may name
 
 
 @frozen(cache_hash=True)
@@ -156,9 +172,18 @@ class Request:
     value: Any = None
 
 
+NO_FILES = Object({})
+
+
 @frozen(cache_hash=True)
 class Restart:
-    """The node crashes, and starts again from its disk."""
+    """The node crashes, and starts again from its disk.
+
+    `files` is what has survived of the writes that it has reported. `lost` names the files that are not up to date.
+    """
+
+    files: Object = NO_FILES
+    lost: tuple[str, ...] = ()
 
 
 Event = Receive | Timeout | Request | Restart
@@ -182,18 +207,38 @@ class Reply:
 
 @frozen
 class Raised:
-    """The implementation has raised an exception, or panicked."""
+    """The implementation has raised an exception or panicked, or else broken the manifest's `rule`."""
 
     error: str
     stack: str = field(default="", eq=False)
+    rule: str = ""
 
 
-Output = Applied | Reply | Raised
+@frozen
+class Write:
+    """The node has replaced the content of a file, atomically. None deletes the file."""
+
+    file: str
+    content: Any
+
+
+@frozen
+class Sync:
+    """The writes to a file, or to all files, have become durable. The step has `sent` this many messages before."""
+
+    file: str | None
+    sent: int
+
+
+Output = Applied | Reply | Raised | Write | Sync
 
 
 @frozen
 class Transition:
-    """The result of booting a node, or of one event: the new state, and what the node has emitted."""
+    """The result of booting a node, or of one event: the new state, and what the node has emitted.
+
+    After an exception only `sends` and `outputs` count, since the node may have no readable state.
+    """
 
     fingerprint: Hashable  # equal only for states that behave alike from now on, also after a restart
     view: Any  # what properties and reports see
@@ -202,6 +247,12 @@ class Transition:
     sends: tuple[tuple[int, Any], ...]  # pairs of a receiver and a message
     outputs: tuple[Output, ...]
     snapshot: Any = field(default=None, eq=False)  # None if the adapter has no `save`
+    may_restart: bool = True
+
+    @property
+    def raised(self) -> Raised | None:
+        """The exception that ended the step, if any."""
+        return next((output for output in self.outputs if isinstance(output, Raised)), None)
 
 
 class Implementation(Protocol):

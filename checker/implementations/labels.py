@@ -15,7 +15,9 @@ from checker.implementations.interface import (
     Reply,
     Request,
     Restart,
+    Sync,
     Timeout,
+    Write,
 )
 from specs.consensus.raft import Node
 
@@ -54,8 +56,8 @@ def format_event(event: Event) -> str:
             return f"{timer} timeout"
         case Request(id, operation):
             return f"request {id}: {operation}"
-        case Restart():
-            return "restarts"
+        case Restart(_, lost):
+            return "restarts" + f", without unsynced writes to {', '.join(lost)}" * bool(lost)
 
 
 def format_output(output: Output) -> str:
@@ -65,5 +67,22 @@ def format_output(output: Output) -> str:
             return f"applies {format_data(command)} at index {index}"
         case Reply(id, value):
             return f"answers request {id}" + ("" if value is None else f" with {format_data(value)}")
-        case Raised(error):
-            return f"raises {error}"
+        case Raised(error, _, rule):
+            return f"violates {rule}" if rule else f"raises {error}"
+        case Write(file):
+            return f"writes {file}"
+        case Sync(file):
+            return "syncs" if file is None else f"syncs {file}"
+
+
+def name_type(name: str) -> str:
+    """Return the first word of a timer or an operation. Any further words are its arguments."""
+    return name.partition(" ")[0]
+
+
+def name_message(message: Any) -> str:
+    """Return the type of a message: its field "type", its only key, or the first word in it."""
+    if isinstance(message, Mapping):
+        message = tuple(message) if len(message) == 1 and "type" not in message else message.get("type")
+    words = message if isinstance(message, tuple) else (message,)
+    return next((word for word in words if isinstance(word, str) and word[:1].isalpha()), "untyped")[:40]

@@ -1,7 +1,7 @@
 """The definition of what `quorate test` explores: a `Cluster` whose nodes are rows of a `Table`.
 
-Replays, traces and the explorer run this model. `search` gives the same system to the table engine, and a test
-compares their counts. As in any `Cluster`, a message is lost when it is sent. The differences are:
+The explorer runs this model, and every reported trace is followed through it. `search` gives the same system to the
+table engine, and a test compares their counts. As in any `Cluster`, a message is lost when it is sent. The differences are:
 
 - `in_flight` bounds the messages on all links together.
 - With TCP, losing a message resets its connection, which empties both directions. A connection may also reset
@@ -11,14 +11,16 @@ compares their counts. As in any `Cluster`, a message is lost when it is sent. T
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Annotated, Any, ClassVar, Never
 
-from checker.implementations.bounds import READ, Bounds, Offer, Stimulus, Usage
-from checker.implementations.interface import Event, Network, Receive, Restart, Timeout
+from checker.implementations.bounds import UNBOUNDED, Bounds
+from checker.implementations.interface import Network, Receive
 from checker.implementations.labels import format_event, format_fields
-from checker.implementations.properties import Monitor, Property
-from checker.implementations.table import Row, Start, Table
+from checker.implementations.player import Move, Player, Reset
+from checker.implementations.properties import Property
+from checker.implementations.system import System
+from checker.implementations.table import Start
 from checker.lang import (
     Between,
     Cluster,
@@ -33,70 +35,13 @@ from checker.lang import (
     one_of,
     subset_of,
 )
+from checker.lang.errors import InternalError
 from checker.lang.model import ROLE, LaneEvent, Role
 from checker.lang.values import number_of
 from checker.lang.world import Outgoing
-from checker.tables.system import Numbering
 from specs.consensus.raft import Node
 
 Id = Annotated[int, Between(0, 2**31 - 1)]
-
-
-class System:
-    """Real nodes with their properties, and the numberings that the model and the native search share."""
-
-    def __init__(self, table: Table, monitor: Monitor) -> None:
-        self.table, self.monitor = table, monitor
-        self.manifest, self.nodes = table.implementation.manifest, table.implementation.nodes
-        self.events: Numbering[Event | Start] = Numbering()
-        self.usages = Numbering(Usage())
-        self._offers: dict[int, tuple[Offer, ...]] = {}
-
-    def list_offers(self, local: int) -> tuple[Offer, ...]:
-        """Return the local events that a node accepts in a state."""
-        if local not in self._offers:
-            state = self.table.states[local]
-            offers = [Offer(state.node, Stimulus.START)]
-            if state.started:
-                offers = [
-                    Offer(state.node, self._classify(local, name), name) for name in state.transition.timers
-                ]
-                for name in state.transition.operations:
-                    offers.append(Offer(state.node, Stimulus.READ if name == READ else Stimulus.WRITE, name))
-                offers += [Offer(state.node, Stimulus.RESTART)] * self.manifest.restarts
-            self._offers[local] = tuple(dict.fromkeys(offers))
-        return self._offers[local]
-
-    def admit(self, bounds: Bounds, usage: int, offer: Offer) -> list[tuple[int, int]]:
-        """Return the numbers of the events that an offer allows, each with that of the next usage."""
-        admitted = bounds.admit(self.usages.values[usage], offer, self.manifest)
-        return [(self.events.number(event), self.usages.number(after)) for event, after in admitted]
-
-    def step(self, local: int, event: Event | Start) -> tuple[Row, int]:
-        """Return the row for an event, and the number of its observation."""
-        table = self.table
-        row = table.step(local, event)
-        views = table.view(local), table.view(row.target)
-        return row, self.monitor.observe(table.states[local].node, event, views, row)
-
-    def is_followed(self, row: Row) -> bool:
-        """False for a step that raises while exceptions are not checked: the node's state may be half updated."""
-        return self.monitor.checks_exceptions or row.raised is None
-
-    def empties_inbox(self, event: Event | Start) -> bool:
-        """True if an event drops the messages in flight to its node."""
-        return isinstance(event, Restart) and self.manifest.network is Network.TCP
-
-    def _classify(self, local: int, timer: str) -> Stimulus:
-        """Classify a timer by its effect, unless it has a conventional name."""
-        if timer in ("election", "heartbeat"):
-            return Stimulus.TIMEOUT if timer == "election" else Stimulus.ROUTINE
-        row = self.table.step(local, Timeout(timer))
-        before, after = (self.monitor.parse(self.table.view(each)) for each in (local, row.target))
-        is_new = row.target != local and self.monitor.family.starts_something(
-            before, after, sends=bool(row.sends)
-        )
-        return Stimulus.TIMEOUT if is_new else Stimulus.ROUTINE
 
 
 @frozen
@@ -156,10 +101,11 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
     nodes: Size[Node] = 3
     requests: Annotated[int, Between(0, 9)] = 0
+    max_in_flight: Annotated[int, Between(1, UNBOUNDED.in_flight)] = 4
 
     # The offers of real nodes are known only as the search goes, so `node_acts` replaces these actions.
     timer_fires = client_requests = node_crashes = node_restarts = None  # type: ignore[assignment]
-    network_loses = network_delivers_a_copy = node_crashes_while_sending = None  # type: ignore[assignment]
+    network_loses = node_crashes_while_sending = None  # type: ignore[assignment]
 
     def boot(self, me: Node) -> Local:
         """Return a node's first state."""
@@ -175,6 +121,10 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
         """Return the messages that can be delivered next. Those to a node that has not started wait."""
         states = self.system.table.states
         return frozenset(packet for packet in self.deliverable(w) if states[w.nodes[packet.to].id].started)
+
+    def duplicates(self, w: State) -> frozenset[Packet[Node, Message]]:
+        """Return the messages that can be delivered next, and stay in flight."""
+        return self.arrivals(w) if self.system.manifest.duplicating else frozenset()
 
     def triggers(self, w: State) -> frozenset[Trigger]:
         """Return the local events that the nodes accept and the bounds allow."""
@@ -193,8 +143,8 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
     def losable(self, w: State, node: Node, event: int) -> Losses:
         """Return the messages of a step that can be lost. With TCP, the first to each peer stands for all."""
-        row, _ = self.system.step(w.nodes[node].id, self.system.events.values[event])
-        peers = [to for to, _ in row.sends]
+        effect = self.system.step(w.nodes[node].id, event)
+        peers = [] if effect is None else [to for to, _ in effect.sends]
         return frozenset(
             Outgoing(node, position, Node(to + 1))
             for position, to in enumerate(peers)
@@ -221,6 +171,16 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
         """A message is delivered, and some of what the receiver sends may be lost."""
         return self.handle(self.without(w, packet), packet.to, packet.message.id, lost)
 
+    @action(fault=True)
+    def network_delivers_a_copy(
+        self,
+        w: State,
+        packet: Packet[Node, Message] = one_of(duplicates),
+        lost: Losses = subset_of(losable_on_delivery),
+    ) -> State | None:
+        """A message is delivered, and a copy stays in the network."""
+        return self.handle(w, packet.to, packet.message.id, lost)
+
     @action
     def node_acts(
         self, w: State, trigger: Trigger = one_of(triggers), lost: Losses = subset_of(losable_on_trigger)
@@ -241,25 +201,20 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
     def handle(self, w: State, node: Node, number: int, lost: Losses) -> State | None:
         """Return the world after a node's step, or None if it is not followed or leaves too many messages in flight."""
         system = self.system
-        event = system.events.values[number]
-        row, observation = system.step(w.nodes[node].id, event)
-        if not system.is_followed(row):
+        effect = system.step(w.nodes[node].id, number)
+        history = None if effect is None else system.monitor.record(w.history.history, effect.observation)
+        if effect is None or history is None:
             return None
-        if system.empties_inbox(event):
+        if system.empties_inbox(number):
             w = self.without_messages_to(w, node)
-        sends = tuple(
-            Send(Node(to + 1), Message(system.events.number(Receive(index_of(node), message))))
-            for to, message in row.sends
-        )
-        w = self.after(w, node, self.losing(node, (Local(row.target), sends), lost))
+        sends = tuple(Send(Node(to + 1), Message(message)) for to, message in effect.sends)
+        w = self.after(w, node, self.losing(node, (Local(effect.row.target), sends), lost))
         if system.manifest.network is Network.TCP:
             for message in lost:
                 w = self.reset(w, node, message.to)
         if self.count_in_flight(w) > self.bounds.in_flight:
             return None
-        return evolve(
-            w, history=Ledger(system.monitor.record(w.history.history, observation), w.history.usage)
-        )
+        return evolve(w, history=Ledger(history, w.history.usage))
 
     def count_in_flight(self, w: State) -> int:
         """Return the number of messages on all links."""
@@ -269,18 +224,18 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
     def find_violations(self, w: State) -> tuple[str, ...]:
         """Return the names of the properties that a state violates."""
-        monitor = self.system.monitor
-        return monitor.find_violations((*self.number_views(w), monitor.summarise(w.history.history)))
+        return self.system.find_violations((w.nodes[node].id for node in w.nodes), w.history.history)
 
     def project(self, w: State, prop: Property) -> Any:
         """Return the argument of an invariant: the library's state, or the list of views."""
         monitor = self.system.monitor
         summary = monitor.histories.values[w.history.history].summary
-        return monitor.build_arguments(self.number_views(w), summary)[prop.source][0]
+        views = [self.system.number_view(w.nodes[node].id) for node in w.nodes]
+        return monitor.build_arguments(views, summary)[prop.source][0]
 
-    def number_views(self, w: State) -> list[int]:
-        """Return the monitor's number for the view of each node."""
-        return [self.system.monitor.number_view(self.system.table.view(w.nodes[node].id)) for node in w.nodes]
+    def is_within_step(self, w: State) -> bool:
+        """True if the view of some node is unknown, because it is in the middle of a step."""
+        return any(self.system.table.states[w.nodes[node].id].interrupted is not None for node in w.nodes)
 
     def lane_state(self, lane: Node, s: State) -> tuple[object, ...]:
         """Summarise a node by its view."""
@@ -288,18 +243,21 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
     def label(self, value: object) -> str | None:
         """Label a number with what it stands for."""
+        if isinstance(value, Node):
+            return self.system.names[index_of(value)]
         if isinstance(value, Local):
             return format_fields(self.system.table.view(value.id))
         if isinstance(value, Message | Trigger):
             event = self.system.events.values[value.id if isinstance(value, Message) else value.event]
-            return "starts" if isinstance(event, Start) else format_event(event)
+            return "proceeds" if isinstance(event, Start) else format_event(event)
         return None
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
         """Draw a delivery as an arrow, and any other step in the lane of its node."""
         if "connection" in arguments:
-            return arguments["connection"].low, f"connection to {arguments['connection'].high} resets"
-        peers = ", ".join(str(each.to) for each in sorted(arguments["lost"], key=lambda each: each.place))
+            return arguments["connection"].low, ("connection to ", arguments["connection"].high, " resets")
+        lost = sorted(arguments["lost"], key=lambda each: each.place)
+        peers = ", ".join(self.system.names[index_of(each.to)] for each in lost)
         fate = "lost in a reset" if self.system.manifest.network is Network.TCP else "lost"
         losses = f"; sends to {peers} ({fate})" if peers else ""
         if "packet" in arguments:
@@ -309,20 +267,54 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
 def build_model(system: System, bounds: Bounds) -> RealCluster:
     """Return the model of a system within bounds, with one invariant for each of its properties."""
-    invariants = {prop.name: _build_invariant(prop) for prop in system.monitor.properties}
+    invariants = {prop.name: _build_invariant(prop) for prop in system.monitor.safety}
     members = {"system": system, "bounds": bounds, "__doc__": RealCluster.__doc__, "__module__": __name__}
     cls: type[RealCluster] = frozen(type("Implementation", (RealCluster,), {**invariants, **members}))
     is_ordered = system.manifest.network is not Network.UNORDERED
     return cls(nodes=system.nodes, fifo=is_ordered, max_in_flight=bounds.in_flight)
 
 
+def follow_trace(model: RealCluster, player: Player) -> Iterator[tuple[str, dict[str, Any], State]]:
+    """Yield the action, its arguments and the next state for each step that a player has taken."""
+    w = model.boots(frozenset())
+    for move in player.taken:
+        name, arguments, is_offered = _translate(model, w, move)
+        after = getattr(model, name)(w, **arguments) if is_offered else None
+        if after is None:
+            raise InternalError(f"the player took a step that the model cannot take: {move}")
+        w = after
+        yield name, arguments, w
+    if [w.nodes[node].id for node in w.nodes] != player.locals or w.history.history != player.history:
+        raise InternalError("the player and the model reach different states by the same steps")
+
+
+def _translate(model: RealCluster, w: State, move: Move | Reset) -> tuple[str, dict[str, Any], bool]:
+    """Return the action for a step, its arguments, and whether the model offers them."""
+    node = Node(move.node + 1)
+    if isinstance(move, Reset):
+        connection = Connection(*(Node(end + 1) for end in sorted(move)))
+        return "connection_resets", {"connection": connection}, connection in model.busy_connections(w)
+    number, peers = model.system.events.number(move.event), [to for to, _ in move.row.sends]
+    lost = frozenset(
+        Outgoing(node, index, Node(to + 1))
+        for index, to in enumerate(peers)
+        if (to, peers[:index].count(to)) in move.lost
+    )
+    if isinstance(move.event, Receive):
+        packet = Packet(Node(move.event.sender + 1), node, Message(number))
+        offered = model.duplicates(w) if move.copy else model.arrivals(w)
+        name = "network_delivers_a_copy" if move.copy else "network_delivers"
+        return name, {"packet": packet, "lost": lost}, packet in offered
+    trigger = next((each for each in model.triggers(w) if (each.node, each.event) == (node, number)), None)
+    return "node_acts", {"trigger": trigger, "lost": lost}, trigger is not None
+
+
 def _build_invariant(prop: Property) -> Callable[[RealCluster, State], bool]:
     holds: Callable[[Any], bool] = prop.method
 
-    def evaluate(
-        self: RealCluster, w: State
-    ) -> bool:  # the explorer follows this call to explain a violation
-        return holds(self.project(w, prop))
+    # The explorer follows this call to explain a violation.
+    def evaluate(self: RealCluster, w: State) -> bool:
+        return self.is_within_step(w) or holds(self.project(w, prop))
 
     def look_up(self: RealCluster, w: State) -> bool:
         return prop.name not in self.find_violations(w)

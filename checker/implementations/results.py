@@ -7,17 +7,17 @@ from collections.abc import Sequence
 from attrs import evolve
 
 from checker.diagnostics import Diagnostic, NoteCode
-from checker.implementations.bounds import Bounds
 from checker.implementations.counterexamples import build_trace, explain
-from checker.implementations.interface import Network, Request, Restart, Timeout
-from checker.implementations.model import System
+from checker.implementations.coverage import describe_exceptions, describe_omissions
+from checker.implementations.families import Vacuity
 from checker.implementations.plan import Origin, Stage
-from checker.implementations.properties import LINEARIZABLE, NO_EXCEPTION, Property
+from checker.implementations.player import Player
+from checker.implementations.properties import ANSWERED, NO_EXCEPTION, Property
+from checker.implementations.raft_views import WRITES_COMMIT
 from checker.implementations.runner import Runner, StageResult, Status
-from checker.implementations.traces import Player
+from checker.implementations.system import System
 from checker.lang.errors import counted
-from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict
-from specs.consensus.raft import Node
+from checker.result.result import Counts, Evidence, PropertyKind, PropertyResult, Result, Verdict
 
 
 def build_plan_result(runner: Runner, violation: Player | None, seconds: float) -> Result:
@@ -30,18 +30,13 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
     )
     if violation is not None:
         notes = [f"found by {describe_stage(stages[-1])}", "the counterexample was replayed on fresh nodes"]
-        notes += _describe_exceptions(system)
+        notes += describe_exceptions(system)
         return evolve(build_violation_result(violation, seconds, notes), states=counts)
-    exhaustive = sum(stage.is_exhaustive and stage.generated > 0 for stage in stages)
-    evidence = Evidence.WITHIN_BOUNDS if exhaustive else Evidence.SAMPLED
-    grounds = f"no violation in {counted(len(stages), 'stage')}, {exhaustive} of them exhaustive within their bounds"
-    applicable = system.monitor.list_applicable()
-    properties = []
-    for prop in applicable:
-        doubt = runner.stop or system.monitor.explain_vacuity(prop)
-        if prop.name == NO_EXCEPTION and not counts.generated:
-            doubt = doubt or "no node took a step"
-        properties.append(_build_property(prop, Evidence.UNKNOWN if doubt else evidence, doubt or grounds))
+    unused = {ANSWERED, WRITES_COMMIT} - runner.progress.pursued if runner.progress.recoveries else ()
+    applicable = system.monitor.list_applicable(unused)
+    idle = [_explain_idleness(system, stage, applicable) for stage in stages]
+    evidence = [stage for stage, reason in zip(stages, idle, strict=True) if reason is None]
+    properties = [_decide(runner, prop, evidence) for prop in applicable]
     audit = (
         f"{counted(system.table.size, 'real step')} reached {counted(len(system.table.states), 'local state')}. "
         f"The result assumes deterministic nodes and complete fingerprints; the audit compared "
@@ -49,14 +44,55 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
         f"{counted(runner.auditor.runs + runner.auditor.resumes, 'step')}"
     )
     notes = [
-        *map(describe_stage, stages),
+        *(
+            describe_stage(stage) + ("" if reason is None else f", but no evidence: {reason}")
+            for stage, reason in zip(stages, idle, strict=True)
+        ),
         *_describe_skipped(runner.skipped),
         audit,
-        *_describe_omissions(system),
-        *_describe_exceptions(system),
+        *describe_omissions(runner, applicable),
+        *describe_exceptions(system),
     ]
     result = _build_result(system, properties, seconds, notes)
     return evolve(result, states=counts, stopped=runner.stop)
+
+
+def _explain_idleness(system: System, stage: StageResult, properties: Sequence[Property]) -> str | None:
+    """Return why a stage has put no safety property to the test, other than that nothing raises; None if it has."""
+    safety = [prop for prop in properties if not prop.is_goal and prop.name != NO_EXCEPTION]
+    vacuities = [system.monitor.explain_vacuity(prop, stage.activity) for prop in safety]
+    if not stage.generated:
+        return "no node took a step"
+    return None if None in vacuities else next((each.reason for each in vacuities if each), None)
+
+
+def _decide(runner: Runner, prop: Property, stages: Sequence[StageResult]) -> PropertyResult:
+    """Return the result of a property that no stage has violated. `stages` are those in which something happened."""
+    monitor, progress = runner.system.monitor, runner.progress
+    vacuity = None if prop.is_goal else monitor.explain_vacuity(prop, monitor.activity)
+    if runner.stop is not None:
+        vacuity = Vacuity(runner.stop, "allow more time or memory, or lower --effort")
+    elif not any(stage.generated for stage in runner.results):
+        vacuity = vacuity or Vacuity(
+            "no node took a step", "return a timer from `timers`, or one from `operations`"
+        )
+    elif prop.is_goal and not (progress.recoveries and prop.name in progress.pursued):
+        advice = f"offer the operations that it needs, raise --effort, or use --skip-property {prop.name}"
+        vacuity = Vacuity(f"no fault-free ending has checked `{prop.name}`", advice)
+    if vacuity is not None:
+        return evolve(_build_property(prop, Evidence.UNKNOWN, vacuity.reason), hints=(vacuity.advice,))
+    exhaustive = [stage for stage in stages if stage.is_exhaustive]
+    grounds = f"no violation in {counted(len(stages), 'stage')}, {len(exhaustive)} of them exhaustive within their bounds"
+    if prop.is_goal:
+        grounds = f"progress in {counted(progress.recoveries, 'fault-free ending')}"
+    elif not exhaustive:
+        advice = "raise --effort, or lower --nodes or a --bound, until some stage is exhaustive"
+        return evolve(_build_property(prop, Evidence.SAMPLED, grounds), hints=(advice,))
+    elif not all(monitor.explain_vacuity(prop, stage.activity) for stage in exhaustive):
+        return _build_property(prop, Evidence.WITHIN_BOUNDS, grounds)
+    else:
+        grounds = f"only samples have tested {prop.name}"
+    return evolve(_build_property(prop, Evidence.SAMPLED, grounds), accepts_samples=True)
 
 
 def build_violation_result(player: Player, seconds: float, notes: Sequence[str]) -> Result:
@@ -73,21 +109,27 @@ def build_violation_result(player: Player, seconds: float, notes: Sequence[str])
     return _build_result(player.system, properties, seconds, notes)
 
 
-def build_replay_result(player: Player, obstacle: str | None, seconds: float) -> Result:
-    """Return the result of a replay without a violation. `obstacle` says why it did not reach its end."""
+def build_replay_result(player: Player, obstacle: str | None, seconds: float, goal: str | None) -> Result:
+    """Return the result of a replay without a violation. `obstacle` says why it did not reach its end.
+
+    `goal` is the one that the trace was saved for. Otherwise progress was not checked.
+    """
     evidence = Evidence.UNKNOWN if obstacle else Evidence.WITHIN_BOUNDS
     grounds = obstacle or f"no violation in the {counted(len(player.taken), 'step')} of the saved trace"
+    grounds += ", and progress after it" * (goal is not None and not obstacle)
+    hints = ("that is common after a fix; search again, without --replay",) if obstacle else ()
     properties = [
-        _build_property(prop, evidence, grounds) for prop in player.system.monitor.list_applicable()
+        evolve(_build_property(prop, evidence, grounds), hints=hints)
+        for prop in player.system.monitor.list_applicable()
+        if not prop.is_goal or prop.name == goal
     ]
-    notes = ["only the saved trace was run, on fresh nodes", *_describe_exceptions(player.system)]
+    notes = ["only the saved trace was run", *describe_exceptions(player.system)]
     return _build_result(player.system, properties, seconds, notes)
 
 
 def _build_property(prop: Property, evidence: Evidence, grounds: str) -> PropertyResult:
-    return PropertyResult(
-        prop.name, "step" if prop.is_step else "always", prop.doc, Verdict(evidence), str(grounds)
-    )
+    kind: PropertyKind = "temporal" if prop.is_goal else "step" if prop.is_step else "always"
+    return PropertyResult(prop.name, kind, prop.doc, Verdict(evidence), str(grounds))
 
 
 def _build_result(
@@ -96,7 +138,12 @@ def _build_result(
     manifest = system.manifest
     levels = {prop.verdict.evidence for prop in properties}
     order = (Evidence.VIOLATED, Evidence.UNKNOWN, Evidence.SAMPLED, Evidence.WITHIN_BOUNDS)
-    setting = f"network: {manifest.network}; faked: {', '.join(manifest.fakes) or 'nothing declared'}; {Node(1)} is node 0"
+    network = manifest.network + ", duplicating" * manifest.duplicating
+    setting = f"network: {network}; faked: {', '.join(manifest.fakes) or 'nothing declared'}; {system.names[0]} is node 0"
+    notes = [
+        *notes,
+        *system.monitor.family.list_notes([x.summary.family for x in system.monitor.histories.values]),
+    ]
     return Result(
         spec=manifest.name,
         constants=(("nodes", system.nodes),),
@@ -114,52 +161,22 @@ def _build_result(
     )
 
 
-def _describe_omissions(system: System) -> list[str]:
-    """Return a line each for the properties, the faults and the inputs that a search has not covered."""
-    manifest, monitor = system.manifest, system.monitor
-    events = {event for state in system.table.states for event in state.rows}
-    checked = {prop.name for prop in monitor.list_applicable()}
-    properties = ["liveness", *(prop.name for prop in monitor.available if prop.name not in checked)]
-    if manifest.object is None:
-        properties.append(f"{LINEARIZABLE} (the adapter declares no `object`)")
-    operations = sorted({event.operation for event in events if isinstance(event, Request)})
-    timers = sorted({event.timer for event in events if isinstance(event, Timeout)})
-    faults = {
-        "restarts": Restart() not in events,
-        "retried requests": bool(operations) and not manifest.retries,
-        "reordering on a link": manifest.network is not Network.UNORDERED,
-        "duplicated messages": True,
-        "a crash or a thread switch within a step": True,
-        "loss of unsynced writes": True,
-    }
-    return [
-        f"properties not checked: {', '.join(properties)}",
-        f"faults not injected: {', '.join(fault for fault, is_omitted in faults.items() if is_omitted)}",
-        f"timers fired: {', '.join(timers) or 'none'}; requests made: {', '.join(operations) or 'none'}. "
-        "Code that needs any other input did not run",
-    ]
-
-
-def _describe_exceptions(system: System) -> list[str]:
-    """Return a line about the steps that were left out because they raised, unless exceptions are violations."""
-    if system.monitor.checks_exceptions:
-        return []
-    raising = sum(row.raised is not None for state in system.table.states for row in state.rows.values())
-    return [f"{counted(raising, 'real step')} raised an exception; no trace continues after such a step"]
-
-
 def describe_stage(result: StageResult) -> str:
     """Return one line with the bounds of a stage and what it has covered."""
     stage = result.stage
     origin = "" if stage.origin is Origin.BOOT else f"after {stage.origin}; "
     if stage.walk_length:
-        covered = f"{counted(result.walks, 'walk')}, {counted(result.generated, 'step')}"
+        covered = (
+            f"{counted(result.walks, 'walk')} of up to {stage.walk_length} steps, {result.generated:,} in all"
+        )
     else:
         extent = "exhaustive" if result.is_exhaustive else f"stopped at depth {result.depth}"
         covered = f"{counted(result.states, 'state')}, {extent}"
     if result.status is Status.VIOLATED:
         covered += ", with a violation"
-    return f"{stage.name} ({origin}{_describe_bounds(stage.bounds)}): {covered}"
+    elif result.status is Status.NEEDS_DUPLICATES:
+        covered += ", at a violation that needs a duplicated message"
+    return f"{stage.name} ({origin}{_describe_bounds(stage)}): {covered}"
 
 
 def _describe_skipped(skipped: Sequence[tuple[Stage, str]]) -> list[str]:
@@ -171,13 +188,16 @@ def _describe_skipped(skipped: Sequence[tuple[Stage, str]]) -> list[str]:
     return [f"skipped, because {reason}: {', '.join(stages)}" for reason, stages in names.items()]
 
 
-def _describe_bounds(bounds: Bounds) -> str:
-    schedule = ", ".join(f"{name} {Node(node + 1)}" for name, node in bounds.schedule)
+def _describe_bounds(stage: Stage) -> str:
+    bounds = stage.bounds
+    schedule = ", ".join(f"{name} n{node + 1}" for name, node in bounds.schedule)
     limits = {
         "timeout": bounds.timeouts,
         "request": bounds.requests,
+        "change": bounds.changes,
         "retry": bounds.retries,
         "restart": bounds.restarts,
     }
     parts = [counted(limit, noun) for noun, limit in limits.items() if limit]
-    return "; ".join(filter(None, [schedule, ", ".join([*parts, f"{bounds.in_flight} in flight"])]))
+    parts.append(f"{'any number' if stage.is_unbounded else bounds.in_flight} in flight")
+    return "; ".join(filter(None, [schedule, ", ".join(parts)]))

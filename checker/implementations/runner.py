@@ -3,22 +3,24 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Hashable, Sequence
+from contextlib import suppress
 from enum import Enum, auto
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import Meter
 from checker.implementations.audit import Auditor
 from checker.implementations.bounds import Bounds, Stimulus
-from checker.implementations.interface import Event
-from checker.implementations.model import System
 from checker.implementations.plan import Origin, Stage, prepare_start
-from checker.implementations.search import NodeTables
-from checker.implementations.table import Start, Table
-from checker.implementations.traces import Player, Step, shorten
-from checker.lang.errors import CallError
+from checker.implementations.player import Move, Player, find_stimulus, shorten
+from checker.implementations.progress import FAIR, QUICK, Progress
+from checker.implementations.properties import Activity
+from checker.implementations.search import BoundedTables, Endless, UnboundedTables
+from checker.implementations.system import System
+from checker.implementations.table import Table
+from checker.lang.errors import CallError, InternalError
 from checker.native.compiler import require_compiler
 from checker.native.remedies import format_install_hint
 from checker.tables.engine import Candidate, Counters, Engine, Walks
@@ -27,11 +29,23 @@ from checker.tables.system import MAX_IN_FLIGHT
 SLICE_STATES, SLICE_ROWS = 20_000, 200
 """How much a search does between two checks of its stage's budget. These decide where a stage stops."""
 
+COST_PER_REAL_STEP = 3
+"""A stage also ends when its `System.cost` is this many times its budget of real steps, as deep rows cost more."""
+
+PLAYED_PER_ROW, SEARCHED_PER_ROW = 20, 500
+"""How many known steps of a player, and of the engine, cost about as much as one row."""
+
+ENDINGS_PER_SAMPLE = 3
+"""How many endings are tried from one state."""
+
 MIN_AUDIT_STEPS, ROWS_PER_AUDIT_STEP = 40, 10
 """How many steps the audit compares after a stage: a minimum, and a share of the stage's new rows."""
 
+EVENTS_PER_AUDIT_STEP = 12
+"""How many events the audit may replay for each step that it should compare."""
+
 FINAL_AUDIT_STEPS, ROWS_PER_FINAL_AUDIT_STEP, SLICE_AUDIT_STEPS = 200, 5, 100
-"""How many more it compares before a pass: a minimum, and a share of the whole table; and how many at a time."""
+"""How many more it compares before a pass: a minimum, and a share of all stages' rows; and how many at a time."""
 
 
 class Status(Enum):
@@ -40,6 +54,7 @@ class Status(Enum):
     PAUSED = auto()
     FINISHED = auto()
     VIOLATED = auto()
+    NEEDS_DUPLICATES = auto()  # the unbounded network has a violation that the adapter's network may lack
     OUT_OF_MEMORY = auto()
 
 
@@ -54,6 +69,7 @@ class StageResult:
     depth: int
     walks: int
     real_steps: int
+    activity: Activity = field(eq=False, repr=False)
 
     @property
     def is_exhaustive(self) -> bool:
@@ -66,33 +82,86 @@ class _Stop(BaseException):
 
 
 class _Search:
-    """The search of one stage, which ends at its first violation or at its budget."""
+    """The search of one stage, which ends at its first violation or at its budget. It is the engine's `Sampler`."""
 
-    def __init__(self, stage: Stage, start: Player, should_stop: Callable[[Counters], bool]) -> None:
-        self._stage, self._start, self._should_stop = stage, start, should_stop
-        self._table = start.system.table
-        self._rows_before = self._table.size
-        self._tables = NodeTables(start, stage.bounds, self._count_row)
+    def __init__(self, runner: Runner, stage: Stage, start: Player, seed: int) -> None:
+        self._runner, self._stage, self._start, self._system = runner, stage, start, start.system
+        self._tables = (UnboundedTables if stage.is_unbounded else BoundedTables)(
+            start, stage.bounds, self._count_row
+        )
         self._engine = Engine(self._tables, self._tables, self._keep_candidate, self._poll)
+        self._random = random.Random(seed)
         self._candidate: Candidate | None = None
-        self._rows_left = self._slice_end = 0
+        self._violation: Player | None = None  # of an ending
+        self._rows_before, self._cost_before = self._system.table.size, self._system.cost
+        self._rows_left = self._slice_end = self._ending_cost = 0
 
-    def run(self, seed: int) -> tuple[StageResult, list[Step] | None]:
-        stage, tables, counters = self._stage, self._tables, self._engine.counters
-        walks = Walks(stage.walk_length, seed, checks_initial=bool(self._start.violations))
+    def run(self) -> tuple[StageResult, Player | None]:
+        counters = self._engine.counters
         try:
             self._begin_slice()
-            self._engine.search_bounded(
-                tables.network, walks=walks if walks.length else None, admit=tables.admit
-            )
-            status = Status.FINISHED
-        except _Stop:
-            status = Status.PAUSED if self._candidate is None else Status.VIOLATED
+            status = Status.FINISHED if self._search() else Status.PAUSED
+        except (_Stop, Endless):
+            status = Status.PAUSED
         except MemoryError:
             status = Status.OUT_OF_MEMORY
-        steps = None if self._candidate is None else tables.follow(self._candidate)
+        violation = self._violation if self._candidate is None else self._tables.follow(self._candidate)
+        if violation is not None:
+            status = Status.VIOLATED
+            if not violation.violations:
+                if self._system.manifest.duplicating or not self._stage.is_unbounded:
+                    raise InternalError("the native search found a violation that the player does not have")
+                status, violation = Status.NEEDS_DUPLICATES, None
         counts = counters.states, counters.generated, counters.depth, counters.walks
-        return StageResult(stage, status, *counts, self._table.size - self._rows_before), steps
+        rows = self._system.table.size - self._rows_before
+        bounds = evolve(self._stage.bounds, changes=self._stage.bounds.changes * self._system.has_changes)
+        return StageResult(
+            evolve(self._stage, bounds=bounds), status, *counts, rows, self._tables.activity
+        ), violation
+
+    def _search(self) -> bool:
+        stage, tables = self._stage, self._tables
+        if isinstance(tables, UnboundedTables):
+            return self._engine.search_unbounded(max_states=stage.states)
+        walks = Walks(
+            stage.walk_length, self._random.getrandbits(64), checks_initial=bool(self._start.violations)
+        )
+        return self._engine.search_bounded(
+            tables.network,
+            walks=walks if walks.length else None,
+            admit=tables.admit,
+            sampler=self if self._system.monitor.goals and stage.endings else None,
+        )
+
+    def wants_sample(self) -> bool:
+        """True while endings have had less than their share of the work. They may run a tenth of the budget ahead."""
+        work: int = (
+            self._system.cost - self._cost_before + self._engine.counters.generated // SEARCHED_PER_ROW
+        )
+        return self._ending_cost <= self._stage.endings * (work + self._stage.real_steps // 10)
+
+    def take_sample(self, trace: Candidate) -> None:
+        """Check progress from the end of a trace."""
+        system, progress, probed = self._system, self._runner.progress, self._runner.probed
+        assert isinstance(self._tables, BoundedTables)
+        rows, cost, steps = system.table.size, system.cost, progress.steps
+        try:
+            endings = [
+                x
+                for x in progress.list_endings(self._tables.follow(trace))
+                if (*x[0].locals, x[1]) not in probed
+            ]
+            for player, group in self._random.sample(endings, min(ENDINGS_PER_SAMPLE, len(endings))):
+                probed.add((*player.locals, group))
+                self._violation = player if player.violations else progress.check(player, group)
+                if self._violation is not None:
+                    raise _Stop
+        finally:
+            self._rows_before += system.table.size - rows
+            self._cost_before += system.cost - cost
+            self._ending_cost += (
+                system.cost - cost + 1 + (len(trace.steps) + progress.steps - steps) // PLAYED_PER_ROW
+            )
 
     def _count_states(self) -> int:
         counters = self._engine.counters
@@ -106,14 +175,18 @@ class _Search:
 
     def _begin_slice(self) -> None:
         stage, states = self._stage, self._count_states()
-        if states >= stage.states or self._table.size - self._rows_before >= stage.real_steps:
+        cost = (self._system.cost - self._cost_before) // COST_PER_REAL_STEP
+        if (
+            states >= stage.states
+            or max(self._system.table.size - self._rows_before, cost) >= stage.real_steps
+        ):
             raise _Stop
         self._rows_left, self._slice_end = SLICE_ROWS, min(stage.states, states + SLICE_STATES)
         self._engine.set_alarm(self._slice_end, self._begin_slice)
 
     def _poll(self) -> None:
-        if self._should_stop(self._engine.counters):
-            raise _Stop
+        self._runner.counters = self._engine.counters
+        self._runner.poll()
 
     def _keep_candidate(self, candidate: Candidate) -> None:
         self._candidate = candidate
@@ -121,15 +194,23 @@ class _Search:
 
 
 class Runner:
-    """Runs stages on one system. `stop` says why the plan was abandoned, if it was."""
+    """Runs stages on one system. `stop` says why the plan was abandoned, if it was.
 
-    def __init__(self, system: System, meter: Meter, seed: int = 0) -> None:
+    It may spend about `shortening` rows on each of the two ways to shorten a trace. Unless it `audits`, the caller must.
+    """
+
+    def __init__(
+        self, system: System, meter: Meter, seed: int = 0, shortening: int = 10_000, *, audits: bool = True
+    ) -> None:
         self.system = system
         self.auditor = Auditor(system.table, seed)
+        self.progress = Progress(system, self.poll)
+        self.probed: set[Hashable] = set()  # the local states and groups that progress was checked for
         self.results: list[StageResult] = []
         self.skipped: list[tuple[Stage, str]] = []  # with the reason
         self.stop: Diagnostic | None = None
-        self._meter, self._seed = meter, seed
+        self.counters = Counters()  # of the current stage
+        self._meter, self._seed, self._shortening, self._audits = meter, seed, shortening, audits
 
     def run(
         self, plan: Sequence[Stage], on_stage: Callable[[StageResult], None] | None = None
@@ -142,70 +223,120 @@ class Runner:
             if isinstance(start, str):
                 self.skipped.append((stage, start))
                 continue
-            result, steps = self.search(stage, start)
+            result, violation = self.search(stage, start)
             self.results.append(result)
             if on_stage is not None:
                 on_stage(result)
-            if steps is not None:
-                is_shortest = stage.origin is Origin.BOOT and not stage.walk_length
-                return self._confirm(steps if is_shortest else self._shorten(steps))
+            if violation is not None:
+                is_breadth_first = stage.origin is Origin.BOOT and not (
+                    stage.walk_length or stage.is_unbounded
+                )
+                is_shortest = is_breadth_first and len(violation.taken) < result.depth and not violation.stall
+                return self.confirm(violation if is_shortest else self._shorten(violation))
             self._audit(max(MIN_AUDIT_STEPS, result.real_steps // ROWS_PER_AUDIT_STEP))
-        self._audit(max(FINAL_AUDIT_STEPS, self.system.table.size // ROWS_PER_FINAL_AUDIT_STEP))
+        rows = sum(result.real_steps for result in self.results)
+        self._audit(max(FINAL_AUDIT_STEPS, rows // ROWS_PER_FINAL_AUDIT_STEP))
         return None
 
-    def search(self, stage: Stage, start: Player) -> tuple[StageResult, list[Step] | None]:
-        """Run one stage from a player's state. Return its counts, and the trace to a violation if it finds one."""
+    def search(self, stage: Stage, start: Player) -> tuple[StageResult, Player | None]:
+        """Run one stage from a player's state. Return its counts, and a player at the violation if it finds one."""
         _require_compiler()
         seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)
-        result, steps = _Search(stage, start, self._poll).run(seed)
+        result, violation = _Search(self, stage, start, seed).run()
+        self.counters = Counters()
         if result.status is Status.OUT_OF_MEMORY:
             self.stop = Diagnostic(StopReason.OUT_OF_MEMORY, "memory ran out")
-        return result, steps
+        return result, violation
+
+    def check_progress(self, player: Player, group: frozenset[int]) -> Player | None:
+        """Check progress from the end of one trace, as a replay does."""
+        with suppress(_Stop):
+            violation = self.progress.check(player, group)
+            return violation and self.confirm(violation)
+        return None
 
     def _audit(self, steps: int) -> None:
-        """Compare about this many steps with the table, unless the run is stopped first."""
-        while steps > 0 and self.stop is None:
-            self.auditor.sample(min(steps, SLICE_AUDIT_STEPS))
-            steps -= SLICE_AUDIT_STEPS
-            self._poll(Counters())
+        """Compare about this many steps with the table, or fewer after long histories, unless the run is stopped."""
+        implementation = self.system.table.implementation
+        end = implementation.steps + steps * EVENTS_PER_AUDIT_STEP
+        with suppress(_Stop):
+            while self._audits and steps > 0 and implementation.steps < end and self.stop is None:
+                self.auditor.sample(min(steps, SLICE_AUDIT_STEPS))
+                steps -= SLICE_AUDIT_STEPS
+                self.poll()
 
-    def _poll(self, counters: Counters) -> bool:
-        """Show the progress of the whole plan. True if it must stop."""
+    def poll(self) -> None:
+        """Show the progress of the whole plan, and end the current search or ending if it must stop."""
         if self.stop is None and self._meter.due():
+            counters = self.counters
             states = counters.states + sum(result.states for result in self.results)
             generated = counters.generated + sum(result.generated for result in self.results)
             self.stop = self._meter.look(
                 states, generated, counters.depth, counters.states - counters.expanded
             )
-        return self.stop is not None
+        if self.stop is not None:
+            raise _Stop
 
-    def _shorten(self, steps: list[Step]) -> list[Step]:
-        """Drop the needless steps of a trace, and then search breadth first along the schedule of what remains."""
-        player = Player(self.system)
-        player.play(steps)
-        name = player.violations[0]
-        steps = shorten(self.system, steps, name)
-        stage = Stage("shortening", _measure_bounds(player, steps))
-        _, shortest = self.search(stage, Player(self.system))
-        self.stop = None  # the violation stands, even if this search was cut short
-        return steps if shortest is None or len(shortest) >= len(steps) else shortest
+    def _shorten(self, violation: Player) -> Player:
+        """Drop the needless steps of a trace. Unless it stalls, then search breadth first along its schedule."""
+        system, name, stall = self.system, violation.violations[0], violation.stall
+        end = system.cost + self._shortening
 
-    def _confirm(self, steps: list[Step]) -> Player:
+        def is_spent() -> bool:
+            self.poll()
+            return system.cost >= end
+
+        def stalls(player: Player) -> bool:
+            assert stall is not None
+            is_required = any(group <= stall.connected for group in self.progress.list_groups(player.locals))
+            longer = (
+                is_required and not player.violations and self.progress.check(player, stall.connected, QUICK)
+            )
+            return bool(longer and longer.violations == (name,))
+
+        with suppress(_Stop):  # the violation stands, even if this is cut short
+            if stall is not None:
+                prefix = shorten(Player(system).play(violation.taken[: stall.healed]), stalls, is_spent)
+                violation = self.progress.check(prefix, stall.connected) or violation
+            else:
+                violation = shorten(violation, lambda player: name in player.violations, is_spent)
+                stage = Stage(
+                    "shortening", _measure_bounds(violation), real_steps=self._shortening, endings=0
+                )
+                _, other = self.search(stage, Player(system))
+                violation = other if other and len(other.taken) < len(violation.taken) else violation
+        self.stop = None
+        return violation
+
+    def confirm(self, violation: Player) -> Player:
         """Replay a violation on fresh nodes. Raises CallError, with the adapter's fault, if it does not occur."""
-        fresh = Player(System(Table(self.system.table.implementation, merging=False), self.system.monitor))
-        if fresh.play(steps) is None and fresh.violations:
-            Auditor(fresh.system.table).repeat_all()
+        system, stall = (
+            System(Table(self.system.table.implementation, merging=False), self.system.monitor),
+            violation.stall,
+        )
+        fresh = Player(system).play(violation.taken)
+        is_same = [move[:2] for move in fresh.taken] == [move[:2] for move in violation.taken]
+        if is_same and stall is not None:
+            # A timer may count in a field that the fingerprint lacks. The table then finds it idle, but these nodes do not.
+            prefix = Player(system).play(violation.taken[: stall.healed])
+            if Progress(system, lambda: None).check(prefix, stall.connected, [FAIR]) is None:
+                for local, state in enumerate(system.table.states):
+                    self.auditor.compare(state.node, system.table.history(local))
+                is_same = False
+            fresh.stall = stall
+        if is_same and fresh.violations:
+            for node, history in enumerate(fresh.list_histories()):
+                for length in range(len(history) + 1):
+                    Auditor(system.table).compare(node, history[:length])
+            if system.manifest.duplicating:  # any message could still arrive, which says nothing
+                fresh.lose_in_flight()
             return fresh
-        memoised = Player(self.system)
-        memoised.play(steps)
-        histories: dict[int, list[Event]] = {}
-        for taken in memoised.taken:
-            if taken.event is not None and not isinstance(taken.event, Start):
-                histories.setdefault(taken.step.node, []).append(taken.event)
-                self.auditor.compare(taken.step.node, histories[taken.step.node])
+        for node, history in enumerate(violation.list_histories()):
+            for length in range(len(history) + 1):
+                self.auditor.compare(node, history[:length])
         raise CallError(
             "test/nondeterministic",
-            f"a violation of {memoised.violations[0]} did not occur again on fresh nodes",
+            f"a violation of {violation.violations[0]} did not occur again on fresh nodes",
             why="The nodes behaved differently in two runs of the same trace.",
             instead="Fake the clock and random numbers, iterate in a fixed order, and share no state between nodes.",
         )
@@ -220,20 +351,18 @@ def _require_compiler() -> None:
         raise CallError(error.problem.code, error.problem.what, instead=instead) from error
 
 
-def _measure_bounds(player: Player, steps: Sequence[Step]) -> Bounds:
+def _measure_bounds(trace: Player) -> Bounds:
     """Return the schedule of a trace, with the smallest bounds that allow it."""
-    player.rewind()
-    bounds, system = Bounds(1), player.system
-    for step in steps:
-        offers = system.list_offers(player.local(step.node))
-        player.take(step)
-        taken = player.taken[-1]
-        if step.retry is not None:
+    trace = trace.fork()
+    trace.lose_in_flight()
+    player, bounds = Player(trace.system), Bounds(1)
+    for move in trace.taken:
+        player.repeat(move)
+        if isinstance(move, Move) and move.is_retry:
             bounds = evolve(bounds, retries=bounds.retries + 1)
-        elif taken.action == "node_acts":
-            stimulus = next(offer.stimulus for offer in offers if offer.name == step.name)
-            if stimulus not in (Stimulus.ROUTINE, Stimulus.START):
-                bounds = evolve(bounds, schedule=(*bounds.schedule, (stimulus, step.node)))
-        in_flight = min(MAX_IN_FLIGHT, player.model.count_in_flight(player.state))
-        bounds = evolve(bounds, in_flight=max(bounds.in_flight, in_flight))
+        elif isinstance(move, Move):
+            stimulus = find_stimulus(trace.system, move)
+            if stimulus is not None and stimulus not in (Stimulus.ROUTINE, Stimulus.START):
+                bounds = evolve(bounds, schedule=(*bounds.schedule, (stimulus, move.node)))
+        bounds = evolve(bounds, in_flight=max(bounds.in_flight, min(MAX_IN_FLIGHT, len(player.in_flight))))
     return bounds

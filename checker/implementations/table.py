@@ -2,25 +2,36 @@
 
 Each row is computed once, by the real code. A local state is a number, and stands for all histories of one node
 that end with the same fingerprint. `audit` tests that assumption.
+
+A step in which a crash could do more harm than before or after it is split at its syncs. Between two parts the node
+is in a local state of its own, in which it can only go on or crash. So is a step with more messages than the engine
+takes at once.
 """
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
+from operator import attrgetter
 from typing import Any
 
 from attrs import define, evolve, field, frozen
 
+from checker.implementations.disks import Disk, list_crash_points
 from checker.implementations.faults import diagnose_merge
-from checker.implementations.interface import Event, Implementation, Output, Raised, Transition
+from checker.implementations.interface import Event, Implementation, Output, Raised, Restart, Sync, Transition
 from checker.implementations.labels import format_node
 from checker.lang.errors import CallError
 from checker.tables.system import MAX_SENDS
 
+MAX_MESSAGES = 256
+"""Maximum number of messages that one step may send."""
+
+_OFFERS = attrgetter("view", "timers", "operations", "may_restart")
+
 
 @frozen
 class Start:
-    """A node emits what it produced while booting. This is a step of its own, so that those messages can be lost."""
+    """A node emits what it produced while booting, so that those messages can be lost; or it goes on with a split step."""
 
 
 @frozen
@@ -48,12 +59,17 @@ class Merge:
 
 @define
 class LocalState:
-    """A state of one node. `origin` is the state and event that first led here, and None after booting."""
+    """A state of one node. `origin` is the state and event that first led here, and None after booting.
+
+    A state that has not `started` waits for `Start`. Within a split step, `interrupted` is the state before that step.
+    """
 
     node: int
     transition: Transition
     origin: tuple[int, Event] | None
+    disk: Disk
     started: bool = True
+    interrupted: int | None = None
     rows: dict[Event | Start, Row] = field(factory=dict)
 
 
@@ -70,7 +86,7 @@ class Table:
         self.merges: list[Merge] = []
         self.size = 0  # the number of rows that real nodes have computed
         self._merging = merging
-        self._numbers: dict[tuple[int, Hashable], int] = {}
+        self._numbers: dict[tuple[int, Hashable, Disk], int] = {}
         self.booted = [
             self._add(node, implementation.run(node, []), None) for node in range(implementation.nodes)
         ]
@@ -82,6 +98,12 @@ class Table:
         row = state.rows.get(event)
         if row is None:
             assert not isinstance(event, Start)
+            if (
+                state.interrupted is not None
+            ):  # the event is a restart, and the real node never began that step
+                return self.step(state.interrupted, event)
+            if state.transition.fingerprint is None:  # it has raised, and may be half updated
+                return Row(local, (), ())
             if state.transition.snapshot is not None:
                 transition = self.implementation.resume(state.node, state.transition.snapshot, event)
             else:
@@ -90,6 +112,40 @@ class Table:
             row = state.rows[event] = self._build_row(target, transition)
             self.size += 1
         return row
+
+    def begin_step(self, local: int, event: Event | Start) -> Row:
+        """Return the first part of a step, which is usually all of it. Each call adds the states between its parts."""
+        row = self._split_at_syncs(local, event)
+        if len(row.sends) <= MAX_SENDS:
+            return row
+        rest = Row(row.target, row.sends[MAX_SENDS:], ())
+        self.states.append(
+            evolve(
+                self.states[row.target], origin=None, started=False, interrupted=None, rows={Start(): rest}
+            )
+        )
+        return Row(len(self.states) - 1, row.sends[:MAX_SENDS], row.outputs)
+
+    def _split_at_syncs(self, local: int, event: Event | Start) -> Row:
+        row, state = self.step(local, event), self.states[local]
+        if isinstance(event, Start) or Sync not in map(type, row.outputs):
+            return row
+        source = local if state.interrupted is None else state.interrupted
+        for index, disk in reversed(list_crash_points(state.disk.receive(event), row.outputs)):
+            sync = row.outputs[index]
+            assert isinstance(sync, Sync)
+            rest = Row(row.target, row.sends[sync.sent :], row.outputs[index:])
+            self.states.append(
+                LocalState(state.node, state.transition, None, disk, False, source, {Start(): rest})
+            )
+            row = Row(len(self.states) - 1, row.sends[: sync.sent], row.outputs[:index])
+        return row
+
+    def list_restarts(self, local: int) -> Sequence[Restart]:
+        """Return the ways in which a node may restart in a state."""
+        state = self.states[local]
+        is_possible = state.transition.may_restart and (state.started or state.interrupted is not None)
+        return state.disk.list_restarts() if is_possible and self.implementation.manifest.restarts else ()
 
     def history(self, local: int) -> list[Event]:
         """Return the events that first led to a local state."""
@@ -114,26 +170,27 @@ class Table:
         if not transition.sends and not transition.outputs:
             return local
         rows: dict[Event | Start, Row] = {Start(): self._build_row(local, transition)}
-        self.states.append(LocalState(node, transition, None, started=False, rows=rows))
+        self.states.append(LocalState(node, transition, None, Disk(), started=False, rows=rows))
         return len(self.states) - 1
 
     def _add(self, node: int, transition: Transition, origin: tuple[int, Event] | None) -> int:
-        local = len(self.states)
+        local, disk = len(self.states), Disk()
+        if origin is not None:
+            before = self.states[origin[0]]
+            disk = before.disk.receive(origin[1])
+            if transition.fingerprint is None:
+                transition = evolve(transition, view=before.transition.view, may_restart=False)
+        disk = disk.record(transition.outputs)
         if not self._merging:
             transition = evolve(transition, snapshot=None)
-        # An exception may leave a node half updated, and it ends the trace anyway.
-        if self._merging and not any(isinstance(output, Raised) for output in transition.outputs):
-            local = self._numbers.setdefault((node, transition.fingerprint), local)
+        elif transition.fingerprint is not None:
+            local = self._numbers.setdefault((node, transition.fingerprint, disk), local)
         if local == len(self.states):
-            self.states.append(LocalState(node, transition, origin))
+            self.states.append(LocalState(node, transition, origin, disk))
             return local
         assert origin is not None
         known = self.states[local].transition
-        if (known.view, known.timers, known.operations) != (
-            transition.view,
-            transition.timers,
-            transition.operations,
-        ):
+        if _OFFERS(known) != _OFFERS(transition):
             second = [*self.history(origin[0]), origin[1]]
             raise diagnose_merge(
                 self.implementation, node, (self.history(local), known), (second, transition)
@@ -142,11 +199,11 @@ class Table:
         return local
 
     def _build_row(self, target: int, transition: Transition) -> Row:
-        if len(transition.sends) > MAX_SENDS:
+        if len(transition.sends) > MAX_MESSAGES:
             raise CallError(
                 "test/too-many-messages",
                 f"{format_node(self.states[target].node)} sends {len(transition.sends)} messages in one step",
-                why=f"The search tries the loss of each message, and supports at most {MAX_SENDS} in a step.",
+                why=f"The search tries the loss of each message, and supports at most {MAX_MESSAGES} in a step.",
                 instead="Send the messages for one peer as a single list, or use fewer nodes.",
             )
         return Row(target, transition.sends, transition.outputs)

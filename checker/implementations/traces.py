@@ -1,26 +1,26 @@
-"""Traces that do not depend on the bytes of messages: following them, shortening them, and their files."""
+"""Saved traces. They name events and not the bytes of messages, so another version of the code can follow them."""
 
 from __future__ import annotations
 
 import json
 import operator
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from typing import Any
 
-from attrs import asdict, evolve, field, frozen, validators
+from attrs import asdict, field, frozen, validators
 
 from checker.files.text import read_text
-from checker.implementations.bounds import UNBOUNDED
-from checker.implementations.interface import Event, Network, Receive, Request, Restart, Timeout
-from checker.implementations.model import Connection, Message, State, System, Trigger, build_model, index_of
-from checker.implementations.table import Row, Start
-from checker.lang import Packet
-from checker.lang.errors import CallError
-from checker.lang.world import Outgoing
+from checker.implementations.bounds import build_request
+from checker.implementations.interface import Network, Receive, Request, Restart, Timeout
+from checker.implementations.player import Move, Player, Reset
+from checker.implementations.system import System
+from checker.implementations.table import Start
+from checker.lang.errors import CallError, InternalError
 from specs.consensus.raft import Node
 
-SCHEMA = "quorate.implementation-trace/1"
+SCHEMAS = ("quorate.implementation-trace/1", "quorate.implementation-trace/2")
+"""Version 2 adds `copy`, the `position` of a restart, and `connected`."""
 
 _NUMBER = validators.and_(validators.instance_of(int), validators.ge(0))
 
@@ -46,7 +46,8 @@ class Step:
 
     `peer` is the sender of a delivery, or the other end of a reset. `position` counts the older messages on the
     link. `name` is that of a timer or an operation, and `retry` the id of a repeated request. Each pair in `lost`
-    names a receiver, and the position among the messages that this step sends to it.
+    names a receiver, and the position among the messages that this step sends to it. With `copy`, the delivered message
+    also stays in flight. For a restart, `position` selects which unsynced writes survive; 0 keeps all.
     """
 
     action: Action = field(converter=Action)
@@ -56,6 +57,7 @@ class Step:
     name: str = field(default="", validator=validators.instance_of(str))
     retry: int | None = field(default=None, validator=validators.optional(_NUMBER))
     lost: tuple[tuple[int, int], ...] = field(default=(), converter=_as_pairs)
+    copy: bool = field(default=False, validator=validators.instance_of(bool))
 
     def __attrs_post_init__(self) -> None:
         if self.action in (Action.DELIVER, Action.RESET) and self.peer is None:
@@ -71,176 +73,70 @@ class Step:
         }.get(self.action, f"{node} {self.action}s")
 
 
-@frozen
-class Taken:
-    """A step that was taken: the model's action with its arguments, the state after it, and the node's row."""
-
-    step: Step
-    action: str
-    arguments: dict[str, Any]
-    state: State
-    event: Event | Start | None = None
-    row: Row | None = None
-
-
-class Player:
-    """Follows one trace through the model of a system, without bounds."""
-
-    def __init__(self, system: System) -> None:
-        self.system = system
-        self.model = build_model(system, UNBOUNDED)
-        self.initial = self.model.boots(frozenset())
-        self.rewind()
-
-    def rewind(self) -> None:
-        """Go back to the initial state."""
-        self.state = self.initial
-        self.taken: list[Taken] = []
-        self._by_age: list[Packet[Node, Message]] = []  # for an unordered network, whose state has no order
-
-    @property
-    def steps(self) -> list[Step]:
-        """The trace so far."""
-        return [each.step for each in self.taken]
-
-    @property
-    def violations(self) -> tuple[str, ...]:
-        """The properties that the current state violates."""
-        return self.model.find_violations(self.state)
-
-    def local(self, node: int) -> int:
-        """Return the current local state of a node."""
-        return self.state.nodes[Node(node + 1)].id
-
-    def list_link(self, sender: int, receiver: int) -> list[Message]:
-        """Return the messages on a link, oldest first."""
-        link = Node(sender + 1), Node(receiver + 1)
-        if self.model.fifo:
-            return list(self.state.links[link])
-        return [packet.message for packet in self._by_age if (packet.sender, packet.to) == link]
-
-    def play(self, steps: Iterable[Step]) -> Step | None:
-        """Take steps until a property is violated. Return the first step that is not possible, if any."""
-        for step in steps:
-            if self.violations:
-                break
-            if not self.take(step):
-                return step
-        return None
-
-    def take(self, step: Step) -> bool:
-        """Take a step. Returns False, and changes nothing, if it is not possible."""
-        node = Node(step.node + 1)
-        if step.action is Action.RESET:
-            assert step.peer is not None
-            connection = Connection(*sorted((node, Node(step.peer + 1)), key=index_of))
-            if connection not in self.model.busy_connections(self.state):
-                return False
-            self.state = self.model.reset(self.state, connection.low, connection.high)
-            self.taken.append(Taken(step, "connection_resets", {"connection": connection}, self.state))
-            return True
-        cause = self._find_packet(step) if step.action is Action.DELIVER else self._find_trigger(step)
-        if cause is None:
-            return False
-        event = self.system.events.values[cause.event if isinstance(cause, Trigger) else cause.message.id]
-        row = self.system.table.step(self.local(step.node), event)
-        lost = self._resolve_losses(step, row)
-        if isinstance(cause, Trigger):
-            action, name, after = "node_acts", "trigger", self.model.node_acts(self.state, cause, lost)
-        else:
-            action, name, after = (
-                "network_delivers",
-                "packet",
-                self.model.network_delivers(self.state, cause, lost),
-            )
-        if after is None:
-            return False
-        if not self.model.fifo:
-            self._update_ages(cause, node, row, lost)
-        self.state = after
-        self.taken.append(Taken(step, action, {name: cause, "lost": lost}, after, event, row))
-        return True
-
-    def describe(self, node: int, event: Event | Start, lost: Collection[int] = ()) -> Step:
-        """Return the step that gives an event to a node now. `lost` holds indices into what the node then sends."""
-        peers = [to for to, _ in self.system.table.step(self.local(node), event).sends]
-        step = Step(
-            Action.START, node, lost=[(peers[index], peers[:index].count(peers[index])) for index in lost]
-        )
-        match event:
-            case Receive(sender):
-                position = self.list_link(sender, node).index(Message(self.system.events.number(event)))
-                return evolve(step, action=Action.DELIVER, peer=sender, position=position)
-            case Timeout(timer):
-                return evolve(step, action=Action.TIMEOUT, name=timer)
-            case Request(id, operation):
-                return evolve(step, action=Action.REQUEST, name=operation, retry=self._as_retry(id))
-            case Restart():
-                return evolve(step, action=Action.RESTART)
-        return step
-
-    def _as_retry(self, id: int) -> int | None:
-        return id if id <= len(self.system.usages.values[self.state.history.usage].issued) else None
-
-    def _find_packet(self, step: Step) -> Packet[Node, Message] | None:
-        assert step.peer is not None
-        link = self.list_link(step.peer, step.node)
-        if step.position >= len(link):
-            return None
-        packet = Packet(Node(step.peer + 1), Node(step.node + 1), link[step.position])
-        return packet if packet in self.model.arrivals(self.state) else None
-
-    def _find_trigger(self, step: Step) -> Trigger | None:
-        system = self.system
-        for offer in system.list_offers(self.local(step.node)):
-            if offer.name != step.name:
-                continue
-            for number, usage in system.admit(UNBOUNDED, self.state.history.usage, offer):
-                event = system.events.values[number]
-                retry = self._as_retry(event.id) if isinstance(event, Request) else None
-                if (_ACTIONS[type(event)], retry) == (step.action, step.retry):
-                    return Trigger(Node(step.node + 1), number, usage)
-        return None
-
-    def _resolve_losses(self, step: Step, row: Row) -> frozenset[Outgoing[Node]]:
-        peers = [to for to, _ in row.sends]
-        return frozenset(
-            Outgoing(Node(step.node + 1), index, Node(to + 1))
-            for index, to in enumerate(peers)
-            if (to, peers[:index].count(to)) in step.lost
-        )
-
-    def _update_ages(self, cause: Any, node: Node, row: Row, lost: frozenset[Outgoing[Node]]) -> None:
-        if isinstance(cause, Packet):
-            self._by_age.remove(cause)
-        for index, (to, message) in enumerate(row.sends):
-            if Outgoing(node, index, Node(to + 1)) not in lost:
-                number = self.system.events.number(Receive(index_of(node), message))
-                self._by_age.append(Packet(node, Node(to + 1), Message(number)))
+def take_step(player: Player, step: Step) -> bool:
+    """Take a saved step. Returns False, and changes nothing, if it is not possible."""
+    node, manifest = step.node, player.system.manifest
+    match step.action:
+        case Action.DELIVER:
+            link = player.list_link(step.peer or 0, node)[
+                : None if manifest.network is Network.UNORDERED else 1
+            ]
+            is_possible = step.position < len(link) and (manifest.duplicating or not step.copy)
+            return is_possible and player.deliver(link[step.position], step.lost, copy=step.copy)
+        case Action.RESET:
+            return player.reset(node, step.peer or 0)
+        case Action.TIMEOUT:
+            return player.give(node, Timeout(step.name), step.lost)
+        case Action.REQUEST:
+            is_known = step.retry is None or 1 <= step.retry <= len(player.issued)
+            request = build_request(step.retry or len(player.issued) + 1, step.name)
+            return is_known and player.give(node, request, step.lost)
+        case Action.RESTART:
+            # With fewer unsynced writes than the trace had, the one that loses all of them is closest.
+            restarts = player.system.table.list_restarts(player.locals[node])
+            chosen = restarts[step.position : step.position + 1] or restarts[:2][-1:]
+            return any(player.give(node, restart, step.lost) for restart in chosen)
+    return player.give(node, Start(), step.lost)
 
 
-_ACTIONS = {Start: Action.START, Timeout: Action.TIMEOUT, Request: Action.REQUEST, Restart: Action.RESTART}
-
-
-def shorten(system: System, steps: Sequence[Step], name: str) -> list[Step]:
-    """Return a trace that still violates a property, after dropping every step that it can do without."""
+def list_steps(system: System, moves: Iterable[Move | Reset]) -> Iterator[Step]:
+    """Yield the saved form of each step of a trace."""
     player = Player(system)
+    for move in moves:
+        step = Step(Action.RESET, *move) if isinstance(move, Reset) else _describe(player, move)
+        if not take_step(player, step):
+            raise InternalError(f"a trace has a step that cannot be taken again: {step}")
+        yield step
 
-    def attempt(candidate: Iterable[Step]) -> list[Step] | None:
-        player.rewind()
-        for step in candidate:
-            # A step that depended on a dropped one is skipped.
-            if player.take(step) and player.violations:
-                return player.steps if name in player.violations else None
-        return None
 
-    best, previous = list(steps), len(steps) + 1
-    while len(best) < previous:
-        previous = len(best)
-        for width in (8, 4, 2, 1):
-            for start in range(len(best) - width, -1, -1):
-                best = attempt(best[:start] + best[start + width :]) or best
-    return best
+def name_action(move: Move | Reset) -> Action:
+    """Return what happens in a step."""
+    actions = {
+        Receive: Action.DELIVER,
+        Timeout: Action.TIMEOUT,
+        Request: Action.REQUEST,
+        Restart: Action.RESTART,
+    }
+    return Action.RESET if isinstance(move, Reset) else actions.get(type(move.event), Action.START)
+
+
+def _describe(player: Player, move: Move) -> Step:
+    fields: dict[str, Any] = {}
+    match move.event:
+        case Receive(sender):
+            waiting = [
+                player.system.events.values[each.number] for each in player.list_link(sender, move.node)
+            ]
+            fields = {"peer": sender, "position": waiting.index(move.event), "copy": move.copy}
+        case Timeout(timer):
+            fields = {"name": timer}
+        case Request(id, operation):
+            fields = {"name": operation, "retry": id if move.is_retry else None}
+        case Restart():
+            fields = {
+                "position": player.system.table.list_restarts(player.locals[move.node]).index(move.event)
+            }
+    return Step(name_action(move), move.node, lost=sorted(move.lost), **fields)
 
 
 # -- files --
@@ -248,7 +144,10 @@ def shorten(system: System, steps: Sequence[Step], name: str) -> list[Step]:
 
 @frozen
 class SavedTrace:
-    """A counterexample, with what is needed to follow it in another version of the implementation."""
+    """A counterexample, with what is needed to follow it in another version of the implementation.
+
+    For a goal, the steps end where the faults stop, and `connected` lists the nodes that did not reach it.
+    """
 
     implementation: str = field(validator=validators.instance_of(str))
     property: str = field(validator=validators.instance_of(str))
@@ -256,16 +155,18 @@ class SavedTrace:
     network: Network = field(converter=Network)
     options: dict[str, Any] = field(validator=validators.instance_of(dict))
     steps: tuple[Step, ...] = field()
+    connected: tuple[int, ...] = field(default=(), validator=validators.deep_iterable(_NUMBER))
 
     @steps.validator
     def _require_known_nodes(self, _: object, steps: tuple[Step, ...]) -> None:
-        if any(max(step.node, step.peer or 0) >= self.nodes for step in steps):
+        named = [*self.connected, *(node for step in steps for node in (step.node, step.peer or 0))]
+        if any(node not in range(self.nodes) for node in named):
             raise ValueError(f"a step names a node beyond the {self.nodes} of the trace")
 
 
 def format_saved_trace(trace: SavedTrace) -> str:
     """Return the text of a trace file, with one step on each line."""
-    head = {"schema": SCHEMA, **asdict(trace, filter=lambda attribute, _: attribute.name != "steps")}
+    head = {"schema": SCHEMAS[-1], **asdict(trace, filter=lambda attribute, _: attribute.name != "steps")}
     lines = [f"  {json.dumps(key)}: {json.dumps(value)},\n" for key, value in head.items()]
     steps = (asdict(step, filter=lambda attribute, value: value != attribute.default) for step in trace.steps)
     return (
@@ -283,10 +184,11 @@ def read_saved_trace(file: str) -> SavedTrace:
     text = read_text(file, "replay/no-file", instead)
     try:
         data = json.loads(text)
-        if not isinstance(data, dict) or data.get("schema") != SCHEMA:
-            raise ValueError(f'its "schema" is not "{SCHEMA}"')
+        if not isinstance(data, dict) or data.get("schema") not in SCHEMAS:
+            raise ValueError(f'its "schema" is not "{SCHEMAS[-1]}" or an earlier version')
         head = {key: data[key] for key in ("implementation", "property", "nodes", "network", "options")}
-        return SavedTrace(**head, steps=tuple(Step(**step) for step in data["steps"]))
+        steps = tuple(Step(**step) for step in data["steps"])
+        return SavedTrace(**head, steps=steps, connected=tuple(data.get("connected", ())))
     except (KeyError, TypeError, ValueError, RecursionError) as error:
         reason = f"the key {error} is missing" if isinstance(error, KeyError) else str(error.args[0])
         raise CallError(

@@ -9,6 +9,9 @@ from checker.diagnostics import Diagnostic as Diagnostic
 from checker.diagnostics import NoteCode as NoteCode
 from checker.diagnostics import StopReason as StopReason
 from checker.diagnostics import WarningCode as WarningCode
+from checker.exercises.labs.lab import Lab as Lab
+from checker.exercises.labs.lab import LabNode as LabNode
+from checker.exercises.labs.lab import SolutionNode as SolutionNode
 from checker.history import Budget as _HistoryBudget
 from checker.history import Judgement as _HistoryResult
 from checker.history import Operation as Operation

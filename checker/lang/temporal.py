@@ -310,8 +310,15 @@ def next_state(what: Claim[S]) -> Formula[S]:
     return NextState(claim(what))
 
 
-def eventually(what: Claim[S]) -> Formula[S]:
-    """Return a formula that holds if `what` holds now or in some later state (<> in TLA+)."""
+@overload
+def eventually(what: Claim[S]) -> Formula[S]: ...
+@overload
+def eventually(what: Callable[[Any, list[Any]], bool]) -> Formula[Any]: ...
+def eventually(what: Any) -> Formula[Any]:
+    """Return a formula that holds if `what` holds now or in some later state (<> in TLA+).
+
+    On a method of an `Adapter`, it marks a goal: a predicate of the views that must hold once the faults have stopped.
+    """
     return Eventually(claim(what))
 
 

@@ -39,6 +39,7 @@ SOURCES = {
     "prove": "checker.api:prove",
     "simulate": "checker.api:simulate",
     "Adapter": "checker.implementations.adapter:Adapter",
+    **{name: f"checker.exercises.labs.lab:{name}" for name in ("Lab", "LabNode", "SolutionNode")},
     "check_implementation": "checker.implementations.api:check_implementation",
     "Stepper": "checker.browser.stepper:Stepper",
     "HistoryBudget": "checker.history:Budget",

@@ -7,19 +7,19 @@ then. This module removes steps, and then inserts those that send the messages, 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 from itertools import islice, pairwise
 from random import Random
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from attrs import Factory, define
 
 from checker.explore.behaviour import list_runs
 from checker.explore.system import OutOfBudget
-from checker.network.transitions import Cause, ClusterTransitions
-from checker.tables.system import Outcome, Place, State
+from checker.network.transitions import Cause
+from checker.tables.system import Outcome, Place, State, Transitions
 
 MAX_ATTEMPTS = 2_000
 """Maximum number of shorter traces to try."""
@@ -27,6 +27,16 @@ MAX_ATTEMPTS = 2_000
 MAX_ALTERNATIVES = 6
 
 WALK_LENGTH = 40
+
+
+class Described(Transitions, Protocol):
+    """Transitions that can also classify their events."""
+
+    def find_cause(self, event: int) -> Cause:
+        """Return what sets off an event."""
+
+    def find_shape(self, event: int) -> Hashable:
+        """Return a key that is equal for similar events, such as the messages of one type from one sender."""
 
 
 class Point(NamedTuple):
@@ -82,7 +92,7 @@ class Scheduler:
 
     def __init__(
         self,
-        transitions: ClusterTransitions,
+        transitions: Described,
         initial: int,
         is_goal: Callable[[State, State, Place], bool],
         poll: Callable[[], None],
@@ -90,7 +100,7 @@ class Scheduler:
         self._tables, self._is_goal, self._poll = transitions, cache(is_goal), poll
         self._apply = cache(transitions.apply)
         self._saturate = cache(self._send_all)
-        self._shape = cache(self._find_shape)
+        self._shape = cache(transitions.find_shape)
         self._take = cache(self._list_successors)
         state, self._messages = transitions.initial[initial]
         self._start = Point(state, self._saturate(state.locals, frozenset(self._messages)))
@@ -160,10 +170,6 @@ class Scheduler:
     def _advance(self, state: State, node: int, outcome: Outcome) -> tuple[Place, State]:
         place, shared = self._apply(state.shared, outcome[1])
         return place, State((*state.locals[:node], outcome[0], *state.locals[node + 1 :]), shared)
-
-    def _find_shape(self, number: int) -> object:
-        event = self._tables.describe_event(number)
-        return (event.sender, type(event.content)) if event.cause is Cause.MESSAGE else number
 
     def walk(self, random: Random) -> Trace | None:
         """Take random steps that deliver each copy of a message at most once. Return their trace if it meets a goal."""
@@ -240,7 +246,7 @@ class Scheduler:
     def _restart_early(self, trace: Trace) -> Trace:
         """Move each restart up to its crash, because a model may drop the messages to a node that is down."""
         for index in range(1, len(trace)):
-            if index < len(trace) and self._tables.describe_event(trace[index].event).cause is Cause.RESTART:
+            if index < len(trace) and self._tables.find_cause(trace[index].event) is Cause.RESTART:
                 node = trace[index].event & 15
                 after = 1 + max((i for i in range(1, index) if trace[i].event & 15 == node), default=0)
                 trace = self._move_step(trace, index, after) or trace
@@ -271,7 +277,7 @@ class Scheduler:
         return [step for steps in supply.steps for step in steps]
 
     def _is_message(self, event: int) -> bool:
-        return self._tables.describe_event(event).cause is Cause.MESSAGE
+        return self._tables.find_cause(event) is Cause.MESSAGE
 
 
 class _Supply:

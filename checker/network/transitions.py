@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from enum import Enum
 from functools import cache, cached_property
 from itertools import combinations, starmap
@@ -160,6 +160,16 @@ class ClusterTransitions:
     def describe_event(self, event: int) -> Event:
         """Return the event with a number."""
         return self._events.values[(event >> 8) - 1]
+
+    def find_cause(self, event: int) -> Cause:
+        """Return what sets off an event."""
+        return self.describe_event(event).cause
+
+    def find_shape(self, event: int) -> Hashable:
+        """Return a key that is equal for the messages of one type from one sender."""
+        described = self.describe_event(event)
+        shape: Hashable = described.sender, type(described.content).__qualname__
+        return shape if described.cause is Cause.MESSAGE else event
 
     def _encode_event(self, number: int) -> int:
         event = self._events.values[number]

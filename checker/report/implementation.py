@@ -23,6 +23,8 @@ class ImplementationReport(CheckReport):
         result = outcome.result
         notes = [each for note in result.notes for each in wrapped(f"note: {note}", width, 0, "yellow")]
         if not result.violated:
+            hints = dict.fromkeys(hint for prop in result.properties for hint in prop.hints)
+            notes += [each for hint in hints for each in wrapped(f"try: {hint}", width, 0, "bold")]
             return render_lines([*_summarise(result, width), line(), *notes], width=width, colour=colour)
         report = super().text_of(outcome, width, colour=colour)
         return f"{report}\n{render_lines(notes, width=width, colour=colour)}" if self.brief else report
@@ -35,10 +37,15 @@ class ImplementationReport(CheckReport):
         result = outcome.result
         if result.violated:
             return super().verdict_line
-        decisive = [prop for prop in result.properties if prop.verdict == result.verdict]
-        evidence = "; ".join(dict.fromkeys(prop.evidence for prop in decisive))
+        decisive = [
+            prop
+            for prop in result.properties
+            if result.holds or (not prop.holds and prop.verdict == result.verdict)
+        ]
+        evidence = "; ".join(sorted({prop.evidence for prop in decisive}))
         if outcome.exit_code == 0:
-            evidence += "; safety only, not all faults"
+            has_goals = any(prop.kind == "temporal" for prop in decisive)
+            evidence += "; not all faults" if has_goals else "; safety only, not all faults"
         return escape(format_verdict_line(outcome.exit_code, evidence))
 
 

@@ -79,7 +79,7 @@ class PropertyResult(InNotebook):
 
     `trace` is the counterexample of a violated property, or the witness of a `sometimes` property that was
     reached. `why` holds lines of text that explain the violation. `hints` suggest further assumptions under
-    which a temporal property would hold.
+    which a temporal property would hold, or what to try. With `accepts_samples`, a `sampled` verdict is a pass.
     """
 
     name: str
@@ -90,6 +90,7 @@ class PropertyResult(InNotebook):
     why: tuple[str, ...] = ()
     trace: Trace | None = None
     hints: tuple[str, ...] = ()
+    accepts_samples: bool = False
 
     def __repr__(self) -> str:
         return f"<PropertyResult of {self.name}: {self.verdict}>"
@@ -100,7 +101,8 @@ class PropertyResult(InNotebook):
         partial search.
         """
         reached = self.trace is not None or self.verdict.evidence is Evidence.BOUNDED
-        return self.verdict.evidence.holds or (self.kind == "sometimes" and reached)
+        is_accepted = self.accepts_samples and self.verdict.evidence is Evidence.SAMPLED
+        return self.verdict.evidence.holds or is_accepted or (self.kind == "sometimes" and reached)
 
     def __bool__(self) -> bool:
         return self.holds

@@ -1,9 +1,4 @@
-/* Searches a system on a bounded network, breadth first or by random walks. */
-
-enum { MAX_IDLE_WALKS = 1000 }; /* consecutive walks without a step, after which the walks give up */
-
-/* Mirrored in `engine.py`. */
-typedef struct { uint64_t seed; Word length, checks_initial; } Walks;
+/* Checks the worlds of a system on a bounded network, and searches them breadth first. */
 
 /* The last step of a trace. `parent` is the index of the step before it, or NONE. */
 typedef struct { Word parent, event, outcome, lost; } Origin;
@@ -16,8 +11,8 @@ typedef struct {
     Lists worlds;
     VECTOR(Origin) origins; /* of each stored world, or of each world of the current walk */
     Word parent;            /* the index of the world whose steps are being taken */
-    bool checks_steps;
-    uint64_t limit, depth, generated, random;
+    bool checks_steps, takes_samples;
+    uint64_t limit, depth, generated;
 } Bounded;
 
 static inline Origin origin_of(const Bounded *b, const Successor *next, Word lost) {
@@ -64,7 +59,7 @@ static Word find_violation(Bounded *b, Word property, Word flags, List before, L
 /* Sends Python the steps, NONE, the index of an initial state, and the losses. Both lists start with the last step. */
 static void report_trace(Bounded *b, Word property, Origin last) {
     Tables *t = &b->tables;
-    if (!has_flags(t, property, ACTIVE)) return;
+    if (property != NONE && !has_flags(t, property, ACTIVE)) return;
     Word base = t->stack.length;
     push(t, property);
     Origin at = last;
@@ -77,6 +72,11 @@ static void report_trace(Bounded *b, Word property, Origin last) {
     for (at = last; at.parent != NONE; at = b->origins.at[at.parent]) push(t, at.lost);
     push(t, at.lost);
     call_host(t, TRACE, base); /* without a poll, whose limits would drop the violation */
+}
+
+/* Sends Python a trace without a property, if it wants one. */
+static void offer_sample(Bounded *b, Origin last) {
+    if (b->takes_samples && *call_host(&b->tables, SAMPLE, b->tables.stack.length)) report_trace(b, NONE, last);
 }
 
 /* Checks a world, which counts as covered only after its properties have been evaluated. */
@@ -116,6 +116,7 @@ static void visit_losses(Bounded *b, Successor *next, Word open, Word lost, Word
     APPEND(&t->pool, b->origins, origin_of(b, next, lost));
     t->host->counters.stored++;
     check_world(b, world, origin_of(b, next, lost), &t->host->counters.states);
+    if (length_of(world) == t->nodes + 2) offer_sample(b, origin_of(b, next, lost));
 }
 
 static void visit_successors(Bounded *b, Successor *next) {
@@ -147,91 +148,4 @@ static void search_breadth_first(Bounded *b) {
         }
         counters->generated = b->generated;
     }
-}
-
-/* -- random walks -- */
-
-static inline Word draw(Bounded *b, Word limit) {
-    b->random = b->random * 6364136223846793005u + 1442695040888963407u;
-    return (b->random >> 32) * limit >> 32;
-}
-
-static inline Word draw_index(Bounded *b, Word count) { return count == 1 ? 0 : draw(b, count); }
-
-static Word draw_losses(Bounded *b, const Successor *next, Word sixteenths) {
-    Word lost = 0;
-    for (Word open = next->losable; open; open &= open - 1)
-        if (draw(b, 16) < sixteenths) lost |= open & -open;
-    return lost;
-}
-
-static Choice draw_choice(Bounded *b, Word other_weight) {
-    enum { DELIVERY_WEIGHT = 8 };
-    const Word deliveries = b->links.deliveries, tickets = DELIVERY_WEIGHT * deliveries;
-    Word ticket = draw(b, tickets + other_weight * (b->links.choices.length - deliveries));
-    return b->links.choices.at[ticket < tickets ? ticket / DELIVERY_WEIGHT : deliveries + (ticket - tickets) / other_weight];
-}
-
-static Origin extend_walk(Bounded *b, const Successor *next, Word lost, Word *world) {
-    memcpy(world, next->world, sizeof next->world);
-    APPEND(&b->tables.pool, b->origins, origin_of(b, next, lost));
-    b->depth = b->origins.length;
-    return b->origins.at[b->parent = b->origins.length - 1];
-}
-
-/* Returns false if the only initial world has no event. */
-static bool take_walk(Bounded *b, const Walks *walks) {
-    Counters *counters = &b->tables.host->counters;
-    /* Each walk has its own rates, because bugs need different mixes of losses, timers and deliveries. */
-    Word loss_rate = 1 + draw(b, 6), other_weight = 1 + draw(b, 4), index = draw_index(b, b->initial.length);
-    Word current[1 + MAX_WORLD];
-    List world = current + 1;
-    Successor next;
-    counters->walks++;
-    b->origins.length = 0;
-    b->parent = NONE;
-    begin_initial(&b->links, index, b->initial.at[index], &next);
-    Origin first = extend_walk(b, &next, fit_network(&b->links, &next, draw_losses(b, &next, loss_rate)), current);
-    if (walks->checks_initial) check_world(b, world, first, NULL);
-    for (Word attempt = 0; attempt / 2 < walks->length && b->parent < walks->length; attempt++) {
-        tick(&b->tables, 1);
-        list_choices(&b->links, world);
-        if (!b->links.choices.length) return b->parent || first.lost || b->initial.length > 1;
-        Choice choice = draw_choice(b, other_weight);
-        List outcomes = outcomes_of_choice(&b->links, world, choice);
-        if (!take_choice(b, world, choice, outcomes[draw_index(b, length_of(outcomes))], &next)) continue;
-        Word lost = draw_losses(b, &next, loss_rate);
-        if (!fill_network(&b->links, &next, lost)) continue;
-        check_world(b, world, extend_walk(b, &next, lost, current), &counters->generated);
-        enforce_limit(b, counters->generated);
-    }
-    return true;
-}
-
-static void take_walks(Bounded *b, const Walks *walks) {
-    b->random = walks->seed;
-    for (Word idle = 0; b->initial.length && idle <= MAX_IDLE_WALKS && take_walk(b, walks);) idle = b->parent ? 0 : idle + 1;
-}
-
-/* -- the interface -- */
-
-static enum Status try_bounded(Bounded *b, Host *host, const Walks *walks) {
-    Tables *t = &b->tables;
-    RETURN_ON_EXIT(t);
-    open_tables(t, host);
-    t->permutations = 1; /* a row that is derived by symmetry loses the order of its messages */
-    open_trees(&b->trees, t);
-    b->checks_steps = has_property(t, ACTIVE | ON_STEPS);
-    for (List state; length_of(state = initial_state(t, b->initial.length));) APPEND(&t->pool, b->initial, state);
-    if (walks) take_walks(b, walks);
-    else search_breadth_first(b);
-    return FINISHED;
-}
-
-/* `limit` counts the steps of walks, or the states if `walks` is NULL. */
-int quorate_search_bounded(Host *host, const Network *network, const Walks *walks, uint64_t limit) {
-    Bounded b = {.links = {.t = &b.tables, .network = *network}, .limit = limit};
-    enum Status status = try_bounded(&b, host, walks);
-    release_all(&b.tables.pool);
-    return status;
 }

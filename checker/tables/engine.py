@@ -12,7 +12,7 @@ from enum import IntEnum, IntFlag
 from functools import cache
 from itertools import chain
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 from attrs import frozen
 
@@ -21,6 +21,7 @@ from checker.native import cache as build_cache
 from checker.native.compiler import require_compiler
 from checker.native.loading import load
 from checker.tables.system import (
+    MAX_BOUNDED_NODES,
     MAX_IN_FLIGHT,
     MAX_NODES,
     MAX_SENDS,
@@ -35,7 +36,7 @@ from checker.tables.system import (
 SOURCES = (
     *("containers", "rows", "properties"),
     *("futures", "views", "sets", "boxes", "box_traces", "unbounded"),
-    *("links", "bounded"),
+    *("links", "bounded", "walks"),
 )
 """The C files. They form one translation unit, in which each uses only earlier ones."""
 
@@ -106,7 +107,8 @@ class Candidate:
     On an unbounded network it omits the steps that only send, and may deliver a message any number of times.
 
     On a bounded network it is complete, and a step that changes only the network may have an empty outcome. `losses`
-    has the indices of the lost messages, for the initial state and then for each step.
+    has the indices of the lost messages, for the initial state and then for each step. Duplicates are not marked: on
+    an unordered network that duplicates, a walk may deliver any message that was ever sent, even one marked as lost.
     """
 
     property: int
@@ -114,6 +116,19 @@ class Candidate:
     permutations: Sequence[int]
     steps: Sequence[tuple[int, Outcome]]
     losses: Sequence[Sequence[int]] = ()
+
+
+class Sampler(Protocol):
+    """Takes traces from a bounded search: those to the states that have no message in flight.
+
+    Walks offer theirs at the end, and whenever the shared state changes.
+    """
+
+    def wants_sample(self) -> bool:
+        """True if `take_sample` should get the next trace."""
+
+    def take_sample(self, trace: Candidate) -> None:
+        """Take a trace, which has no `property`."""
 
 
 ENGINE = build_cache.Unit(
@@ -150,9 +165,10 @@ class Engine:
         self._on_candidate, self._poll = on_candidate, poll
         self._on_alarm = poll
         self._admit: Admission | None = None
+        self._sampler: Sampler | None = None
         self._max_sends = _NONE
         self._nodes = len(transitions.node_images[0])
-        assert self._nodes <= MAX_NODES
+        assert self._nodes <= MAX_BOUNDED_NODES
         self._host = _Host(
             node_images=_pack([*chain.from_iterable(transitions.node_images)]),
             inverses=_pack(transitions.inverses),
@@ -172,6 +188,7 @@ class Engine:
         self, reductions: Reductions = Reductions.ALL, max_states: int | None = None
     ) -> bool:
         """Search on an unbounded network. Return False if a pass needs more than `max_states` states."""
+        assert self._nodes <= MAX_NODES
         limit = c_uint64(int(min(max_states or _NONE, _NONE)))
         return self._run(load_library().quorate_search_unbounded, c_uint32(reductions), limit)
 
@@ -182,6 +199,7 @@ class Engine:
         *,
         walks: Walks | None = None,
         admit: Admission | None = None,
+        sampler: Sampler | None = None,
     ) -> bool:
         """Search on a bounded network, without symmetry: breadth first, or by walks until they find no step to take.
 
@@ -189,12 +207,13 @@ class Engine:
         """
         if not 0 <= network.in_flight <= MAX_IN_FLIGHT:
             raise ValueError(f"a network holds 0 to {MAX_IN_FLIGHT} messages, not {network.in_flight}")
-        self._admit, self._max_sends = admit, MAX_SENDS
+        self._admit, self._sampler, self._max_sends = admit, sampler, MAX_SENDS
         return self._run(
             load_library().quorate_search_bounded,
             _pack([*network, admit is not None]),
             walks and ctypes.byref(_Walks(walks.seed, walks.length, walks.checks_initial)),
             c_uint64(min(limit or _NEVER, _NEVER)),
+            c_uint32(sampler is not None),
         )
 
     def set_alarm(self, count: int, on_alarm: Callable[[], None]) -> None:
@@ -250,9 +269,14 @@ class Engine:
             lambda words: self._on_candidate(_read_candidate(words)),
             lambda _: self._poll(),
             self._supply_admission,
-            lambda words: self._on_candidate(_read_bounded_candidate(words)),
+            self._take_trace,
             lambda _: self._on_alarm(),
+            lambda _: [self._sampler is not None and self._sampler.wants_sample()],
         )
+
+    def _take_trace(self, words: _Words) -> None:
+        take = self._sampler.take_sample if self._sampler and words[0] == _NONE else self._on_candidate
+        take(_read_bounded_candidate(words))
 
     def _require_few_sends(self, count: int) -> None:
         if count > self._max_sends:

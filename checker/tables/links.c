@@ -3,19 +3,21 @@
  * world   the local state of each node, the shared state, the usage, then the messages in flight
  */
 
-enum { MAX_IN_FLIGHT = 16, MAX_SENDS = 32, MAX_WORLD = MAX_NODES + 2 + MAX_IN_FLIGHT };
+enum { MAX_IN_FLIGHT = 64, MAX_SENDS = 32, MAX_WORLD = MAX_BOUNDED_NODES + 2 + MAX_IN_FLIGHT };
 enum Transport { TCP, FIFO, UNORDERED };
 
 /* Mirrored in `engine.py`. */
-typedef struct { Word transport, in_flight, has_admission; } Network;
+typedef struct { Word transport, in_flight, is_duplicating, has_admission; } Network;
 
-typedef struct { Word event, usage; } Choice;
+/* The types of choices. A COPY is a delivery after which the message stays in flight. Offers have the types from OFFERED on. */
+enum { DELIVERY, COPY, RESET, OFFERED, OFFER_TYPES = 16, CHOICE_TYPES = OFFERED + OFFER_TYPES };
+
+typedef struct { Word event, usage, type; } Choice;
 
 typedef struct {
     Tables *t;
     Network network;
-    VECTOR(Choice) choices; /* the deliveries, then the resets, then the events that need no message */
-    Word deliveries;
+    VECTOR(Choice) choices;
 } Links;
 
 /* A step of which only the losses are still open. For an initial state, the event is NONE and the outcome its index. */
@@ -44,24 +46,24 @@ static inline bool is_first_on_connection(const Word *packets, Word index) {
 /* Messages are sorted by this key, stably, and only the first with each key can be delivered. */
 static inline Word queue_of(const Links *l, Word packet) { return l->network.transport == UNORDERED ? packet : link_of(packet); }
 
-static inline void add_choice(Links *l, Word event, Word usage) { APPEND(&l->t->pool, l->choices, (Choice){event, usage}); }
+static inline void add_choice(Links *l, Word event, Word usage, Word type) { APPEND(&l->t->pool, l->choices, (Choice){event, usage, type}); }
 
 static void list_choices(Links *l, List world) {
     Tables *t = l->t;
     const Word usage = world[t->nodes + 1], *packets = world + t->nodes + 2, count = length_of(world) - t->nodes - 2;
     l->choices.length = 0;
-    for (Word i = 0; i < count; i++)
-        if (!i || queue_of(l, packets[i]) != queue_of(l, packets[i - 1])) add_choice(l, packets[i], usage);
-    l->deliveries = l->choices.length;
+    for (Word type = DELIVERY; type <= (l->network.is_duplicating ? COPY : DELIVERY); type++)
+        for (Word i = 0; i < count; i++)
+            if (!i || queue_of(l, packets[i]) != queue_of(l, packets[i - 1])) add_choice(l, packets[i], usage, type);
     for (Word i = 0; i < count && l->network.transport == TCP; i++)
-        if (is_first_on_connection(packets, i)) add_choice(l, link_of(packets[i]), usage);
+        if (is_first_on_connection(packets, i)) add_choice(l, link_of(packets[i]), usage, RESET);
     for (Word node = 0; node < t->nodes; node++) EACH(event, own_events(t, world[node])) {
         if (!l->network.has_admission) {
-            add_choice(l, event, usage);
+            add_choice(l, event, usage, OFFERED);
             continue;
         }
         List pairs = admit(t, usage, event);
-        for (Word i = 0; i < length_of(pairs); i += 2) add_choice(l, pairs[i], pairs[i + 1]);
+        for (Word i = 0; i < length_of(pairs); i += 2) add_choice(l, pairs[i], pairs[i + 1], OFFERED + event % OFFER_TYPES);
     }
 }
 
@@ -101,7 +103,7 @@ static enum Place begin_successor(Links *l, List world, Choice choice, Word numb
     next->event = event;
     next->outcome = number;
     next->waiting = next->sent = next->losable = 0;
-    bool is_delivered = false;
+    bool is_delivered = choice.type == COPY;
     EACH_FROM(packet, world, t->nodes + 2) {
         bool is_dropped = is_reset(event) ? share_connection(packet, event) : effect & EMPTIES_INBOX && receiver(packet) == node;
         if (packet == event && !is_delivered) is_delivered = true;

@@ -12,7 +12,7 @@ enum { FAILURES = 0 }; /* the property that no step fails */
 enum { FORK = 15 };
 enum { HOLDS = 0, FAILS = 1 }; /* the two leaves */
 
-typedef struct { Word slots[MAX_NODES + 1]; } Product;
+typedef struct { Word slots[MAX_BOUNDED_NODES + 1]; } Product;
 
 typedef struct {
     Word read;

@@ -1,7 +1,8 @@
 /* The tables of a system. They start empty, and Python computes each missing row; `system.py` defines them. */
 
-enum { MAX_NODES = 9, BUFFER_WORDS = 1 << 20, TICKS_PER_POLL = 1 << 14, TICKS_PER_QUERY = 1 << 8 };
-enum Query { INITIAL, EVENTS, STEP, APPLY, IMAGES, LOCAL_FIELD, SHARED_FIELD, EVALUATE, CANDIDATE, POLL, ADMIT, TRACE, ALARM };
+enum { MAX_NODES = 9, MAX_BOUNDED_NODES = 12 }; /* on an unbounded network, whose boxes are stored, and on a bounded one */
+enum { BUFFER_WORDS = 1 << 20, TICKS_PER_POLL = 1 << 14, TICKS_PER_QUERY = 1 << 8 };
+enum Query { INITIAL, EVENTS, STEP, APPLY, IMAGES, LOCAL_FIELD, SHARED_FIELD, EVALUATE, CANDIDATE, POLL, ADMIT, TRACE, ALARM, SAMPLE };
 enum Domain { LOCAL, EVENT, EFFECT, ATOM, DOMAINS };
 enum Place { INSIDE, BEYOND, FAILED, DISABLED };
 enum { TARGET, OUTCOME_EFFECT, SENDS };  /* the words of an outcome */

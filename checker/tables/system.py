@@ -16,9 +16,10 @@ from typing import Generic, NamedTuple, Protocol, TypeVar
 
 V = TypeVar("V", bound=Hashable)
 
-MAX_NODES = 9
+MAX_NODES, MAX_BOUNDED_NODES = 9, 12
+"""Maximum numbers of nodes on an unbounded network, and on a bounded one."""
 
-MAX_IN_FLIGHT, MAX_SENDS = 16, 32
+MAX_IN_FLIGHT, MAX_SENDS = 64, 32
 """Maximum numbers of messages on a bounded network: in flight, and sent by one step or initial state."""
 
 GUARDED = 1
@@ -48,6 +49,9 @@ With an admission, `list_events` returns offers, which are any numbers. Unlike a
 before its row is computed, and can make the event depend on earlier ones, as the id of a request does.
 """
 
+OFFER_TYPES = 16
+"""A walk treats offers that are equal modulo this number as one type of event, which has one rate."""
+
 
 class Transport(IntEnum):
     """TCP is FIFO, but a loss resets the connection, which empties both directions. It may also reset between steps."""
@@ -58,10 +62,14 @@ class Transport(IntEnum):
 
 
 class Network(NamedTuple):
-    """A network that may lose a message when it is sent, never duplicates one, and holds `in_flight` in all."""
+    """A network that may lose a message when it is sent, and holds `in_flight` in all.
+
+    If it `is_duplicating`, a delivered message may stay in flight.
+    """
 
     transport: Transport
     in_flight: int
+    is_duplicating: bool = False
 
 
 class State(NamedTuple):

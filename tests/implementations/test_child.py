@@ -17,7 +17,18 @@ import pytest
 from checker.implementations import child, child_process
 from checker.implementations.adapter_values import Malformed
 from checker.implementations.child import Child, parse_answer, parse_greeting
-from checker.implementations.interface import Applied, Raised, Receive, Reply, Restart, Timeout, thaw
+from checker.implementations.interface import (
+    Applied,
+    Raised,
+    Receive,
+    Reply,
+    Restart,
+    Sync,
+    Timeout,
+    Write,
+    freeze,
+    thaw,
+)
 from checker.lang.errors import CallError
 
 GREETING = {"protocol": 1, "name": "mock", "network": "tcp", "fakes": []}
@@ -30,7 +41,7 @@ ANSWER = {
     "outputs": [
         {"type": "applied", "index": 1, "command": "c"},
         {"type": "reply", "id": 2},
-        {"type": "exception", "error": "boom", "stack": "here"},
+        {"type": "write", "file": "log", "content": [1]},
     ],
     "unknown": 1,
 }
@@ -154,16 +165,38 @@ def test_a_command_that_cannot_start(command: str) -> None:
         Child(command, None, {})
 
 
-@pytest.mark.parametrize("version", [2, True, "1", None])
+@pytest.mark.parametrize("version", [3, True, "1", None])
 def test_another_version_is_rejected(version: Any) -> None:
-    with pytest.raises(CallError, match="must be 1 for this version"):
+    with pytest.raises(CallError, match="must be 1 or 2 for this version"):
         start(greeting={**GREETING, "protocol": version})
 
 
 def test_an_answer_is_parsed() -> None:
     answer = parse_answer(json.dumps(ANSWER).encode(), 3)
-    assert answer.outputs == (Applied(1, "c"), Reply(2), Raised("boom"))
+    assert answer.outputs == (Applied(1, "c"), Reply(2), Write("log", (1,)))
     assert (answer.timers, answer.operations, thaw(answer.sends)) == (("election",), (), [[1, {"term": 2}]])
+
+
+def test_an_exception_needs_no_state():
+    answer = parse_answer(b'{"outputs": [{"type": "exception", "error": "boom"}]}', 3)
+    assert (answer.raised, answer.fingerprint) == (Raised("boom"), None)
+
+
+def test_a_sync_is_ordered_among_the_messages():
+    send, sync = {"type": "send", "to": 1, "message": 7}, {"type": "sync"}
+    answer = parse_answer(json.dumps({"fingerprint": "", "outputs": [send, sync, send]}).encode(), 3)
+    assert (answer.sends, answer.outputs) == (((1, 7), (1, 7)), (Sync(None, 1),))
+    with pytest.raises(Malformed, match="order is unknown"):
+        parse_answer(json.dumps({"fingerprint": "", "sends": [send], "outputs": [sync]}).encode(), 3)
+
+
+@pytest.mark.parametrize(("version", "processes", "files"), [(1, 1, {}), (2, 2, {"files": {}})])
+def test_only_version_2_gets_files_and_a_process_for_each_node(version, processes, files):
+    with closing(start(greeting={**GREETING, "protocol": version})) as nodes:
+        answers = [nodes.run(me, [Restart()]) for me in (0, 1)]
+        assert len({answer.fingerprint for answer in answers}) == processes
+        assert thaw(answers[0].view[-1]) == {"type": "restart", **files}
+        assert thaw(nodes.run(0, [Restart(freeze({"log": [1]}))]).view[-1]["files"]) == {"log": [1]}
 
 
 ODD_VALUES = [None, True, -1, 0, 3, 1.5, float("nan"), 10**30, "", "reply", [], [None], [[]], {}, {"to": 1}]

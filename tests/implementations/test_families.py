@@ -6,12 +6,14 @@ from typing import Any
 
 import pytest
 
-from checker.implementations.families import CommitViews, RaftViews, Server
+from checker.implementations.families import CommitViews
 from checker.implementations.interface import freeze
+from checker.implementations.raft_views import RaftViews, Server
 from checker.lang.errors import CallError
 from specs.consensus.raft import Role
 
-RAFT = RaftViews(3)
+NAMES = ("n1", "n2", "n3")
+RAFT = RaftViews(NAMES, [freeze({"role": "follower", "term": 0, "log": [], "commit": 0})] * 3)
 
 
 def parse(role: str = "follower", term: int = 0, log: Any = (), commit: int = 0) -> Server:
@@ -64,7 +66,7 @@ def test_logs_that_do_not_match_are_named() -> None:
 
 
 def test_participants_that_decide_differently_are_named() -> None:
-    family = CommitViews()
+    family = CommitViews(NAMES, [])
     views = [None, {"vote": "yes", "decision": "abort"}, {"vote": "yes", "decision": "commit"}]
     parsed = dict(enumerate(map(family.parse, views)))
     assert family.explain_violation("ac1_one_decision", parsed, frozenset()) == [

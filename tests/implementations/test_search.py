@@ -17,33 +17,29 @@ from checker.api import check
 from checker.cli.app import group
 from checker.diagnostics import StopReason
 from checker.explore.budget import Budget, Meter
-from checker.implementations.adapter import Adapter, InProcess
+from checker.implementations.adapter import Adapter
 from checker.implementations.api import Settings, check_implementation, run_test
 from checker.implementations.bounds import Bounds, Stimulus
 from checker.implementations.counterexamples import build_trace
 from checker.implementations.exploration import open_explorer
-from checker.implementations.model import System, build_model
+from checker.implementations.interface import Timeout
+from checker.implementations.model import build_model
 from checker.implementations.plan import Stage, build_plan
-from checker.implementations.properties import Monitor
+from checker.implementations.player import Player
+from checker.implementations.properties import ANSWERED
 from checker.implementations.runner import Runner
 from checker.implementations.schedules import derive_scenario, list_variants, load_scenarios
-from checker.implementations.table import Table
-from checker.implementations.traces import Action, Player, Step
 from checker.lang import always, sometimes
 from checker.lang.errors import CallError
 from checker.lang.model import identify
 from checker.report.lanes import step_label
 from tests.implementations import toys
+from tests.implementations.toys import build_system
 
 pytestmark = pytest.mark.slow
 
 TOYS = toys.__file__
 QUICK = 0.01
-
-
-def build_system(adapter: type[Adapter], nodes: int | None = None) -> System:
-    implementation = InProcess(adapter, nodes, {})
-    return System(Table(implementation), Monitor(implementation.manifest, implementation.nodes))
 
 
 def run(adapter: str, *arguments: object) -> Result:
@@ -52,21 +48,22 @@ def run(adapter: str, *arguments: object) -> Result:
     )
 
 
-@pytest.mark.parametrize("network", ["tcp", "fifo", "unordered"])
+@pytest.mark.parametrize("network", ["tcp", "fifo", "unordered", "fifo duplicating", "unordered duplicating"])
 @pytest.mark.parametrize(
     ("adapter", "nodes", "bounds"),
     [
         (toys.ToyRaft, 2, Bounds(2, requests=1, restarts=1, schedule=((Stimulus.TIMEOUT, 0),))),
         (toys.TwoPhase, 3, Bounds(3, timeouts=1, restarts=1)),
         (toys.Register, 2, Bounds(2, requests=2, retries=1, restarts=1)),
+        (toys.Diverges, 2, Bounds(2, requests=2, restarts=2)),
     ],
 )
 def test_the_native_search_counts_what_the_cluster_does(
     adapter: type[Adapter], nodes: int, bounds: Bounds, network: str
 ) -> None:
-    variant = type("Variant", (adapter,), {"network": network})
+    variant = type("Variant", (adapter,), {"network": network.split()[0], "duplicating": " " in network})
     system = build_system(variant, nodes)
-    native, trace = Runner(system, Meter(Budget())).search(Stage("", bounds), Player(system))
+    native, trace = Runner(system, Meter(Budget())).search(Stage("", bounds, endings=0), Player(system))
     model = build_model(build_system(variant, nodes), bounds)
     defined = check(model, engine="python", symmetry=False, deadlock=False)
     assert trace is None
@@ -77,6 +74,8 @@ def test_the_native_search_counts_what_the_cluster_does(
     assert (native.generated + 1, native.depth) == (defined.states.generated, defined.states.depth)
     resets = next(action.taken for action in defined.actions if action.name == "connection_resets")
     assert (resets > 0) == (network == "tcp")
+    copies = next(action.taken for action in defined.actions if action.name == "network_delivers_a_copy")
+    assert (copies > 0) == (" " in network)
 
 
 @pytest.mark.parametrize("adapter", [toys.ToyRaft, toys.TwoPhase, toys.Register])
@@ -94,7 +93,6 @@ def test_a_correct_implementation_passes(adapter: type[Adapter]) -> None:
         (toys.ForgetsDecision, "ac2_decisions_are_kept", 4, QUICK),
         (toys.ReadsLocally, "linearizable", 2, QUICK),
         (toys.RepliesTwice, "linearizable", 2, 0.1),
-        (toys.RetriesWrites, "linearizable", 4, 0.1),
         (toys.CopiesAreEqual, "copies_are_equal", 1, QUICK),
         (toys.Raises, "no_exception", 2, QUICK),
     ],
@@ -108,6 +106,12 @@ def test_a_bug_is_found_with_a_shortest_trace(
     trace = result[name].trace
     assert trace is not None
     assert len(trace.steps) == steps + 1
+
+
+def test_a_write_that_is_retried_must_not_take_effect_twice():
+    assert [prop.name for prop in check_implementation(toys.RetriesWrites, effort=0.1).violated] == [
+        "linearizable"
+    ]
 
 
 def test_applied_commands_are_compared_without_a_view() -> None:
@@ -147,7 +151,6 @@ def test_faults_and_properties_can_be_left_out() -> None:
 @pytest.mark.parametrize(
     ("adapter", "reason"),
     [
-        ("NeverCampaigns", "no leader was elected"),
         ("TakesNoWrites", "no entry was committed"),
         ("OnlyReads", "no read returned a written value"),
         ("Silent", "no command was applied"),
@@ -156,10 +159,11 @@ def test_faults_and_properties_can_be_left_out() -> None:
 def test_a_run_that_checks_nothing_is_inconclusive(adapter: str, reason: str) -> None:
     result = run(adapter)
     assert (result.exit_code, result.stdout.splitlines()[-1]) == (3, f"INCONCLUSIVE: {reason}")
+    assert "\ntry: " in result.stdout
 
 
 def test_skipping_exceptions_leaves_out_the_steps_that_raise() -> None:
-    result = check_implementation(toys.Raises, skip_properties=["no_exception"], effort=QUICK)
+    result = check_implementation(toys.Raises, skip_properties=["no_exception", ANSWERED], effort=QUICK)
     assert result
     assert [prop.name for prop in result.properties] == ["linearizable"]
     assert "raised an exception" in result.notes[-1]
@@ -168,14 +172,7 @@ def test_skipping_exceptions_leaves_out_the_steps_that_raise() -> None:
 def test_a_failure_counts_the_exceptions_of_the_whole_search() -> None:
     result = check_implementation(toys.RaisesAndDisagrees, skip_properties=["no_exception"])
     assert result.violated
-    assert result.notes[-1].startswith("2 real steps raised an exception")
-
-
-def test_without_elections_walks_precede_the_large_searches() -> None:
-    plan = build_plan(build_system(toys.Register), restarts=True, effort=1)
-    assert [bool(stage.walk_length) for stage in plan[5:]] == [True, False, False, True, True, True]
-    plan = build_plan(build_system(toys.ToyRaft), restarts=True, effort=1)
-    assert not any(stage.walk_length for stage in plan[:-3])
+    assert result.notes[-1].startswith("3 real steps raised an exception")
 
 
 def test_walks_that_cannot_take_a_step_end() -> None:
@@ -340,8 +337,9 @@ def test_a_label_separates_the_received_message_from_the_sent_ones() -> None:
 
     members = {"timers": lambda self: ["tick"], "timeout": act, "receive": answer}
     player = Player(build_system(type("Late", (toys.Silent,), members)))
-    tick = Step(Action.TIMEOUT, 0, name="tick")
-    assert player.play([tick, tick, Step(Action.DELIVER, 1, 0, lost=[(0, 0)])]) is None
+    assert player.give(0, Timeout("tick"))
+    assert player.give(0, Timeout("tick"))
+    assert player.deliver(player.in_flight[0], lost=[(0, 0)])
     label = step_label(3, build_trace(player).steps[3])
     assert label == "ping (sent in step 1); sends to n1 (lost); applies y at index 1"
 
@@ -360,6 +358,10 @@ def test_the_explorer_steps_through_real_nodes() -> None:
     with run_test(Settings(adapter=toys.ReadsLocally), Meter(Budget())) as outcome:
         assert outcome.player is not None
         explorer, link = open_explorer(outcome.player)
+        write = next(
+            step for step in explorer.look({"run": link, "at": 0})["steps"]["others"] if "write" in str(step)
+        )
+        link = explorer.look({"run": link, "at": 0, "take": write["do"]})["run"]
         (message,) = explorer.look({"run": link, "at": 1})["steps"]["messages"]
         delivered = explorer.look({"run": link, "at": 1, "take": message["deliver"]["do"]})
         assert [card["hint"] for card in delivered["state"]["cards"]] == [["1"], ["1"]]
@@ -389,7 +391,9 @@ def test_a_trace_of_an_unordered_network_is_replayed(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     "change",
     [
-        {"schema": "quorate.implementation-trace/2"},
+        {"schema": "quorate.implementation-trace/3"},
+        {"connected": [2]},
+        {"steps": [{"action": "deliver", "node": 0, "peer": 1, "copy": 1}]},
         {"steps": [{"action": "deliver", "node": 0}]},
         {"steps": [{"action": "restart", "node": 2}]},
         {"steps": [{"action": "fly", "node": 0}]},
@@ -423,7 +427,6 @@ def test_a_pass_names_what_it_has_not_covered(is_complete):
     skipped = [] if is_complete else ["linearizable"]
     result = check_implementation(toys.Register, effort=QUICK, restarts=is_complete, skip_properties=skipped)
     notes = dict(note.split(": ", 1) for note in result.notes if ": " in note)
-    assert "liveness" in notes["properties not checked"]
     assert "loss of unsynced writes" in notes["faults not injected"]
     assert ("linearizable" in notes["properties not checked"]) != is_complete
     assert ("restarts" in notes["faults not injected"]) != is_complete

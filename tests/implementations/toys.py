@@ -8,10 +8,16 @@ from typing import Any, ClassVar
 
 from attrs import asdict, evolve
 
-from checker.implementations.adapter import Adapter
-from checker.lang import Send, always
+from checker.implementations.adapter import Adapter, InProcess
+from checker.implementations.system import build_system as build_table_system
+from checker.implementations.table import Table
+from checker.lang import Send, always, eventually
 from checker.lang.values import number_of
 from specs.consensus import raft
+
+
+def build_system(adapter, nodes=None):
+    return build_table_system(Table(InProcess(adapter, nodes, {})))
 
 
 class Toy(Adapter):
@@ -201,7 +207,10 @@ class TwoPhase(Toy):
 
     def receive(self, sender: int, message: Any) -> None:
         vote, decision, yes = self.state
-        if message == "prepare":
+        if message == "inquiry":
+            if decision:
+                self.send(sender, decision)
+        elif message == "prepare":
             vote = self.vote
             self.send(0, vote)
         elif message in ("commit", "abort"):
@@ -214,14 +223,22 @@ class TwoPhase(Toy):
         self.state = vote, decision, yes
 
     def timers(self) -> Iterable[str]:
-        return ["deadline"] if self.me == 0 and self.state[1] is None else []
+        return [] if self.state[1] else ["inquire" if self.me else "deadline"]
 
     def timeout(self, timer: str) -> None:
+        if self.me:
+            self.send(0, "inquiry")
+            return
         self.state = None, "abort", ()
         self.broadcast("abort")
 
     def view(self) -> Any:
         return None if self.me == 0 else {"vote": self.state[0], "decision": self.state[1]}
+
+
+class NeverInquires(TwoPhase):
+    def timers(self):
+        return [] if self.me else super().timers()
 
 
 class CommitsOnFirstYes(TwoPhase):
@@ -366,7 +383,7 @@ class AppliesTheTime(AppliesAtOnce):
 
 class Floods(Register):
     def request(self, id: int, operation: str, value: Any) -> None:
-        for _ in range(33):
+        for _ in range(257):
             self.send(1 - self.me, [id, "read", None])
 
 
@@ -400,3 +417,104 @@ class Counter(Toy):
     @always
     def stays_small(self, views: list[int]) -> bool:
         return views[0] < 8
+
+
+class Backup(Adapter):
+    """Node 0 counts writes, and copies the count to node 1. Both keep it in a file."""
+
+    network = "fifo"
+    nodes = 2
+
+    def boot(self):
+        self.count = 0
+
+    def restart(self, files):
+        self.count = files.get("count", 0)
+
+    def store(self, count):
+        self.count = count
+        self.write("count", count)
+        self.sync()
+
+    def operations(self):
+        return [] if self.me else ["write"]
+
+    def request(self, id, operation, value):
+        self.store(self.count + 1)
+        self.timeout("heartbeat")
+
+    def timers(self):
+        return [] if self.me else ["heartbeat"]
+
+    def timeout(self, timer):
+        self.send(1, {"type": "count", "value": self.count})
+
+    def receive(self, sender, message):
+        if message["value"] > self.count:
+            self.store(message["value"])
+
+    def fingerprint(self):
+        return self.count
+
+    def view(self):
+        return self.count
+
+    @always
+    def backup_is_not_ahead(self, views):
+        return views[1] <= views[0]
+
+    @eventually
+    def backup_catches_up(self, views):
+        """The backup gets every write."""
+        return views[1] == views[0]
+
+
+class NeverCatchesUp(Backup):
+    def receive(self, sender, message):
+        if message["value"] == self.count + 1:
+            self.store(message["value"])
+
+
+class SyncsLate(Backup):
+    def request(self, id, operation, value):
+        self.count += 1
+        self.write("count", self.count)
+        self.timeout("heartbeat")
+        self.sync("count")
+
+
+class Diverges(SyncsLate):
+    """It has no invariant that a crash could violate, so a search of it runs to the end."""
+
+    backup_is_not_ahead = None
+
+
+class SendsBeforeItWrites(Backup):
+    def request(self, id, operation, value):
+        self.send(1, {"type": "count", "value": self.count + 1})
+        self.store(self.count + 1)
+
+
+class NeverSyncs(Backup):
+    def sync(self, file=None):
+        pass
+
+
+class SyncsAnotherFile(Backup):
+    def sync(self, file=None):
+        super().sync("other")
+
+
+class CountsMessages(Backup):
+    def timers(self):
+        return []
+
+    def receive(self, sender, message):
+        self.store(min(self.count + 1, 5))
+
+    backup_catches_up = None
+
+
+class WrapsAround(Backup):
+    def store(self, count):
+        super().store(count % 40)

@@ -137,6 +137,8 @@ def connection(event):
 class UnboundedNetwork:
     """The growing set of sent messages."""
 
+    is_duplicating = False  # that is implied
+
     def list_events(self, packets):
         return packets
 
@@ -150,7 +152,8 @@ class UnboundedNetwork:
 class BoundedNetwork:
     """A tuple of messages. `send` maps each possible set of losses to the next tuple."""
 
-    def __init__(self, transport, in_flight):
+    def __init__(self, transport, in_flight, is_duplicating):
+        self.is_duplicating = is_duplicating
         self._is_tcp, self._in_flight = transport is Transport.TCP, in_flight
         self._queue = int if transport is Transport.UNORDERED else link
 
@@ -220,6 +223,12 @@ class Oracle:
                 place, after = take_step(system, state, event, outcome)
                 for lost, rest in network.send(network.consume(packets, event, outcome), outcome[2:]).items():
                     steps[event, outcome, lost] = place, (after, rest)
+                if network.is_duplicating and event in packets:
+                    copied = [*packets[: packets.index(event)], event, *packets[packets.index(event) :]]
+                    for lost, rest in network.send(
+                        network.consume(copied, event, outcome), outcome[2:]
+                    ).items():
+                        steps[event, outcome, lost, "copy"] = place, (after, rest)
         return steps
 
     def follow(self, candidate):

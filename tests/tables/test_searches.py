@@ -84,6 +84,17 @@ def test_bounded_search_matches_brute_force(seed, transport):
         assert len(candidates[index].steps) == oracle.distances[index, before, after]
 
 
+@pytest.mark.parametrize("transport", [Transport.FIFO, Transport.UNORDERED], ids=lambda each: each.name)
+@pytest.mark.parametrize("seed", range(6))
+def test_duplicating_search_matches_brute_force(seed, transport):
+    system, network, recorder = build_random(seed), Network(transport, 2, is_duplicating=True), Recorder()
+    oracle = Oracle(system, BoundedNetwork(*network))
+    engine, _ = build_engine(system, recorder)
+    assert engine.search_bounded(network)
+    assert recorder.seen == oracle.seen
+    assert (engine.counters.states, engine.counters.generated) == (len(oracle.worlds), oracle.generated)
+
+
 @every_transport
 @pytest.mark.parametrize("seed", [0, 4])  # some other systems have steps that take millions of attempts
 def test_walks_cover_a_small_system(seed, transport):
@@ -214,10 +225,10 @@ def test_limits_on_messages():
         return engine.counters.states
 
     assert search(MAX_SENDS, 1) == 3
-    assert search(MAX_IN_FLIGHT + 1, MAX_IN_FLIGHT) == MAX_IN_FLIGHT + 2
+    assert search(17, 16) == 18
     with pytest.raises(ValueError, match="not 33"):
         search(MAX_SENDS + 1, 1)
-    with pytest.raises(ValueError, match="not 17"):
+    with pytest.raises(ValueError, match="not 65"):
         search(1, MAX_IN_FLIGHT + 1)
 
 

@@ -1,10 +1,6 @@
 """Labs: exercises in which the student writes a whole protocol, in any language.
 
-`programs` runs the solution behind the adapter protocol of `quorate test`, whose table memoises its steps. `system` puts those
-nodes in a faulty network, with the rules of one lab: `exactly_once`, `primary_backup` or `raft_election`. `search` looks for a
-violation or a stall in each of the `scenarios`, and `grading` turns the results into a grade.
+A lab is an adapter of `quorate test` around the student's program, and has the same search, faults and traces. `lab` has
+the classes that lecturers derive from, `checks` reads an exercise's table, `programs` runs the solution, and `grading`
+turns the searches into a grade. The other modules are labs of the course.
 """
-
-from checker.exercises.labs.grading import grade_lab
-
-__all__ = ["grade_lab"]

@@ -1,93 +1,168 @@
-"""Grades a solution of a lab. A check passes only if its scenario is safe and makes progress."""
+"""Grades a solution of a lab. A check passes only if its search finds the solution safe, and making progress."""
 
 from __future__ import annotations
 
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from math import inf
 from pathlib import Path
-from typing import Any
 
 from attrs import evolve
 
-from checker.exercises.exercise import Exercise
+from checker.exercises.environment import environment_error
+from checker.exercises.exercise import Exercise, malformed_error
 from checker.exercises.grades import Check, Grade, combine_checks
-from checker.exercises.labs.counterexamples import explain
-from checker.exercises.labs.programs import BrokenProgram, Program
-from checker.exercises.labs.scenarios import read_environments
-from checker.exercises.labs.search import Search
-from checker.exercises.labs.system import Environment, Scenario, System, Violation
+from checker.exercises.labs.checks import Scenario, read_scenarios
+from checker.exercises.labs.lab import LabNodes, SolutionNode, create_nodes
+from checker.exercises.labs.programs import BROKEN, Program
 from checker.exercises.limits import Limits
+from checker.explore.budget import Budget, Meter
 from checker.implementations.audit import Auditor
+from checker.implementations.bounds import Bounds, Stimulus
+from checker.implementations.counterexamples import build_trace, explain
+from checker.implementations.plan import Origin, Stage, fit_stages
+from checker.implementations.player import Player
+from checker.implementations.runner import Runner
+from checker.implementations.system import System, build_system
 from checker.implementations.table import Table
-from checker.lang.errors import CallError
-from checker.result.trace import Trace
+from checker.lang.errors import CallError, counted
+from checker.tables.engine import load_library
 
-AUDIT_RUNS = 60
+AUDIT_RUNS = 100
 """How many steps of each search are repeated on fresh nodes, to expose randomness and hidden state."""
+
+STEPS_PER_ROW, SHORTENING_ROWS = 5, 1000
+"""How much of a check's `steps` buys one real step, and the real steps for shortening a trace."""
+
+_STUDENTS_FAULTS = (BROKEN, "adapter/hangs", "test/view", "test/too-many-messages", "test/unknown-request")
+_UNPREDICTABLE = ("test/nondeterministic", "test/fingerprint", "test/snapshot")
+
+
+@contextmanager
+def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tuple[Grade, Player | None]]:
+    """Yield the grade of a file or a folder, and a player at the end of the grade's trace, whose nodes still run.
+
+    Raises CallError if the exercise is malformed, the submission is no program, or the machine fails.
+    """
+    scenarios = read_scenarios(exercise)
+    load_library()  # before any node, so that the compiler has their memory
+    with closing(Program(submission, limits)) as program:
+        checks: list[Check] = []
+        shown: tuple[Check, Player, Scenario] | None = None
+        try:
+            for scenario in scenarios:
+                check, player = _run_check(program, scenario)
+                checks.append(check)
+                # A violation of safety is shown in preference to a stall.
+                if (
+                    player
+                    and not scenario.hidden
+                    and (shown is None or (shown[1].stall and not player.stall))
+                ):
+                    shown = check, player, scenario
+        except CallError as error:
+            yield _refuse(exercise, scenarios, scenarios[len(checks)], _blame(exercise, error)), None
+            return
+        success = "No check has found a violation of safety, or a failure to make progress."
+        grade = combine_checks(checks, exercise.points, success)
+        if shown is None:
+            yield grade, None
+            return
+        program.deadline = inf  # a person may explore the trace for any time
+        _configure(program, shown[2])
+        yield evolve(grade, feedback=shown[0].feedback, run=shown[0].trace), shown[1]
 
 
 def grade_lab(exercise: Exercise, submission: Path, limits: Limits) -> Grade:
-    """Grade a file or a folder. Raises CallError if the exercise is malformed, or the submission is no program."""
-    environments = read_environments(exercise)
-    results: list[tuple[Check, bool]] = []
-    with closing(Program(submission, limits)) as program:
-        try:
-            for environment in environments:
-                results.append(_run_check(program, environment))
-        except BrokenProgram as error:
-            # Earlier passes assumed a deterministic program, so none of them stands.
-            broken = environments[len(results)].scenario
-            summary = "The solution has crashed, hung or behaved unpredictably in a hidden check."
-            reason = summary if broken.hidden else str(error)
-            checks = [
-                Check(
-                    each.name,
-                    each.points,
-                    False,
-                    reason if not each.hidden else "Not run.",
-                    each.hidden,
-                    str(error),
-                )
-                for each in (environment.scenario for environment in environments)
-            ]
-            return combine_checks(checks, exercise.points, "")
-    success = "No check has found a violation of safety, or a failure to make progress."
-    grade = combine_checks([check for check, _ in results], exercise.points, success)
-    unsafe = next((check for check, is_unsafe in results if is_unsafe and not check.hidden), None)
-    return grade if unsafe is None else evolve(grade, feedback=unsafe.feedback, run=unsafe.trace)
+    """Grade a file or a folder, like `run_lab`."""
+    with run_lab(exercise, submission, limits) as (grade, _):
+        return grade
 
 
-def _run_check(program: Program, environment: Environment[Any]) -> tuple[Check, bool]:
-    """Return a check, and whether it has failed for safety. Raises `BrokenProgram`."""
-    scenario = environment.scenario
-    program.configure(len(environment.names), environment.options)
-    try:
-        system = System(environment, Table(program))
-        search = Search(system)
-        failure = search.run()
-        Auditor(system.table).sample(AUDIT_RUNS)
-        if failure is None:
-            states = f"{'all' if search.is_exhaustive else 'the first'} {search.states:,} states, and " * (
-                scenario.states > 0
-            )
-            covered = f"Safe and makes progress in {states}{scenario.steps:,} steps of random walks."
-            return _build_check(
-                scenario, True, covered, "Safe, and makes progress, in the sampled schedules."
-            ), False
-        reason, trace = explain(system, failure)
-    except CallError as error:
-        problem = error.problem
+def _configure(program: Program, scenario: Scenario) -> None:
+    nodes = create_nodes(scenario.lab)
+    program.configure(len(nodes), [node.options() for node in nodes if isinstance(node, SolutionNode)])
+
+
+def _run_check(program: Program, scenario: Scenario) -> tuple[Check, Player | None]:
+    """Return a check, and a player at its violation."""
+    _configure(program, scenario)
+    solution = Table(program)
+    with closing(LabNodes(scenario.lab, solution)) as nodes:
+        system = build_system(Table(nodes), [scenario.lab])
+        runner = Runner(system, Meter(Budget()), shortening=SHORTENING_ROWS, audits=False)
+        bounds = {
+            **dict.fromkeys(("timeouts", "requests", "changes", "restarts"), 0),
+            **scenario.lab.bounds(),
+        }
+        player = runner.run(fit_stages(system, _list_stages(scenario, system, program.nodes), 1, bounds))
+        Auditor(solution).sample(AUDIT_RUNS)
+    if runner.stop is not None:
+        raise environment_error(f"the search has stopped: {runner.stop}")
+    if player is None:
+        walks = sum(result.walks for result in runner.results)
+        if not any(result.generated for result in runner.results):
+            raise CallError("exercise/malformed", f"no node takes a step in the check “{scenario.name}”")
+        summary = "Safe, and makes progress, in the sampled schedules."
+        text = f"Safe in {counted(walks, 'random walk')}, and makes progress in {counted(runner.progress.recoveries, 'fault-free ending')}."
+    else:
+        prop = next(prop for prop in system.monitor.properties if prop.name == player.violations[0])
+        summary = "No progress" if prop.is_goal else f"Violates {prop.name}"
+        lines = explain(player, prop)[: None if prop.is_goal or not player.taken else -1]
+        reason = "; ".join(line.strip() for line in lines).replace(":; ", ": ")
+        text = f"{summary}: {prop.doc + ' But ' if prop.is_goal else ''}{reason}."
+        summary += "."
+    check = Check(
+        scenario.name, scenario.points, player is None, text, trace=build_trace(player) if player else None
+    )
+    return (evolve(check, feedback=summary, hidden=True, detail=text) if scenario.hidden else check), player
+
+
+def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[Stage]:
+    """The lab's own bounds cap those of the exhaustive searches, and replace those of the others."""
+    rows = scenario.steps // STEPS_PER_ROW
+    yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
+    # Nodes have far fewer states if one client repeats one operation, and most bugs need no more.
+    offers = (offer for local in system.table.booted for offer in system.list_offers(local))
+    only = next((offer.name for offer in offers if offer.stimulus is Stimulus.WRITE), None)
+    if students <= 3:
+        small = Bounds(1, timeouts=2, requests=3, restarts=1, changes=2, only=only)
+        yield Stage(
+            "unbounded network", small, real_steps=max(rows * 3 // 4, scenario.states), is_unbounded=True
+        )
+    if scenario.states:
+        large = Bounds(1, timeouts=3, requests=3, restarts=2, changes=3, only=only)
+        yield Stage("unbounded network", large, real_steps=scenario.states, is_unbounded=True)
+    for length in (40, 100):
+        yield Stage(
+            "random walks", Bounds(12), Origin.BOOT, 100 * rows, rows // 3, length, endings=1, is_wide=True
+        )
+
+
+def _blame(exercise: Exercise, error: CallError) -> str:
+    """Return what a solution has done to cause an error. Raises CallError if the fault is not the solution's."""
+    problem = error.problem
+    if problem.code in _UNPREDICTABLE:
         instead = problem.instead
         if problem.code == "test/nondeterministic":
-            instead = "Use no clock, random numbers, files or global variables: the grader fires the timers."
-        raise BrokenProgram("\n".join([f"{problem.what}. {problem.why}", *problem.notes, instead])) from error
-    cause = failure.cause
-    summary = f"Violates {cause.property}." if isinstance(cause, Violation) else "No progress."
-    return _build_check(scenario, False, reason, summary, trace), isinstance(cause, Violation)
+            instead = "Use no clock, unseeded random numbers or files: the grader fires the timers."
+        return "\n".join([f"{problem.what}. {problem.why}", *problem.notes, instead])
+    if problem.code in _STUDENTS_FAULTS:
+        return "\n".join(filter(None, [f"{problem.what}.", problem.why, *problem.notes, problem.instead]))
+    if problem.code.startswith(("adapter/", "test/", "history/")) and problem.code != "adapter/cannot-start":
+        raise malformed_error(exercise.file, problem.what, problem.instead) from error
+    raise error
 
 
-def _build_check(
-    scenario: Scenario, passed: bool, text: str, summary: str, trace: Trace | None = None
-) -> Check:
-    if scenario.hidden:
-        return Check(scenario.name, scenario.points, passed, summary, hidden=True, detail=text, trace=trace)
-    return Check(scenario.name, scenario.points, passed, text, trace=trace)
+def _refuse(exercise: Exercise, scenarios: list[Scenario], broken: Scenario, reason: str) -> Grade:
+    """Earlier passes assumed a deterministic program, so none of them stands."""
+    shown = (
+        "The solution has crashed, hung or behaved unpredictably in a hidden check."
+        if broken.hidden
+        else reason
+    )
+    checks = [
+        Check(each.name, each.points, False, "Not run." if each.hidden else shown, each.hidden, reason)
+        for each in scenarios
+    ]
+    return combine_checks(checks, exercise.points, "")

@@ -2,214 +2,160 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Mapping
+from typing import Annotated, Any, ClassVar, NamedTuple
 
-from checker.exercises.labs.calls import OPERATIONS, Calls, begin_calls
-from checker.exercises.labs.system import (
-    Effect,
-    Environment,
-    Move,
-    Packet,
-    Run,
-    Scenario,
-    Violation,
-    build_event,
-    list_sent,
-)
-from checker.implementations.interface import Event, freeze
+from checker.exercises.labs.calls import RULES, Call, Text
+from checker.exercises.labs.lab import Lab, LabNode, SolutionNode
 from checker.implementations.labels import format_fields
-from checker.implementations.table import Row, Start
+from checker.lang import Between, eventually
 
 
-class History(NamedTuple):
-    """The calls, and the state of the view service. `ready` is true once the primary has confirmed the view."""
+class _Server(SolutionNode):
+    def timers(self) -> list[str]:
+        return ["tick"]
 
-    calls: Calls
-    view: int = 1
-    primary: int = 0
-    backup: int | None = 1
+    def send(self, to: int, message: Any) -> None:
+        if to >= self.lab.servers:
+            name, key = ("ready", "view") if to == self.lab.servers else ("reply", "id")
+            if (
+                not isinstance(message, dict)
+                or message.get("type") != name
+                or type(message.get(key)) is not int
+            ):
+                form = f'node {to} takes only messages of type "{name}" with an integer "{key}"'
+                self.fail("message_format", f"a server sends `{format_fields(message):.100}`, but {form}")
+        super().send(to, message)
+
+    def reply(self, id: int, value: Any = None) -> None:
+        self.fail(
+            "message_format", 'a server calls `reply`; it must send the client a message of type "reply"'
+        )
+
+
+class _View(NamedTuple):
+    view: int
+    primary: int
+    backup: int | None
     ready: bool = False
 
 
-class PrimaryBackup(Environment[History]):
-    """The servers come first, then the view service, then the clients.
+class _ViewService(LabNode):
+    """A view change is an operation and not a timer, so that none happens once the faults have stopped."""
 
-    A server that has stopped is, for safety, one that gets no more messages. So only `recover` stops servers.
-    """
+    state: _View
 
-    keys = ("servers", "clients", "calls", "views")
-    recoveries = 5
+    def boot(self) -> None:
+        self.state = _View(1, 0, 1)
+        self.timeout("repeat")
 
-    def __init__(self, scenario: Scenario) -> None:
-        super().__init__(scenario)
-        self._servers, self._service = range(scenario.servers), scenario.servers
-        self._clients = range(self._service + 1, self._service + 1 + scenario.clients)
-        self.names = [
-            *(f"s{node}" for node in self._servers),
-            "views",
-            *(f"c{node}" for node in self._clients),
-        ]
-        self.options = [{"role": "server"} for _ in self._servers]
+    def timers(self) -> list[str]:
+        return [] if self.state.ready else ["repeat"]
 
-    def begin(self) -> Effect:
-        """Announce view 1."""
-        history = History(begin_calls(self.scenario.clients))
-        return Effect(history, packets=self._announce(history))
+    def timeout(self, timer: str) -> None:
+        view, primary, backup, _ = self.state
+        for server in range(self.lab.servers):
+            self.send(server, {"type": "view", "view": view, "primary": primary, "backup": backup})
 
-    def list_moves(self, history: History) -> Iterator[Move]:
-        """Yield calls, ticks and view changes."""
-        for node, call in zip(self._clients, history.calls.latest, strict=True):
-            if call.answered and call.id < self.scenario.calls:
-                yield from (Move("call", node, operation) for operation in OPERATIONS)
-        yield from (Move("timeout", node, "tick") for node in self._servers)
-        if history.ready and history.view < self.scenario.views:
-            for primary in (history.primary, history.backup):
-                for backup in (*self._servers, None):
-                    if primary not in (None, backup):
-                        yield Move("view", self._service, (primary, backup))
+    def _list_changes(self) -> dict[str, _View]:
+        """After the last view of a check, the backup may still take over, which shows what it has."""
+        view, primary, backup, _ = self.state
+        pairs = [(new, other) for new in (primary, backup) for other in (*range(self.lab.servers), None)]
+        if view >= self.lab.views:
+            pairs = [(backup, None)] if view == self.lab.views > 1 else []
+        return {
+            f"announce primary={new} backup={'none' if other is None else other}": _View(view + 1, new, other)
+            for new, other in pairs
+            if new is not None and new != other
+        }
 
-    def apply(self, history: History, move: Move) -> Effect | None:
-        """Run a step of the view service or of a client."""
-        client = move.node - self._clients.start
-        match move.name:
-            case "view":
-                primary, backup = move.argument
-                if not history.ready or primary not in (history.primary, history.backup):
-                    return None
-                history = History(history.calls, history.view + 1, primary, backup)
-                return Effect(history, packets=self._announce(history))
-            case "repeat view":
-                return Effect(history._replace(ready=False), packets=self._announce(history))
-            case "call" if history.calls.latest[client].answered:
-                calls = history.calls.invoke(client, move.argument)
-            case "retry" if history.calls.latest[client].id:
-                calls = history.calls.replace_call(
-                    client, history.calls.latest[client]._replace(answered=False)
-                )
-            case "timeout":
-                return Effect(history, build_event(move))
-            case _:
-                return None
-        call = calls.latest[client]
-        request = {"type": "request", "id": call.id, "operation": call.operation, "value": call.value}
-        return Effect(history._replace(calls=calls), packets=self._broadcast(move.node, request))
+    def operations(self) -> list[str]:
+        return [*self._list_changes()] if self.state.ready else []
 
-    def observe(self, history: History, node: int, event: Event | Start, row: Row) -> History:
-        """Take in the messages to the view service and to clients. Any of them may arrive at once."""
-        for to, message in row.sends:
-            if to == self._service:
-                view = self._read_number(node, to, message, "ready", "view")
-                if (view, node) == (history.view, history.primary):
-                    history = history._replace(ready=True)
-            elif to in self._clients:
-                id, client = self._read_number(node, to, message, "reply", "id"), to - self._clients.start
-                latest = history.calls.latest[client].id
-                if not 1 <= id <= latest:
-                    reason = (
-                        f"{self.names[node]} answers request {id} of {self.names[to]}, which was never sent."
-                    )
-                    raise Violation("linearizable", reason)
-                if id == latest:
-                    calls = history.calls.complete(client, self.names[to], message.get("value"))
-                    history = history._replace(calls=calls)
-        return history
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self.state = self._list_changes()[operation]
+        self.timeout("repeat")
 
-    def recover(self, run: Run, variant: int) -> None:
-        """Perhaps change the view at once, finish all calls, then fail over and read.
+    def receive(self, sender: int, message: Any) -> None:
+        if (message["view"], sender) == self.state[:2]:
+            self.state = self.state._replace(ready=True)
 
-        Every reply and every `ready` so far counts as lost. Except in variant 0, servers outside the view have stopped.
-        """
-        history: History = run.history
-        primary, backup = history.primary, history.backup
-        spare = next((node for node in self._servers if node not in (primary, backup)), None)
-        view = (None, None, (backup, None), (backup, spare), (primary, spare))[variant]
-        if view is None or view[0] is None or not self._change_view(run, *view):
-            run.move("repeat view", self._service)
-        for node in self._clients:
-            run.move("retry", node)
-        self._settle(run, is_alone=variant > 0)
-        if variant == 1:
-            run.move("call", self._clients[0], "append")
-            self._settle(run)
-            if self._change_view(run, primary, backup):
-                self._settle(run)
-                self._call_in_isolation(run, primary, "append")
-        deposed = run.history.primary
-        if run.history.backup is not None:
-            self._change_view(run, run.history.backup, None)
-        run.move("call", self._clients[-1], "get")
-        self._settle(run)
-        if variant == 1 and deposed != run.history.primary:
-            run.move("call", self._clients[0], "append")
-            self._settle(run)
-            self._call_in_isolation(run, deposed, "get")
+    def view(self) -> Any:
+        return self.state._asdict()
 
-    def _call_in_isolation(self, run: Run, server: int, operation: str) -> None:
-        """Call a server that hears only old messages from the others. Random walks rarely arrange that."""
-        run.down = set(self._servers) - {server}
-        run.move("call", self._clients[0], operation)
-        actions = run.system.actions.values
-        run.queue += [number for number in list_sent(run.state) if actions[number][0] in run.down]
-        run.deliver()
 
-    def format_move(self, history: History, move: Move) -> str:
-        """Describe the steps of the view service and of clients."""
-        client = move.node - self._clients.start
-        match move.name:
-            case "view":
-                primary, backup = (self.names[node] if node is not None else "none" for node in move.argument)
-                return f"announces view {history.view + 1}: primary {primary}, backup {backup}"
-            case "repeat view":
-                return f"has heard no ready, and repeats view {history.view}"
-            case "call":
-                call = history.calls.invoke(client, move.argument).latest[client]
-                return f"sends request {call.id}: {call}"
-            case "retry":
-                return f"has heard no reply, and repeats request {history.calls.latest[client].id}"
-        return super().format_move(history, move)
+class _Client(LabNode):
+    state: Call
 
-    def _change_view(self, run: Run, primary: int | None, backup: int | None) -> bool:
-        return self.scenario.views > 1 and run.move("view", self._service, (primary, backup))
+    def boot(self) -> None:
+        self.state = Call.of_client(self.me - self.lab.servers - 1)
 
-    def _settle(self, run: Run, *, is_alone: bool = True) -> None:
-        run.down = set(self._servers) - {run.history.primary, run.history.backup} if is_alone else ()
+    def operations(self) -> list[str]:
+        return self.state.list_operations()
 
-        def retry() -> None:
-            if not run.history.ready:
-                run.move("repeat view", self._service)
-            for node, call in zip(self._clients, run.history.calls.latest, strict=True):
-                if not call.answered:
-                    run.move("retry", node)
-            for node in self._servers:
-                if node not in run.down:
-                    run.move("timeout", node, "tick")
+    def request(self, id: int, operation: str, value: Any) -> None:
+        self.state = self.state.begin(id, operation)
+        self.timeout("retry")
 
-        def find_missing() -> str | None:
-            history: History = run.history
-            if not history.ready:
-                return f"{self.names[history.primary]} has not sent `ready` for view {history.view}"
-            for node, call in zip(self._clients, history.calls.latest, strict=True):
-                if not call.answered:
-                    return f"request {call.id} of {self.names[node]}, {call}, has no reply"
-            return None
+    def timers(self) -> list[str]:
+        return ["retry"] if self.state.is_pending else []
 
-        run.settle(retry, find_missing)
-
-    def _announce(self, history: History) -> tuple[Packet, ...]:
-        view = {"type": "view", "view": history.view, "primary": history.primary, "backup": history.backup}
-        return self._broadcast(self._service, view)
-
-    def _broadcast(self, sender: int, message: Mapping[str, Any]) -> tuple[Packet, ...]:
-        data = freeze(message)
-        return tuple(Packet(sender, node, data) for node in self._servers)
-
-    def _read_number(self, node: int, to: int, message: Any, name: str, key: str) -> int:
-        number = message.get(key) if isinstance(message, Mapping) and message.get("type") == name else None
-        if type(number) is not int:
-            raise Violation(
-                "message_format",
-                f"{self.names[node]} sends `{format_fields(message):.100}` to {self.names[to]}, which takes only "
-                f'messages of type "{name}" with an integer "{key}".',
+    def timeout(self, timer: str) -> None:
+        call = self.state
+        for server in range(self.lab.servers):
+            self.send(
+                server,
+                {"type": "request", "id": call.number, "operation": call.operation, "value": call.value},
             )
-        return number
+
+    def receive(self, sender: int, message: Any) -> None:
+        """Every reply to the latest call counts, since any of them could have been the first."""
+        if not 1 <= message["id"] <= self.state.number:
+            self.fail(
+                "message_format", f"a server answers request {message['id']}, which this client never sent"
+            )
+        if message["id"] == self.state.number:
+            self.state = self.state.complete(self, message.get("value"))
+            self.reply(self.state.id, message.get("value"))
+
+    def view(self) -> Any:
+        return {"waiting": self.state.is_pending}
+
+
+class PrimaryBackup(Lab):
+    """The servers come first, then the view service, then the clients. A server that has crashed is cut off for good."""
+
+    servers: Annotated[int, Between(2, 7)]
+    clients: Annotated[int, Between(1, 4)]
+    calls: Annotated[int, Between(1, 9)]
+    views: Annotated[int, Between(1, 9)]
+
+    object = Text
+    must_answer = ("get",)
+    rules: ClassVar[Mapping[str, str]] = RULES
+
+    def cluster(self) -> Mapping[str, type[LabNode]]:
+        """Return the servers, the view service and the clients."""
+        servers = {f"s{node}": _Server for node in range(self.servers)}
+        clients = {f"c{self.servers + 1 + index}": _Client for index in range(self.clients)}
+        return {**servers, "views": _ViewService, **clients}
+
+    def bounds(self) -> Mapping[str, int]:
+        """Only the ticks that change a server count as timeouts."""
+        return {"timeouts": 20, "requests": self.clients * self.calls, "changes": self.views}
+
+    def progress_groups(self, views: list[Any]) -> list[set[int]]:
+        """The servers outside the current view may have crashed."""
+        current = views[self.servers]
+        needed = {current["primary"], current["backup"], *range(self.servers, len(views))} - {None}
+        return [needed, {*range(len(views))}]
+
+    @eventually
+    def primary_is_ready(self, views: list[Any]) -> bool:
+        """The primary of the current view sends `ready`."""
+        return bool(views[self.servers]["ready"])
+
+    @eventually
+    def calls_return(self, views: list[Any]) -> bool:
+        """Every request gets a reply."""
+        return not any(view["waiting"] for view in views[self.servers + 1 :])

@@ -2,27 +2,31 @@
 
 from __future__ import annotations
 
+import json
 import os
 import shutil
-import sys
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
 from attrs import evolve
 
+from checker.exercises.environment import environment_error, explain_environment_failure
+from checker.exercises.interpreters import JAVASCRIPT, require_interpreters
 from checker.exercises.limits import Limits, limit_command
+from checker.exercises.programs import read_program
 from checker.exercises.roster import list_children
-from checker.files.text import read_text
+from checker.implementations.adapter_values import Malformed
 from checker.implementations.child import Child
+from checker.implementations.child_process import ChildFailure, ChildProcess
 from checker.implementations.interface import Event, Manifest, Network, Transition
+from checker.installation.processes import module_command
 from checker.lang.errors import CallError
 
-JAVASCRIPT = (".js", ".cjs", ".mjs")
-MAX_SOURCE_BYTES, MAX_PROGRAM_BYTES = 1 << 20, 64 << 20
+MAX_PROGRAM_BYTES = 64 << 20
 
 REPLIES_PER_SOLUTION = 15
 """The wall-clock limit of a whole solution, in units of `Limits.reply_s`. It only ends one that sleeps in every step."""
@@ -33,18 +37,45 @@ _FORMS = (
 )
 
 
-class BrokenProgram(Exception):
-    """The solution cannot be searched: it has exited, hung, or broken the adapter protocol."""
+BROKEN = "exercise/broken-program"
+"""The code of the error for a solution that has exited, hung, or broken the adapter protocol."""
 
 
-class _NodeProcess(Child):
-    """A child that serves one node number in clusters of several sizes."""
+class _Processes(Child):
+    """The processes of a solution. They serve clusters of several sizes, and each node has its own options."""
 
-    def configure(self, nodes: int, options: Mapping[str, Any]) -> None:
-        self.nodes, self._options, self._held = nodes, dict(options), None
+    def __init__(self, file: Path, build_command: Callable[[], str]) -> None:
+        self._file, self._builder = file, build_command
+        self._node_options: Sequence[Mapping[str, Any]] = ()
+        super().__init__(file.name, None, {})
 
-    def kill(self) -> None:
-        self._process.kill()
+    def configure(self, nodes: int, options: Sequence[Mapping[str, Any]]) -> None:
+        self.nodes, self._node_options = nodes, options
+        self._held.clear()
+
+    def close(self) -> None:
+        for process in self._processes.values():
+            process.kill()
+
+    def _select_process(self, me: int) -> int:
+        return me
+
+    def _build_command(self) -> str:
+        return self._builder()
+
+    def _get_options(self, me: int) -> Mapping[str, Any]:
+        return self._node_options[me]
+
+    def _explain(
+        self, process: ChildProcess, failure: ChildFailure | Malformed, requests: list[str], output: bytes
+    ) -> CallError:
+        if cause := explain_environment_failure(process.exit_code, process.stderr_tail):
+            return environment_error(cause)
+        problem = super()._explain(process, failure, requests, output).problem
+        if self._file.suffix.lower() != ".py":
+            return CallError(BROKEN, problem.what, notes=problem.notes, instead=problem.instead)
+        reason = process.stderr_tail.rpartition("\n")[2]  # the host's last words
+        return CallError(BROKEN, f"`{self._file.name}` {failure}" + f": {reason}" * bool(reason))
 
 
 class Program:
@@ -53,81 +84,79 @@ class Program:
     manifest = Manifest("solution", Network.UNORDERED, ())
 
     def __init__(self, submission: Path, limits: Limits) -> None:
-        """Raises CallError if the file or folder holds no program."""
+        """Raises CallError if the file or folder holds no program, or this machine cannot run it."""
         self.nodes = self.steps = 0
         while submission.is_dir() and len(children := list_children(submission)) == 1:
             if children[0].is_symlink() or not children[0].is_dir():
                 break
             submission = children[0]  # an archive of a folder has that folder at its top
         self._submission, self._file, self._limits = submission, _find_main_file(submission), limits
-        self._source: str | None = None
-        if self._file.suffix.lower() == ".py":
-            self._source = read_text(self._file, "exercise/no-file", _FORMS, limit=MAX_SOURCE_BYTES)
-        elif self._file.suffix.lower() in JAVASCRIPT and shutil.which("node") is None:
-            what = "a solution in JavaScript needs `node`, which is not on the PATH"
-            raise CallError("exercise/no-interpreter", what, instead="Install Node.js.")
-        self._processes: list[_NodeProcess] = []
+        self._python = None
+        if self._file.suffix.lower() == ".py":  # the files beside a single file may be other students'
+            self._python = read_program(self._file, neighbours=submission.is_dir())
+        else:
+            require_interpreters(self._file, limits)
+        self._processes: _Processes | None = None
+        self._views: dict[tuple[int, Any], Any] = {}
         self._cleanup = ExitStack()
-        self._deadline = time.monotonic() + REPLIES_PER_SOLUTION * limits.reply_s
+        self.deadline = time.monotonic() + REPLIES_PER_SOLUTION * limits.reply_s
 
     def configure(self, nodes: int, options: Sequence[Mapping[str, Any]]) -> None:
         """Prepare a cluster of `nodes`. The solution runs the first ones: one for each item of `options`."""
-        self.nodes = len(options)
-        with self._explaining():
-            while len(self._processes) < len(options):
-                self._processes.append(self._start())
-        for process, each in zip(self._processes, options, strict=False):
-            process.configure(nodes, each)
+        if self._processes is None:
+            self._processes = _Processes(self._file, self._prepare_folder)
+        self.nodes, self._views = len(options), {}
+        self._processes.configure(nodes, options)
+        for me in range(self.nodes):  # a runtime may take longer to start than a handler is allowed to
+            self.run(me, [])
 
     def run(self, me: int, events: Sequence[Event]) -> Transition:
         """Boot a fresh node, give it the events, and return its last transition."""
-        with self._explaining():
-            return _normalise(self._processes[me].run(me, events))
+        return self._normalise(me, self._get_processes().run(me, events))
 
     def resume(self, me: int, snapshot: Any, event: Event) -> Transition:
         """Give one event to a node that is restored from a snapshot."""
-        with self._explaining():
-            return _normalise(self._processes[me].resume(me, snapshot, event))
+        return self._normalise(me, self._get_processes().resume(me, snapshot, event))
 
     def close(self) -> None:
         """Kill the processes, and remove their folders."""
+        if self._processes is not None:
+            self._processes.close()
         self._cleanup.close()
 
-    def _start(self) -> _NodeProcess:
+    def _get_processes(self) -> _Processes:
+        assert self._processes is not None
+        if time.monotonic() > self.deadline:
+            raise CallError(
+                BROKEN, f"`{self._file.name}` is too slow", instead="No handler may sleep or wait."
+            )
+        return self._processes
+
+    def _normalise(self, me: int, transition: Transition) -> Transition:
+        """Drop the claims that a lab does not read. A view may show more than the fingerprint, so the first stands."""
+        self.steps = self._get_processes().steps
+        view = self._views.setdefault((me, transition.fingerprint), transition.view)
+        return evolve(transition, view=view, timers=(), operations=(), may_restart=True)
+
+    def _prepare_folder(self) -> str:
+        """Fill a new folder for one process, and return its command."""
         scratch = TemporaryDirectory(prefix="quorate-submission-", ignore_cleanup_errors=True)
         folder = Path(self._cleanup.enter_context(scratch))
-        if self._source is None:
+        if self._python is None:
             if self._submission.is_dir():
                 shutil.copytree(self._submission, folder, symlinks=True, dirs_exist_ok=True)
             else:
                 shutil.copy(self._file, folder)
             command = ["node"] * (self._file.suffix.lower() in JAVASCRIPT) + [f"./{self._file.name}"]
         else:
-            (folder / "solution.py").write_text(self._source, encoding="utf-8")
-            host = str(Path(__file__).with_name("host.py"))
-            arguments = "solution.py", self._file.name, str(self._limits.call_cpu_s)
-            command = [sys.executable, "-P", "-S", host, *arguments]
-        process = _NodeProcess(limit_command(command, folder, self._limits), None, {})
-        self._cleanup.callback(process.kill)
-        return process
-
-    @contextmanager
-    def _explaining(self) -> Iterator[None]:
-        """Report a failure of the child without the launcher's command line."""
-        if time.monotonic() > self._deadline:
-            raise BrokenProgram(f"{self._file.name} is too slow: no handler may sleep or wait.")
-        try:
-            yield
-        except CallError as error:
-            problem = error.problem
-            what = f"{self._file.name} {problem.what.rpartition('` ')[2]}"
-            if problem.code == "adapter/protocol":
-                what = f"{self._file.name} {problem.what[problem.what.rfind('` printed ') + 2 :]}"
-            if self._source is None:
-                raise BrokenProgram("\n".join([f"{what}.", *problem.notes, problem.instead])) from error
-            log = [note for note in problem.notes if note.startswith("Its stderr")]
-            detail = f": {log[0].splitlines()[-1].strip()}" if log else ""
-            raise BrokenProgram(f"{what}{detail}.") from error
+            setup = {
+                "sources": self._python.sources,
+                "main": self._python.main,
+                "call_cpu_s": self._limits.call_cpu_s,
+            }
+            (folder / "solution.json").write_text(json.dumps(setup), encoding="utf-8")
+            command = module_command("checker.exercises.host", "solution.json")
+        return limit_command(command, folder, self._limits)
 
 
 def _find_main_file(submission: Path) -> Path:
@@ -141,6 +170,10 @@ def _find_main_file(submission: Path) -> Path:
         if not (is_folder and (file.is_symlink() or file.name.startswith(".")))
     ]
     programs = [file for file in programs if file.stem.lower() == "solution"] or programs
+    if len(programs) > 1 and all(
+        file.suffix.lower() == ".py" for file in programs
+    ):  # the one that imports the others
+        programs = [file for file in programs if len(read_program(file).sources) == len(programs)]
     if len(programs) != 1:
         what = (
             f"`{submission}` is not one program"
@@ -155,10 +188,3 @@ def _find_main_file(submission: Path) -> Path:
         what = f"`{submission}` is larger than {MAX_PROGRAM_BYTES >> 20} MB"
         raise CallError("exercise/no-file", what, instead="Leave out what the program does not need to run.")
     return programs[0]
-
-
-def _normalise(transition: Transition) -> Transition:
-    """Drop the claims that a lab does not read."""
-    if transition.view is None and not transition.timers and not transition.operations:
-        return transition
-    return evolve(transition, view=None, timers=(), operations=())

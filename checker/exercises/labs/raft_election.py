@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from collections.abc import Mapping, Sequence
+from typing import Annotated, Any, ClassVar, NamedTuple
 
-from checker.exercises.labs.system import Effect, Environment, Move, Run, Scenario, Violation, build_event
-from checker.implementations.interface import Event, Receive
+from checker.exercises.labs.lab import Lab, LabNode, SolutionNode
 from checker.implementations.labels import format_fields
-from checker.implementations.table import Row, Start
+from checker.lang import Between, eventually
 
 FIELDS: Mapping[str, Mapping[str, type]] = {
     "request_vote": {"term": int, "last_term": int, "last_index": int},
@@ -19,161 +18,164 @@ FIELDS: Mapping[str, Mapping[str, type]] = {
 """The required fields of each type of message."""
 
 STABLE_ROUNDS = 2
-"""For how many rounds in a row every live node must follow one leader."""
+"""On how many heartbeat timeouts in a row a leader must send heartbeats."""
 
 
-class History(NamedTuple):
-    """The highest term that each node has sent or received, and the votes as (term, voter, candidate)."""
+class _Term(NamedTuple):
+    """What a node has sent and received in the highest term that it has seen.
 
-    terms: tuple[int, ...]
-    votes: frozenset[tuple[int, int, int]] = frozenset()
-    timeouts: int = 0
-    crashes: int = 0
+    It has sent heartbeats on the last `rounds` heartbeat timeouts, and the `followers` have answered since the last.
+    """
+
+    term: int = 0
+    vote: int | None = None
+    candidates: frozenset[int] = frozenset()
+    supporters: frozenset[int] = frozenset()
+    rounds: int = 0
+    followers: frozenset[int] = frozenset()
 
 
-class RaftElection(Environment[History]):
-    """Every node is a server of the solution, with a log that never changes."""
+class _Server(SolutionNode):
+    state = _Term()
+    _has_led = False  # within one step
 
-    keys = ("servers", "timeouts", "server_crashes", "logs")
+    def options(self) -> Mapping[str, Any]:
+        term, index = self.lab.get_log(self.me)
+        return {"role": "server", "last_term": term, "last_index": index}
 
-    def __init__(self, scenario: Scenario) -> None:
-        super().__init__(scenario)
-        self._nodes, self._majority = range(scenario.servers), scenario.servers // 2 + 1
-        self._logs = scenario.logs or ((0, 0),) * scenario.servers
-        self.names = [f"s{node}" for node in self._nodes]
-        self.options = [
-            {"role": "server", "last_term": term, "last_index": index} for term, index in self._logs
-        ]
-        self.recoveries = 2 * scenario.servers
+    def may_restart(self) -> bool:
+        return True
 
-    def begin(self) -> Effect:
-        """Begin with no votes."""
-        return Effect(History((0,) * len(self._nodes)))
+    def timers(self) -> list[str]:
+        return ["heartbeat", "election"]
 
-    def list_moves(self, history: History) -> Iterator[Move]:
-        """Yield timeouts and crashes."""
-        for node in self._nodes:
-            yield Move("timeout", node, "heartbeat")
-            if history.timeouts < self.scenario.timeouts:
-                yield Move("timeout", node, "election")
-            if history.crashes < self.scenario.server_crashes:
-                yield Move("crash", node)
+    def timeout(self, timer: str) -> None:
+        self._has_led = False
+        super().timeout(timer)
+        if timer == "heartbeat":
+            rounds = min(STABLE_ROUNDS, self.state.rounds + 1) * self._has_led
+            self.state = self.state._replace(rounds=rounds, followers=frozenset())
 
-    def apply(self, history: History, move: Move) -> Effect:
-        """Count the move against its bound."""
-        if move.name == "crash":
-            history = history._replace(crashes=history.crashes + 1)
-        elif move.argument == "election":
-            history = history._replace(timeouts=history.timeouts + 1)
-        return Effect(history, build_event(move))
+    def receive(self, sender: int, message: Any) -> None:
+        known = self._enter(message["term"])
+        if message["term"] == known.term:
+            if message["type"] in ("request_vote", "heartbeat"):
+                self.state = known._replace(candidates=known.candidates | {sender})
+            elif message["type"] == "vote" and message["granted"]:
+                self.state = known._replace(supporters=known.supporters | {sender})
+            elif message["type"] == "heartbeat_reply" and known.rounds == STABLE_ROUNDS:
+                self.state = known._replace(followers=known.followers | {sender})
+        super().receive(sender, message)
 
-    def observe(self, history: History, node: int, event: Event | Start, row: Row) -> History:
-        """Check each message against the rules of the election."""
-        name, votes = self.names[node], history.votes
-        known = max(history.terms[node], event.message["term"] if isinstance(event, Receive) else 0)
-        highest = known
-        for to, message in row.sends:
-            self._require_format(node, message)
-            kind, term = message["type"], message["term"]
-            if term < known:
-                reason = f"{name} sends {kind} in term {term}, although it has already seen term {known}."
-                raise Violation("terms_never_decrease", reason)
-            highest = max(highest, term)
-            if kind == "vote" and message["granted"]:
-                votes = self._add_vote(votes, term, node, to)
-            elif kind in ("request_vote", "heartbeat"):
-                votes = self._add_vote(votes, term, node, node)
-            if kind == "heartbeat":
-                self._require_majority(votes, term, node)
-        return history._replace(
-            terms=(*history.terms[:node], highest, *history.terms[node + 1 :]), votes=votes
-        )
+    def send(self, to: int, message: Any) -> None:
+        self._require_format(message)
+        name, term = message["type"], message["term"]
+        if term < self._enter(term).term:
+            reason = (
+                f"s{self.me} sends {name} in term {term}, although it has already seen term {self.state.term}"
+            )
+            self.fail("terms_never_decrease", reason)
+        if name in ("request_vote", "heartbeat") or (name == "vote" and message["granted"]):
+            self._cast_vote(to if name == "vote" else self.me)
+        if name == "heartbeat":
+            self._require_majority()
+            self._has_led = True
+        super().send(to, message)
 
-    def recover(self, run: Run, variant: int) -> None:
-        """Elect a leader among all nodes or a bare majority. Then stop that leader, and elect another."""
-        size = len(self._nodes)
-        order = [(variant + offset) % size for offset in self._nodes]
-        leader = self._elect(run, order if variant < size else order[: self._majority])
-        if size > self._majority:
-            self._elect(run, [node for node in order if node != leader])
+    def reply(self, id: int, value: Any = None) -> None:
+        self.fail("message_format", "a server calls `reply`, but this lab has no requests")
 
-    def _elect(self, run: Run, live: Sequence[int]) -> int:
-        """Let the live node with the best log time out until a leader is stable, and return the leader."""
-        run.down = set(self._nodes) - set(live)
-        candidate = max(live, key=lambda node: self._logs[node])
-        leaders: list[tuple[int, int] | None] = []
+    def view(self) -> Any:
+        followers = {"followers": sorted(self.state.followers)} if self.state.followers else {}
+        return {**followers, "state": super().view()}
 
-        def find_missing() -> str | None:
-            leaders.clear()
-            while len(leaders) < STABLE_ROUNDS and None not in leaders:
-                leaders.append(self._find_leader(run, live))
-            if None not in leaders and len(set(leaders)) == 1:
-                return None
-            names = ", ".join(self.names[node] for node in sorted(live))
-            return f"no leader keeps sending heartbeats that the others of {names} answer in its term"
+    def _enter(self, term: int) -> _Term:
+        if term > self.state.term:
+            self.state = _Term(term)
+        return self.state
 
-        def time_out() -> None:
-            run.move("timeout", candidate, "election")
-
-        run.settle(time_out, find_missing)
-        assert leaders[0] is not None
-        return leaders[0][0]
-
-    def _find_leader(self, run: Run, live: Sequence[int]) -> tuple[int, int] | None:
-        """Fire the heartbeat timers. Return the node and term of the only leader, if all live nodes answer it."""
-        for node in live:
-            run.move("timeout", node, "heartbeat")
-        packets = [
-            (each.message["type"], each.sender, each.to, each.message["term"]) for each in run.deliver()
-        ]
-        leaders = {(sender, term) for kind, sender, _, term in packets if kind == "heartbeat"}
-        if len(leaders) != 1:
-            return None
-        leader, term = leaders.pop()
-        is_followed = all(
-            ("heartbeat_reply", node, leader, term) in packets for node in live if node != leader
-        )
-        return (leader, term) if is_followed else None
-
-    def _require_format(self, node: int, message: Any) -> None:
-        fields = FIELDS.get(message.get("type")) if isinstance(message, Mapping) else None  # type: ignore[arg-type]
-        if fields is None:
+    def _require_format(self, message: Any) -> None:
+        name = message.get("type") if isinstance(message, dict) else None
+        if not isinstance(name, str) or name not in FIELDS:
             rule = f'the "type" of a message must be one of {", ".join(FIELDS)}'
-        elif wrong := [key for key, kind in fields.items() if type(message.get(key)) is not kind]:
-            rule = f'its "{wrong[0]}" must be of type {fields[wrong[0]].__name__}'
+        elif wrong := [key for key, cls in FIELDS[name].items() if type(message.get(key)) is not cls]:
+            rule = f'its "{wrong[0]}" must be of type {FIELDS[name][wrong[0]].__name__}'
         else:
             return
-        raise Violation(
-            "message_format", f"{self.names[node]} sends `{format_fields(message):.100}`, but {rule}."
-        )
+        self.fail("message_format", f"s{self.me} sends `{format_fields(message):.100}`, but {rule}")
 
-    def _add_vote(
-        self, votes: frozenset[tuple[int, int, int]], term: int, voter: int, candidate: int
-    ) -> frozenset[tuple[int, int, int]]:
-        """Record a vote. A node that asks for votes or leads has voted for itself."""
-        if (term, voter, candidate) in votes:
-            return votes
-        name, chosen = self.names[voter], self.names[candidate]
-        for other in self._nodes:
-            if (term, voter, other) in votes:
-                own = " (a candidate or leader has voted for itself)" * (voter in (other, candidate))
-                reason = f"{name} votes for both {self.names[other]} and {chosen} in term {term}{own}."
-                raise Violation("one_vote_per_term", reason)
-        if voter != candidate and (term, candidate, candidate) not in votes:
-            reason = f"{name} grants {chosen} a vote in term {term}, in which {chosen} has not asked for one."
-            raise Violation("votes_answer_requests", reason)
-        if self._logs[candidate] < self._logs[voter]:
-            theirs, ours = ("term {}, index {}".format(*self._logs[node]) for node in (candidate, voter))
-            reason = f"{name} votes for {chosen}, whose log ends at {theirs}, behind its own at {ours}."
-            raise Violation("election_restriction", reason)
-        return votes | {(term, voter, candidate)}
-
-    def _require_majority(self, votes: frozenset[tuple[int, int, int]], term: int, leader: int) -> None:
-        """With one vote for each node and term, this implies that a term has at most one leader."""
-        voters = [self.names[node] for node in self._nodes if (term, node, leader) in votes]
-        if len(voters) < self._majority:
-            raise Violation(
-                "leader_has_majority",
-                f"{self.names[leader]} sends a heartbeat in term {term} with the votes of only {', '.join(voters)}; "
-                f"a leader needs {self._majority} of {len(self._nodes)}.",
+    def _cast_vote(self, candidate: int) -> None:
+        """A node that asks for votes or leads has voted for itself."""
+        term, earlier = self.state[:2]
+        if earlier not in (None, candidate):
+            own = " (a candidate or leader has voted for itself)" * (self.me in (earlier, candidate))
+            self.fail(
+                "one_vote_per_term",
+                f"s{self.me} votes for both s{earlier} and s{candidate} in term {term}{own}",
             )
+        if candidate != self.me and candidate not in self.state.candidates:
+            reason = f"s{self.me} grants s{candidate} a vote in term {term}, in which s{candidate} has not asked for one"
+            self.fail("votes_answer_requests", reason)
+        if self.lab.get_log(candidate) < self.lab.get_log(self.me):
+            theirs, ours = (
+                "term {}, index {}".format(*self.lab.get_log(node)) for node in (candidate, self.me)
+            )
+            reason = (
+                f"s{self.me} votes for s{candidate}, whose log ends at {theirs}, behind its own at {ours}"
+            )
+            self.fail("election_restriction", reason)
+        self.state = self.state._replace(vote=candidate)
+
+    def _require_majority(self) -> None:
+        """With one vote for each node and term, this implies that a term has at most one leader."""
+        voters = sorted(self.state.supporters | {self.me})
+        if 2 * len(voters) <= self.nodes:
+            self.fail(
+                "leader_has_majority",
+                f"s{self.me} sends a heartbeat in term {self.state.term} with the votes of only "
+                f"{', '.join(f's{voter}' for voter in voters)}; a leader needs {self.nodes // 2 + 1} of {self.nodes}",
+            )
+
+
+class RaftElection(Lab):
+    """Every node is a server of the solution, with a log that never changes."""
+
+    servers: Annotated[int, Between(2, 7)]
+    timeouts: Annotated[int, Between(1, 20)]
+    server_crashes: Annotated[int, Between(0, 9)] = 0
+    logs: Sequence[Sequence[int]] | None = None
+
+    progress_with = "majority"
+    rules: ClassVar[Mapping[str, str]] = {
+        "one_vote_per_term": "A server votes for one candidate in a term, even across a crash.",
+        "leader_has_majority": "A leader has the votes of a majority in its term.",
+        "election_restriction": "No server votes for a candidate whose log is behind its own.",
+        "terms_never_decrease": "No message has a lower term than one that its sender has sent or received.",
+        "votes_answer_requests": "A vote goes to a candidate of that term.",
+        "message_format": "Messages have the form that the lab prescribes.",
+    }
+
+    def cluster(self) -> Mapping[str, type[LabNode]]:
+        """Return the servers."""
+        is_list = isinstance(self.logs, list) and len(self.logs) == self.servers
+        if self.logs is not None and not (is_list and all(map(_is_pair, self.logs))):
+            raise ValueError(f"`logs` is {self.logs!r}, and not one pair [term, index] for each server")
+        return {f"s{node}": _Server for node in range(self.servers)}
+
+    def bounds(self) -> Mapping[str, int]:
+        """Return the elections and the crashes."""
+        return {"timeouts": self.timeouts, "restarts": self.server_crashes}
+
+    def get_log(self, node: int) -> tuple[int, ...]:
+        """Return the term and the index of a server's last entry."""
+        return tuple(self.logs[node]) if self.logs else (0, 0)
+
+    @eventually
+    def leader_is_followed(self, views: list[Any]) -> bool:
+        """A connected majority elects a leader, which keeps sending heartbeats that the others answer in its term."""
+        connected = {node for node, view in enumerate(views) if view}
+        return any(connected <= {node, *views[node].get("followers", ())} for node in connected)
+
+
+def _is_pair(value: Any) -> bool:
+    return isinstance(value, list) and list(map(type, value)) == [int, int]

@@ -35,6 +35,7 @@ def patches(solution, *rows):
 
 
 AGAIN, ORDER, STALL = "at_most_once", "linearizable", "No progress"
+WRONG = "Violates"
 IN_VIEW = 'message["view"] == self.view:'
 
 # fmt: off
@@ -78,7 +79,7 @@ MISTAKES = [
         ("the table is not replicated", 1, AGAIN, 'self.execute(message["call"])', 'self.count += 1\n            self.text += message["call"][2]'),
         ("ready before the transfer", 2, ORDER, "if self.synced:", 'self.send(self.service, {"type": "ready", "view": self.view})\n            if self.synced:'),
         ("requests are served before the transfer", 1, ORDER, " or not self.synced:", ":"),
-        ("forwards are applied in any order", 1, AGAIN, 'if message["n"] == self.count + 1:', "if True:"),
+        ("forwards are applied in any order", 1, WRONG, 'if message["n"] == self.count + 1:', "if True:"),
         ("an ack of an earlier view counts", 2, ORDER, IN_VIEW, f'kind == "ack" or {IN_VIEW}'),
         ("an ack of an earlier view from the same backup counts", 2, ORDER, IN_VIEW, f'(kind, sender) == ("ack", self.backup) or {IN_VIEW}'),
         ("an ack of another request counts", 1, ORDER, 'self.pending and message["n"] == self.count + 1', "self.pending"),
@@ -128,6 +129,20 @@ MISTAKES = [
         ("a candidate never tries again", 0, STALL, 'self.role != "leader"', 'self.role == "follower"'),
         ("a single heartbeat", 0, STALL, 'timer == "heartbeat" and', "False and"),
         ("a vote without its answer", 0, "message_format", ', "granted": granted', ""),
+    ),
+    *patches(
+        "log_replication_paper.py",
+        ("entries of earlier terms are committed by counting", 1, "committed", " and self.term_at(index) == self.term", ""),
+        ("an old append truncates the log", 0, "committed", "        for index, entry in enumerate(", "        del self.log[before:]\n        for index, entry in enumerate("),
+        ("conflicting entries are kept", 1, "Violates", " or self.term_at(index) != entry[0]", ""),
+        ("the term before is not compared", 1, "Violates", ' or self.term_at(before) != message["before_term"]', ""),
+        ("a follower acknowledges its whole log", 1, "Violates", '"stored", end=end', '"stored", end=len(self.log)'),
+        ("the longer log wins", 1, "Violates", 'message["last"] >= [self.term_at(len(self.log)), len(self.log)]', 'message["last"][1] >= len(self.log)'),
+        ("the log is volatile", 2, "Violates", 'self.disk.get("log", [])', "[]"),
+        ("the vote is volatile", 2, "election_safety", 'self.disk.get("vote")', "None"),
+        ("no search for a match", 1, STALL, "self.next[sender] -= 1\n            self.replicate(sender)", "pass"),
+        ("every server is needed", 0, STALL, "[(self.nodes - 1) // 2]", "[0]"),
+        ("writes are dropped", 0, "leader_appends", "self.log.append([self.term, value])", "pass"),
     ),
 ]
 # fmt: on

@@ -30,7 +30,9 @@ def tiers(cases, key, name):
 def grade(lab, source, folder, check=None):
     exercise = find_exercise(lab)
     if check is not None:
-        exercise = evolve(exercise, lab={"protocol": lab, "checks": [exercise.lab["checks"][check]]})
+        exercise = evolve(
+            exercise, lab={"protocol": exercise.lab["protocol"], "checks": [exercise.lab["checks"][check]]}
+        )
     (folder / "work").mkdir()
     (folder / "work" / "mine.py").write_text(source)
     return grade_path(exercise, folder, Limits())
@@ -52,7 +54,7 @@ def test_a_mistake_fails_a_visible_check_with_its_reason(mistake, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("lab", ["exactly-once", "primary-backup", "raft-election"])
+@pytest.mark.parametrize("lab", ["exactly-once", "primary-backup", "raft-election", "log-replication"])
 def test_the_starter_runs_and_earns_nothing(lab, tmp_path):
     result = grade(lab, find_exercise(lab).start, tmp_path)
     assert (result.score, result.run is not None) == (0, True)

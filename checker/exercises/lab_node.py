@@ -1,0 +1,179 @@
+"""Runs one node of a lab's solution in Python, behind the adapter protocol. `host` loads it and serves the lines.
+
+A node may hold any Python object, so it is never copied: a state is restored by replaying the events that first led
+to it. That also makes a node a function of its state's number, whatever its key leaves out.
+"""
+
+from __future__ import annotations
+
+import json
+import random
+from collections.abc import Callable, Hashable, Sequence
+from enum import Enum
+from types import FunctionType, ModuleType
+from typing import Any
+
+from checker.coroutines.heap import Serialiser
+
+MAX_VIEW = 300
+_RESERVED = ("me", "nodes", "options", "disk")
+
+
+class MissingRole(Exception):
+    """The solution has no class for a node. The message is a predicate about the solution."""
+
+
+class _Keys(Serialiser):
+    """Names the solution's classes and functions, whose addresses change when its modules run again."""
+
+    def _refer_to(self, value: Any, queue: list[Any]) -> Any:
+        definition = type(value) if isinstance(value, Enum) else value
+        if isinstance(definition, type | FunctionType) and "<" not in definition.__qualname__:
+            return [definition.__module__, definition.__qualname__, repr(value) * isinstance(value, Enum)]
+        return super()._refer_to(value, queue)
+
+
+class LabNodeHost:
+    """The states of one node. `load` runs the solution's modules afresh, and returns them, the main one first."""
+
+    def __init__(
+        self, load: Callable[[], Sequence[ModuleType]], describe: Callable[[BaseException], str]
+    ) -> None:
+        self._load, self._describe = load, describe
+        self._constants: dict[int, Any] = {}
+        self._numbers: dict[Hashable, int] = {}
+        self._origins: list[
+            tuple[int | None, str]
+        ] = []  # the state and the request that first led to each state
+        self._views: list[Any] = []
+        self._steps: dict[tuple[int | None, str], dict[str, Any]] = {}
+        self._node: Any = None
+        self._current: int | None = None
+        self._live: int | None = None  # the state that `_node` is in
+        self._reload()
+
+    def answer(self, request: dict[str, Any]) -> dict[str, Any] | None:
+        """Serve one request of the adapter protocol. Raises `MissingRole` or MemoryError."""
+        is_quiet = request.pop("quiet", False)
+        if request["type"] == "load":
+            self._current = request["snapshot"]
+            return None
+        step = None if request["type"] == "boot" else self._current, json.dumps(request)
+        known = self._steps.get(step)
+        answer = known if is_quiet and known else self._take(*step, known)
+        self._current = answer["snapshot"]
+        return None if is_quiet else answer
+
+    def _take(self, source: int | None, line: str, known: dict[str, Any] | None) -> dict[str, Any]:
+        """Take a step. If it is `known`, only its effects can differ: that shows chance, and not a change of address."""
+        sends: list[Any] = []
+        outputs: list[Any] = []
+        try:
+            if source != self._live:
+                self._restore(source)
+            self._live = None
+            self._run(line, sends, outputs)
+        except (MissingRole, MemoryError):
+            raise
+        except (Exception, SystemExit) as error:
+            return {"snapshot": source, "outputs": [{"type": "exception", "error": self._describe(error)}]}
+        if known is not None:
+            is_same = sorted(map(repr, sends)) == sorted(
+                map(repr, known["sends"])
+            )  # a set may give another order
+            return {**known, "sends": known["sends"] if is_same else sends, "outputs": outputs}
+        number = self._numbers.setdefault(self._compute_key(), len(self._origins))
+        if number == len(self._origins):
+            self._live = number
+            self._origins.append((source, line))
+            self._views.append(self._read_view())
+        answer = {"fingerprint": str(number), "snapshot": number, "view": self._views[number]}
+        return self._steps.setdefault((source, line), {**answer, "sends": sends, "outputs": outputs})
+
+    def _restore(self, state: int | None) -> None:
+        lines = []
+        while state is not None and state != self._live:
+            state, line = self._origins[state]
+            lines.append(line)
+        self._live = None
+        for line in reversed(lines):
+            self._run(line, [], [])
+
+    def _run(self, line: str, sends: list[Any], outputs: list[Any]) -> None:
+        request = json.loads(line)
+        if request["type"] == "boot":
+            random.seed(request["me"])
+            self._create(
+                {"me": request["me"], "nodes": request["nodes"], "options": request["options"], "disk": {}}
+            )
+        elif request["type"] == "restart":
+            self._create({name: getattr(self._node, name) for name in _RESERVED})
+        node = self._node
+        node._sends, node._outputs = sends, outputs
+        match request["type"]:
+            case "receive":
+                node.receive(request["sender"], request["message"])
+            case "timeout":
+                node.timeout(request["timer"])
+            case "request":
+                node.request(request["id"], request["operation"], request["value"])
+            case _:
+                node.start()
+        del node._sends, node._outputs
+
+    def _create(self, attributes: dict[str, Any]) -> None:
+        """Begin as a new process would: with a new node, and with the global and class variables as they were."""
+        if self._serialise(self._list_globals()) != self._first_globals:
+            self._reload()
+        name = str(attributes["options"].get("role")).capitalize()
+        cls = vars(self._modules[0]).get(name)
+        if not isinstance(cls, type) or not hasattr(cls, "send"):
+            raise MissingRole(f"it has no class `{name}` that derives from `Node`")
+        self._node = cls()
+        vars(self._node).update(attributes)
+
+    def _reload(self) -> None:
+        self._modules = self._load()
+        self._scopes: list[Any] = [vars(module) for module in self._modules]
+        names = {module.__name__ for module in self._modules}
+        for value in [value for scope in self._scopes for value in scope.values()]:
+            if isinstance(value, type) and value.__module__ in names and not issubclass(value, Enum):
+                self._scopes.append(vars(value))
+        self._uses_random = any(
+            value is random or getattr(value, "__self__", None) is random.random.__self__  # type: ignore[attr-defined]
+            for scope in self._scopes
+            for value in scope.values()
+        )
+        self._first_globals = self._serialise(self._list_globals())
+
+    def _list_globals(self) -> list[Any]:
+        return [
+            value
+            for scope in self._scopes
+            for name, value in scope.items()
+            if not (callable(value) or hasattr(type(value), "__get__") or type(value) is ModuleType)
+            if not name.startswith(("__", "_abc_"))
+        ]
+
+    def _serialise(self, roots: list[Any]) -> Hashable:
+        keys = _Keys((), {}, self._constants)
+        key = keys.serialise(roots)
+        return key if keys.opaque is None else object()
+
+    def _compute_key(self) -> Hashable:
+        key = self._serialise([self._node, *self._list_globals()])
+        return (key, hash(random.getstate())) if self._uses_random else key
+
+    def _read_view(self) -> Any:
+        attributes = vars(self._node)
+        try:
+            if isinstance(getattr(type(self._node), "view", None), FunctionType) and "view" not in attributes:
+                return json.loads(json.dumps(self._node.view(), allow_nan=False))
+            shown = {
+                name: x
+                for name, x in attributes.items()
+                if name not in _RESERVED[:3] and (x or name != "disk")
+            }
+            return " ".join(f"{name}={value!r}" for name, value in shown.items())[:MAX_VIEW]
+        except Exception as error:
+            return f"no view: {self._describe(error)}"

@@ -1,0 +1,448 @@
+"""Checks progress: from a reachable state the faults stop, and the nodes that are connected must reach the goals.
+
+An ending loses the messages in flight, and then runs in rounds: timers fire, and all messages arrive. A real cluster
+has random timeouts, so one schedule of timers that reaches the goals is enough. The cluster is stuck only if all of
+`SCHEDULES` fail. None of them lets a node begin an election while it hears its leader, since a new leader would hide
+most bugs of replication.
+"""
+
+from __future__ import annotations
+
+import random
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
+from functools import partial
+from itertools import combinations, count, pairwise
+from typing import Any, NamedTuple
+
+from checker.implementations.bounds import READ, Stimulus, build_request
+from checker.implementations.interface import Network, Quorum, Receive, Reply, Timeout, thaw
+from checker.implementations.labels import name_message, name_type
+from checker.implementations.player import Move, Player, Stall
+from checker.implementations.properties import ANSWERED, Property, Source, call_method, evaluate
+from checker.implementations.raft_views import WRITES_COMMIT, RaftViews
+from checker.implementations.system import System
+from checker.implementations.table import Start
+from checker.lang.errors import CallError
+
+Group = frozenset[int]
+
+
+class Schedule(NamedTuple):
+    """How an ending fires timers. It has `steps` to reach each goal with three nodes, and more with more nodes.
+
+    Routine timers fire in every round. After `patience` further rounds, each other timer fires with the probability
+    `share`, and at least one does.
+    """
+
+    steps: int
+    patience: int
+    share: float
+
+
+FAIR = Schedule(150, 0, 1)
+QUICK = (Schedule(100, 0, 0), FAIR, Schedule(150, 2, 0))
+SCHEDULES = (
+    *QUICK,
+    *(Schedule(400, patience, share) for patience in (0, 1, 4) for share in (0, 0.5)),
+    *(Schedule(1000, patience, share) for patience, share in ((0, 0), (0, 1), (30, 0), (30, 1))),
+)
+
+READS = (READ, "get")
+
+MAX_DELIVERIES = 200
+"""How many messages arrive between two timers, at most. It keeps a round finite if nodes answer each other forever."""
+
+
+class Unmet(NamedTuple):
+    """A goal that does not hold, and why."""
+
+    goal: str
+    reason: str
+
+
+class Round(NamedTuple):
+    """The end of a round: the length of the trace, the state, and what was still missing."""
+
+    length: int
+    state: Hashable
+    unmet: Unmet
+
+
+class Progress:
+    """Checks the goals from states of one system, and counts the endings that have reached them."""
+
+    def __init__(self, system: System, poll: Callable[[], None]) -> None:
+        self.system, self.poll = system, poll
+        self.recoveries = self.partial_recoveries = 0  # all, and those without some nodes
+        self.steps = 0
+        self.pursued: set[str] = set()  # the goals that some ending has had reason to check
+        self._quorums: dict[frozenset[Group], list[Group]] = {}
+
+    def list_endings(self, player: Player) -> Iterator[tuple[Player, Group]]:
+        """List each group that must make progress after a trace, or after a last change such as a failover."""
+        system, starts = self.system, [player]
+        for node, local in enumerate(player.locals):
+            for offer in system.list_offers(local):
+                if offer.stimulus is Stimulus.CHANGE:
+                    starts.append(player.fork())
+                    starts[-1].give(node, build_request(len(player.issued) + 1, offer.name))
+        return ((start, group) for start in starts for group in self.list_groups(start.locals))
+
+    def list_groups(self, locals: Sequence[int]) -> list[Group]:
+        """Return the whole cluster, and the smallest groups of nodes that must make progress on their own."""
+        system, everyone = self.system, frozenset(range(self.system.nodes))
+        if system.monitor.progress_groups is not None:
+            return self._call_hook(system.monitor.progress_groups, locals)
+        if system.manifest.progress_with is Quorum.ALL:
+            return [everyone]
+        parsed = {node: system.monitor.parse(system.table.view(local)) for node, local in enumerate(locals)}
+        electorates = frozenset(system.monitor.family.list_electorates(parsed))
+        if electorates not in self._quorums:
+            voters, quorums = frozenset[int]().union(*electorates), list[Group]()
+            for size in range(1, len(voters) + 1):
+                for nodes in map(frozenset, combinations(sorted(voters), size)):
+                    if all(2 * len(nodes & each) > len(each) for each in electorates):
+                        quorums += [nodes] * (not any(other <= nodes for other in quorums))
+            # The other nodes stay: one of them may be about to become a voter.
+            self._quorums[electorates] = [
+                *dict.fromkeys([everyone, *(x | everyone - voters for x in quorums)])
+            ]
+        return self._quorums[electorates]
+
+    def _call_hook(self, hook: Property, locals: Sequence[int]) -> list[Group]:
+        groups = call_method(hook, ([thaw(self.system.table.view(local)) for local in locals],))
+        try:
+            groups = list(map(frozenset, groups))
+            if all(group and group <= {*range(len(locals))} for group in groups):
+                return list(groups)
+        except TypeError:
+            pass
+        raise CallError(
+            "test/property",
+            f"`{hook.name}` returned {groups!r:.100}",
+            instead="Return a list of groups, each with the numbers of some nodes, such as [{0, 1}, {0, 2}].",
+        )
+
+    def check(self, player: Player, group: Group, schedules: Sequence[Schedule] = SCHEDULES) -> Player | None:
+        """Return a longer trace that violates a goal or any other property; None if the group recovers."""
+        failed = []
+        for seed, schedule in enumerate(schedules):
+            ending = _Ending(self, player, group, schedule, seed)
+            try:
+                ending.run()
+            except _Stuck:
+                failed.append(ending)
+                continue
+            except _Cut:
+                return ending.player if ending.player.violations else None
+            finally:
+                self.steps += ending.steps
+            self.recoveries += 1
+            self.partial_recoveries += len(group) < self.system.nodes
+            return None
+        # An unlucky schedule may fail earlier than the bug. Among the others, a fair one shows most.
+        return max(failed, key=lambda each: (each.rank, each.schedule == FAIR)).show_stall(len(failed))
+
+
+class _Stuck(Exception):
+    """The schedule has used up its steps."""
+
+
+class _Cut(Exception):
+    """The ending has violated a safety property, or the group is no longer one that must make progress."""
+
+
+class _Ending:
+    """One schedule, from the end of a trace."""
+
+    def __init__(
+        self, progress: Progress, start: Player, group: Group, schedule: Schedule, seed: int
+    ) -> None:
+        self.player, self.schedule, self.steps = start.fork(), schedule, 0
+        self.player.lose_in_flight()
+        self.player.stopped = {*range(start.system.nodes)} - group
+        self._progress, self._system, self._monitor = progress, start.system, start.system.monitor
+        self._group, self._nodes, self._healed = group, sorted(group), len(self.player.taken)
+        self._random = random.Random(hash((seed, *start.locals)))
+        self._goals = {prop.name: prop for prop in self._monitor.goals}
+        self._reached, self._rounds = 0, list[Round]()
+        self._answered: set[int] = set()
+        self._heard: set[tuple[int, int]] = set()
+
+    @property
+    def rank(self) -> tuple[int, int]:
+        """How far the ending has got."""
+        return self._reached, max(list(self._goals).index(each.unmet.goal) for each in self._rounds)
+
+    def run(self) -> None:
+        """Reach the goals of views, get new requests served, and reach those goals again."""
+        for node in self._nodes:
+            self._finish_step(node)
+        self._drain()
+        self._pursue(self._find_unmet)
+        issued = len(self.player.issued)
+        if ANSWERED in self._goals:
+            self._require_answers()
+        if WRITES_COMMIT in self._goals:
+            self._require_commit()
+        if len(self.player.issued) > issued:
+            self._pursue(self._find_unmet)
+            self._read_from_minority()
+
+    def _read_from_minority(self) -> None:
+        """The nodes that were cut off have missed the new writes, and must not answer as if there were none."""
+        reads = {
+            node: x for node in range(self._system.nodes) for x in self._list_operations(node) if x in READS
+        }
+        minority = self.player.stopped
+        # One connected node joins them, in case clients are nodes of their own.
+        for node in (
+            [*sorted(reads.keys() & minority), *sorted(reads.keys() & self._group)[-1:]] if minority else ()
+        ):
+            self.player.stopped = self._group - {node}
+            self._give(node, build_request(len(self.player.issued) + 1, reads[node]))
+            self._drain()
+
+    # -- goals --
+
+    def _parse_views(self) -> dict[int, Any]:
+        views, number_view = self._monitor.views.values, self._system.number_view
+        return {node: views[number_view(self.player.locals[node])][0] for node in self._nodes}
+
+    def _find_unmet(self) -> Unmet | None:
+        for name, goal in self._goals.items():
+            if goal.source is Source.OUTPUTS or name == WRITES_COMMIT:
+                continue
+            self._progress.pursued.add(name)
+            if goal.source is Source.LIBRARY:
+                if reason := self._monitor.family.explain_unmet(name, self._parse_views()):
+                    return Unmet(name, reason)
+            elif not evaluate(goal, (list_connected_views(self.player, self._group),)):
+                return Unmet(name, f"`{name}` stays false")
+        return None
+
+    def _list_operations(self, node: int) -> Sequence[str]:
+        return self._system.table.states[self.player.locals[node]].transition.operations
+
+    def _require_answers(self) -> None:
+        checker, strict = self._monitor.checker, self._system.manifest.must_answer
+        members = list(self._monitor.family.list_members(self._parse_views()))
+
+        def list_offered() -> list[tuple[int, str]]:
+            offered = ((node, operation) for node in members for operation in self._list_operations(node))
+            return [
+                (node, x)
+                for node, x in offered
+                if name_type(x) in strict or (checker and checker.has_operation(x))
+            ]
+
+        if not list_offered() and checker is not None:
+            self._progress.pursued.add(ANSWERED)
+            self._pursue(
+                lambda: None if list_offered() else Unmet(ANSWERED, "none of them accepts a request")
+            )
+        targets: dict[tuple[str, int | None], list[int]] = {}
+        # A read comes first, because a write would hide a value that was lost.
+        for node, name in sorted(
+            ((node, name_type(x)) for node, x in list_offered()), key=lambda x: x[1] not in READS
+        ):
+            targets.setdefault(
+                (name, node if name in strict else None), [node] if name in strict else members
+            )
+        for (name, _), nodes in targets.items():
+            self._progress.pursued.add(ANSWERED)
+            self._require_answer(name, nodes)
+
+    def _require_answer(self, name: str, nodes: Sequence[int]) -> None:
+        first = len(self.player.issued) + 1
+        where = f"at {self._system.names[nodes[0]]}" if len(nodes) == 1 else "at any of them"
+
+        def find_unmet() -> Unmet | None:
+            is_answered = any(id >= first for id in self._answered)
+            return None if is_answered else Unmet(ANSWERED, f"a new `{name}` {where} gets no reply")
+
+        self._pursue(find_unmet, partial(self._submit, lambda: nodes, name, find_unmet))
+
+    def _require_commit(self) -> None:
+        family = self._monitor.family
+        assert isinstance(family, RaftViews)
+
+        def list_leader() -> list[int]:
+            leader = family.find_leader(self._parse_views())
+            return [] if leader is None else [leader]
+
+        def find_unmet() -> Unmet | None:
+            parsed = self._parse_views()
+            reason = family.explain_unmet(WRITES_COMMIT, parsed)
+            if reason is None and len(parsed[list_leader()[0]].log) <= length:
+                reason = "a new write does not enter the leader's log"
+            return Unmet(WRITES_COMMIT, reason) if reason else None
+
+        self._pursue(
+            lambda: None if list_leader() else Unmet(WRITES_COMMIT, "none of them is the leader"),
+            check_first=True,
+        )
+        (leader,) = list_leader()
+        length = len(self._parse_views()[leader].log)
+        if "write" in map(name_type, self._list_operations(leader)):
+            self._progress.pursued.add(WRITES_COMMIT)
+            self._pursue(find_unmet, partial(self._submit, list_leader, "write", find_unmet))
+
+    def _submit(
+        self, list_nodes: Callable[[], Sequence[int]], name: str, find_unmet: Callable[[], Unmet | None]
+    ) -> None:
+        """Try one node after another, as a client does that is redirected."""
+        for node in list_nodes():
+            if operations := [each for each in self._list_operations(node) if name_type(each) == name]:
+                self._give(node, build_request(len(self.player.issued) + 1, self._random.choice(operations)))
+                self._drain()
+                if find_unmet() is None:
+                    return
+
+    # -- rounds --
+
+    def _pursue(
+        self,
+        find_unmet: Callable[[], Unmet | None],
+        submit: Callable[[], None] | None = None,
+        *,
+        check_first: bool = False,
+    ) -> None:
+        """Run rounds until nothing is unmet. A client submits its request again after ever longer waits."""
+        end, self._rounds = self.steps + self.schedule.steps * max(1, len(self._nodes) / 3), []
+        for number in count():
+            self._progress.poll()
+            if submit is not None and number in (0, 2, 6, 14, 62):
+                submit()
+            # Otherwise a round comes first: it tells a deposed leader, and may show that a goal does not last.
+            if (submit is not None or check_first) and find_unmet() is None:
+                break
+            self._heard.clear()
+            self._fire(self._list_timers(routine=True))
+            unmet = find_unmet()
+            if unmet is None:
+                break
+            if not any(group <= self._group for group in self._progress.list_groups(self.player.locals)):
+                raise _Cut
+            in_flight = tuple(each[:3] for each in self.player.in_flight)
+            state = *self.player.locals, len(self.player.issued), in_flight
+            self._rounds.append(Round(len(self.player.taken), state, unmet))
+            self.steps += 1
+            if self.steps > end:
+                raise _Stuck
+            if (number + 1) % (self.schedule.patience + 1) == 0 and (
+                others := self._list_timers(routine=False)
+            ):
+                chosen = [each for each in others if self._random.random() < self.schedule.share]
+                self._fire(chosen or [self._random.choice(others)])
+        self._reached += 1
+
+    def _list_timers(self, *, routine: bool) -> list[tuple[int, str]]:
+        served = () if routine else self._monitor.family.list_served(self._parse_views(), self._heard)
+        timers = [
+            (node, timer)
+            for node in self._nodes
+            for timer in self._system.table.states[self.player.locals[node]].transition.timers
+            if self._is_routine(node, timer) == routine
+            and not (node in served and self._is_election(node, timer))
+        ]
+        if self.schedule not in QUICK:
+            self._random.shuffle(timers)
+        return timers
+
+    def _is_routine(self, node: int, timer: str) -> bool:
+        is_routine = self._system.classify(self.player.locals[node], timer) is Stimulus.ROUTINE
+        return is_routine and not self._is_election(node, timer)
+
+    def _is_election(self, node: int, timer: str) -> bool:
+        if timer in ("election", "heartbeat"):
+            return timer == "election"
+        table, local = self._system.table, self.player.locals[node]
+        views = table.view(local), table.view(table.step(local, Timeout(timer)).target)
+        return self._monitor.family.is_election(*map(self._monitor.parse, views))
+
+    def _fire(self, timers: Iterable[tuple[int, str]]) -> None:
+        """Fire timers one at a time, unless an earlier one has given their node a leader."""
+        heard, self._heard = self._heard, set()
+        for node, timer in timers:
+            state = self._system.table.states[self.player.locals[node]]
+            self.steps += 1
+            if timer not in state.transition.timers:
+                continue
+            row = self._system.table.step(self.player.locals[node], Timeout(timer))
+            is_idle = row.target == self.player.locals[node] and not row.sends and not row.outputs
+            served = self._monitor.family.list_served
+            if not is_idle and not (
+                self._is_election(node, timer) and node in served(self._parse_views(), self._heard | heard)
+            ):
+                self._give(node, Timeout(timer))
+                self._drain()
+        self._drain()
+
+    def _drain(self) -> None:
+        player = self.player
+        for _ in range(MAX_DELIVERIES):
+            if not player.in_flight:
+                break
+            sent = player.in_flight[0]
+            if self.schedule not in QUICK:
+                sent = self._random.choice(player.in_flight)
+                if self._system.manifest.network is not Network.UNORDERED:
+                    sent = player.list_link(sent.sender, sent.to)[0]
+            if not player.deliver(sent):
+                raise _Cut  # the step raises, and exceptions are not checked
+            self._heard.add((sent.sender, sent.to))
+            self._observe(sent.to)
+
+    def _give(self, node: int, event: Any) -> None:
+        if self.player.give(node, event):
+            self._observe(node)
+        elif self._system.table.step(self.player.locals[node], event).raised is not None:
+            raise _Cut
+
+    def _observe(self, node: int) -> None:
+        move = self.player.taken[-1]
+        assert isinstance(move, Move)
+        self.steps += 1
+        self._answered.update(output.id for output in move.row.outputs if isinstance(output, Reply))
+        if self.player.violations:
+            raise _Cut
+        self._finish_step(node)
+
+    def _finish_step(self, node: int) -> None:
+        if not self._system.table.states[self.player.locals[node]].started:
+            self._give(node, Start())
+
+    # -- the trace --
+
+    def show_stall(self, schedules: int) -> Player:
+        """Return the trace up to the end of the first rounds that repeat."""
+        goal = list(self._goals)[self.rank[1]]
+        rounds = [each for each in self._rounds if each.unmet.goal == goal]
+        loop, last, is_exact = next(self._list_loops(rounds), (None, rounds[:3][-1], False))
+        player = Player(self._system).play(self.player.taken[: last.length])
+        player.stall = Stall(*last.unmet, self._group, self._healed, loop, is_exact, schedules)
+        return player
+
+    def _list_loops(self, rounds: Sequence[Round]) -> Iterator[tuple[int, Round, bool]]:
+        """Yield where a loop begins, the round that ends it, and whether that returns to the same state."""
+        seen: dict[Hashable, Round] = {}
+        for each in rounds[:12] if self.schedule.share == 1 and not self.schedule.patience else ():
+            if (first := seen.setdefault(each.state, each)) is not each:
+                yield first.length, each, True
+        for (first, second), (_, third) in pairwise(pairwise(rounds)):
+            if self._list_shapes(first, second) == self._list_shapes(second, third):
+                yield first.length, second, False
+
+    def _list_shapes(self, first: Round, last: Round) -> list[Hashable]:
+        moves = (move for move in self.player.taken[first.length : last.length] if isinstance(move, Move))
+        return [
+            (x.node, name_message(x.event.message) if isinstance(x.event, Receive) else x.event)
+            for x in moves
+        ]
+
+
+def list_connected_views(player: Player, group: Group) -> list[Any]:
+    """Return the argument of the user's goals: the view of each node, or None if it is cut off."""
+    view = player.system.table.view
+    return [thaw(view(local)) if node in group else None for node, local in enumerate(player.locals)]
