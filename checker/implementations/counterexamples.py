@@ -57,7 +57,7 @@ def build_trace(player: Player) -> Trace:
         state = Shown(
             Map({node: text(view) for node, view in views[number].items()}), Bag(map(text, packets[number]))
         )
-        summaries = tuple(draw_lane_state(model, node, world) for node in lanes)
+        summaries = tuple((draw_lane_state(model, node, world) or ())[bool(names) :] for node in lanes)
         if number == 0:
             steps.append(Step(None, (), state, lanes=summaries))
             continue

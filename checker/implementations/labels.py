@@ -39,11 +39,15 @@ def format_data(data: Any) -> str:
 
 
 def format_fields(data: Any) -> str:
-    """Format a message or a view. An object's "type" comes first, and then its other fields."""
+    """Format a message or a view. An object's "type" comes first, and a field without a name is a plain text."""
     if not isinstance(data, Mapping):
-        return format_data(data)
+        return data if isinstance(data, str) and data and data.isprintable() else format_data(data)
     head = [data["type"]] if isinstance(data.get("type"), str) else []
-    fields = [f"{key}={format_data(value)}" for key, value in data.items() if not (head and key == "type")]
+    fields = [
+        f"{key}={format_data(value)}" if key else format_fields(value)
+        for key, value in data.items()
+        if not (head and key == "type")
+    ]
     return " ".join(head + fields)
 
 

@@ -41,6 +41,8 @@ from checker.lang.values import number_of
 from checker.lang.world import Outgoing
 from specs.consensus.raft import Node
 
+MAX_LABEL = 1000
+
 Id = Annotated[int, Between(0, 2**31 - 1)]
 
 
@@ -239,17 +241,20 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
     def lane_state(self, lane: Node, s: State) -> tuple[object, ...]:
         """Summarise a node by its view."""
-        return self.system.monitor.family.draw(self.system.table.view(s.nodes[lane].id))
+        name = self.system.manifest.names[index_of(lane) :][
+            :1
+        ]  # the explorer heads each card n1, n2 and so on
+        return *name, *self.system.monitor.family.draw(self.system.table.view(s.nodes[lane].id))
 
     def label(self, value: object) -> str | None:
         """Label a number with what it stands for."""
         if isinstance(value, Node):
             return self.system.names[index_of(value)]
         if isinstance(value, Local):
-            return format_fields(self.system.table.view(value.id))
+            return _clip(format_fields(self.system.table.view(value.id)))
         if isinstance(value, Message | Trigger):
             event = self.system.events.values[value.id if isinstance(value, Message) else value.event]
-            return "proceeds" if isinstance(event, Start) else format_event(event)
+            return "proceeds" if isinstance(event, Start) else _clip(format_event(event))
         return None
 
     def lane_event(self, action: str, arguments: dict[str, Any], after: State) -> LaneEvent | None:
@@ -263,6 +268,10 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
         if "packet" in arguments:
             return arguments["packet"].to, (arguments["packet"].message, losses), arguments["packet"].sender
         return arguments["trigger"].node, (arguments["trigger"], losses)
+
+
+def _clip(text: str) -> str:
+    return text if len(text) <= MAX_LABEL else f"{text[:MAX_LABEL]}..."
 
 
 def build_model(system: System, bounds: Bounds) -> RealCluster:

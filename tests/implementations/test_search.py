@@ -358,9 +358,7 @@ def test_the_explorer_steps_through_real_nodes() -> None:
     with run_test(Settings(adapter=toys.ReadsLocally), Meter(Budget())) as outcome:
         assert outcome.player is not None
         explorer, link = open_explorer(outcome.player)
-        write = next(
-            step for step in explorer.look({"run": link, "at": 0})["steps"]["others"] if "write" in str(step)
-        )
+        write = explorer.look({"run": link, "at": 0})["steps"]["cards"]["n1"][0]
         link = explorer.look({"run": link, "at": 0, "take": write["do"]})["run"]
         (message,) = explorer.look({"run": link, "at": 1})["steps"]["messages"]
         delivered = explorer.look({"run": link, "at": 1, "take": message["deliver"]["do"]})

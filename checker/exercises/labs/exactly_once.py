@@ -65,7 +65,7 @@ class _Client(SolutionNode):
         super().reply(call.id, value)
 
     def view(self) -> Any:
-        return {"waiting": self.state.is_pending, "state": super().view()}
+        return {"waiting": self.state.is_pending, "": super().view()}
 
 
 class ExactlyOnce(Lab):

@@ -10,10 +10,10 @@ from pathlib import Path
 from attrs import evolve
 
 from checker.exercises.environment import environment_error
-from checker.exercises.exercise import Exercise, malformed_error
+from checker.exercises.exercise import Exercise
 from checker.exercises.grades import Check, Grade, combine_checks
 from checker.exercises.labs.checks import Scenario, read_scenarios
-from checker.exercises.labs.lab import LabNodes, SolutionNode, create_nodes
+from checker.exercises.labs.lab import LabNodes, SolutionNode, create_nodes, lab_error
 from checker.exercises.labs.programs import BROKEN, Program
 from checker.exercises.limits import Limits
 from checker.explore.budget import Budget, Meter
@@ -45,8 +45,8 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
     Raises CallError if the exercise is malformed, the submission is no program, or the machine fails.
     """
     scenarios = read_scenarios(exercise)
-    load_library()  # before any node, so that the compiler has their memory
     with closing(Program(submission, limits)) as program:
+        load_library()  # before any node starts, so that the compiler has their memory
         checks: list[Check] = []
         shown: tuple[Check, Player, Scenario] | None = None
         try:
@@ -61,7 +61,7 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
                 ):
                     shown = check, player, scenario
         except CallError as error:
-            yield _refuse(exercise, scenarios, scenarios[len(checks)], _blame(exercise, error)), None
+            yield _refuse(exercise, scenarios, scenarios[len(checks)], _blame(error)), None
             return
         success = "No check has found a violation of safety, or a failure to make progress."
         grade = combine_checks(checks, exercise.points, success)
@@ -139,7 +139,7 @@ def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[
         )
 
 
-def _blame(exercise: Exercise, error: CallError) -> str:
+def _blame(error: CallError) -> str:
     """Return what a solution has done to cause an error. Raises CallError if the fault is not the solution's."""
     problem = error.problem
     if problem.code in _UNPREDICTABLE:
@@ -150,7 +150,7 @@ def _blame(exercise: Exercise, error: CallError) -> str:
     if problem.code in _STUDENTS_FAULTS:
         return "\n".join(filter(None, [f"{problem.what}.", problem.why, *problem.notes, problem.instead]))
     if problem.code.startswith(("adapter/", "test/", "history/")) and problem.code != "adapter/cannot-start":
-        raise malformed_error(exercise.file, problem.what, problem.instead) from error
+        raise lab_error(problem.what, problem.why, *problem.notes) from error
     raise error
 
 

@@ -25,6 +25,7 @@ from checker.implementations.interface import (
 )
 from checker.implementations.properties import NO_EXCEPTION
 from checker.implementations.table import Table
+from checker.lang.errors import CallError
 
 
 class Lab:
@@ -177,8 +178,17 @@ class LabNodes(InProcess):
         transition = super()._describe(node)
         raised = transition.raised
         if raised is not None and raised.rule not in (NO_EXCEPTION, *self._lab.rules):
-            cause = (
-                f"it fails `{raised.rule}`, which is not among its `rules`" if raised.rule else raised.stack
-            )
-            raise RuntimeError(f"the lab is at fault, and not the solution: {cause}")
+            unknown = f"it fails `{raised.rule}`, which is not among its `rules`"
+            raise lab_error(unknown if raised.rule else raised.error, raised.stack)
         return transition
+
+
+def lab_error(cause: str, *notes: str) -> CallError:
+    """Return the error for a failure of a lab's own code. It leaves one submission without a grade."""
+    return CallError(
+        "exercise/environment",
+        f"the lab's own code has failed: {cause}",
+        why="The fault may lie with the lab, so the answer gets no grade.",
+        notes=[note for note in notes if note],
+        instead="In the lab, check the form of what a solution sends, and call `fail` with one of the `rules`.",
+    )

@@ -87,7 +87,7 @@ class _Server(SolutionNode):
 
     def view(self) -> Any:
         followers = {"followers": sorted(self.state.followers)} if self.state.followers else {}
-        return {**followers, "state": super().view()}
+        return {**followers, "": super().view()}
 
     def _enter(self, term: int) -> _Term:
         if term > self.state.term:

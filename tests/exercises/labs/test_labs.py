@@ -67,10 +67,9 @@ def test_the_starter_runs_and_earns_nothing(lab, tmp_path):
         ("while True: pass", "does not return within 2 s"),
         ("import os; print('PASS'); os._exit(0)", "exit"),
         ("bytearray(2 << 30)", "memory"),
-        ("import os; self.noise = os.urandom(8)", "random numbers"),
-        ("Server.shared = id", "class variable"),
+        ("import os; value = os.urandom(8).hex()", "random numbers"),
         (f"open({str(COUNTER)!r})", "may not read"),
-        ("import tests.exercises.labs.solutions.exactly_once_log", "No module named"),
+        ("import tests.exercises.labs.solutions.exactly_once_log", "may not read"),
         ("import os; os.system('true')", "may not start a program"),
     ],
 )
@@ -84,6 +83,110 @@ def test_a_solution_that_breaks_the_rules_earns_nothing(line, reason, tmp_path):
 def test_a_solution_may_use_the_standard_library(tmp_path):
     source = "import dataclasses, decimal, heapq, logging\n" + COUNTER.read_text()
     assert grade("exactly-once", source, tmp_path, 0).right
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "state",
+    [
+        "collections.defaultdict(lambda: -1)",
+        "(n * n for n in itertools.count()), itertools.count(), iter([1]), threading.Lock(), logging.getLogger()",
+        "dataclasses.make_dataclass('Local', ['x'])(self.send), {object(), object()}, random.random()",
+        "hashlib.sha256(), os.urandom(8), memoryview(b'')",
+    ],
+)
+def test_a_node_may_hold_any_object(state, tmp_path):
+    imports = "import collections, dataclasses, hashlib, itertools, logging, os, random, threading\n"
+    source = imports + COUNTER.read_text().replace(
+        "def start(self):\n", f"def start(self):\n        self.extra = {state}\n"
+    )
+    result = grade("exactly-once", source, tmp_path, 0)
+    assert result.right, result.feedback
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("check", "is_right"), [(1, True), (2, False)], ids=["no crash", "crashes"])
+def test_class_variables_belong_to_one_node_until_it_crashes(check, is_right, tmp_path):
+    source = COUNTER.read_text().replace('        self.last = self.disk.setdefault("last", {})\n', "")
+    result = grade(
+        "exactly-once",
+        source.replace("class Server(Node):", "class Server(Node):\n    last = {}"),
+        tmp_path,
+        check,
+    )
+    assert (result.right, "at_most_once" in result.feedback) == (is_right, not is_right), result.feedback
+
+
+@pytest.mark.slow
+def test_a_node_may_count_its_messages(tmp_path):
+    line = "def receive(self, sender, message):\n"
+    source = COUNTER.read_text().replace(line, f"{line}        self.seen = getattr(self, 'seen', 0) + 1\n")
+    assert grade("exactly-once", source, tmp_path, 0).right
+
+
+@pytest.mark.slow
+def test_a_failure_opens_in_the_explorer(tmp_path):
+    (tmp_path / "mine.py").write_text(COUNTER.read_text().replace('message["seq"] > seq', "True"))
+    run = quorate("exercise", "exactly-once", tmp_path / "mine.py", "--page", tmp_path / "page.html")
+    assert (run.exit_code, "at_most_once" in run.output) == (1, True), run.output
+    page = (tmp_path / "page.html").read_text()
+    assert ("request 1: append a" in page, "text='aa'" in page.replace("\\u0027", "'")) == (True, True)
+
+
+OWN_LAB = """
+from quorate import Lab, LabNode, SolutionNode, eventually
+from greeting import WORD
+
+class Asker(LabNode):
+    def timers(self):
+        return ["ask"]
+    def timeout(self, timer):
+        self.send(0, WORD)
+    def receive(self, sender, message):
+        if message["echo"] != WORD:
+            self.fail("echoes", "the answer differs")
+        self.state = True
+    def view(self):
+        return self.state
+
+class Echo(Lab):
+    rules = {"echoes": "The answer is the question."}
+    def cluster(self):
+        return {"server": SolutionNode, "asker": Asker}
+    @eventually
+    def is_answered(self, views):
+        return views[1] is True
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("handler", "outcome"),
+    [
+        ("self.send(sender, {'echo': message})", "10/10  right"),
+        ("self.send(sender, {'echo': 0})", "Violates echoes"),
+        ("pass", "No progress"),
+        ("self.send(sender, 0)", "not graded"),
+    ],
+)
+def test_a_lecturer_adds_a_lab_and_hands_it_out(handler, outcome, tmp_path):
+    (tmp_path / "echo.py").write_text(OWN_LAB)
+    (tmp_path / "greeting.py").write_text("WORD = 'hello'")
+    (tmp_path / "echo.toml").write_text(
+        'kind = "lab"\nlecture = "x"\ntitle = "x"\nquestion = "x"\npoints = 10\n'
+        '[lab]\nprotocol = "echo.py"\nchecks = [{ name = "one", points = 1, steps = 1000 }]'
+    )
+    (tmp_path / "mine.py").write_text(
+        f"from specs.labs.node import Node\nclass Server(Node):\n    def receive(self, sender, message): {handler}"
+    )
+    assert quorate("exercise", tmp_path / "echo.toml", "--handout", tmp_path / "out").exit_code == 0
+    assert sorted(path.name for path in (tmp_path / "out").iterdir()) == [
+        "echo.py",
+        "echo.toml",
+        "greeting.py",
+    ]
+    run = quorate("grade", tmp_path / "out" / "echo.toml", tmp_path / "mine.py")
+    assert outcome in run.stdout, run.output
 
 
 @pytest.mark.slow
