@@ -225,7 +225,7 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
     signal.signal(signal.SIGPROF, interrupt)
     signal.setitimer(signal.ITIMER_PROF, setup["call_cpu_s"])
     try:
-        host = LabNodeHost(load, _describe_error)
+        host = LabNodeHost(setup["sources"].values(), load, _describe_error)
     except (Exception, SystemExit) as error:
         stop(f"it cannot be imported: {_describe_error(error)}")
     try:

@@ -7,13 +7,16 @@ to it. That also makes a node a function of its state's number, whatever its key
 from __future__ import annotations
 
 import json
+import pickle
 import random
-from collections.abc import Callable, Hashable, Sequence
+from collections.abc import Callable, Hashable, Iterable, Sequence
+from contextlib import suppress
 from enum import Enum
 from types import FunctionType, ModuleType
 from typing import Any
 
 from checker.coroutines.heap import Serialiser
+from checker.exercises.unread_attributes import find_unread_attributes
 
 MAX_VIEW = 300
 _RESERVED = ("me", "nodes", "options", "disk")
@@ -33,11 +36,23 @@ class _Keys(Serialiser):
         return super()._refer_to(value, queue)
 
 
+def _carry_over(disk: Any, reload: Callable[[], None]) -> Any:
+    """Run the modules again, and return the disk with instances of the new classes, which equal no old ones."""
+    data = None
+    with suppress(Exception):  # what cannot be pickled stays as it is
+        data = pickle.dumps(disk)
+    reload()
+    return disk if data is None else pickle.loads(data)  # noqa: S301 -- written just now
+
+
 class LabNodeHost:
     """The states of one node. `load` runs the solution's modules afresh, and returns them, the main one first."""
 
     def __init__(
-        self, load: Callable[[], Sequence[ModuleType]], describe: Callable[[BaseException], str]
+        self,
+        sources: Iterable[str],
+        load: Callable[[], Sequence[ModuleType]],
+        describe: Callable[[BaseException], str],
     ) -> None:
         self._load, self._describe = load, describe
         self._constants: dict[int, Any] = {}
@@ -51,6 +66,7 @@ class LabNodeHost:
         self._current: int | None = None
         self._live: int | None = None  # the state that `_node` is in
         self._reload()
+        self._unread = find_unread_attributes(sources) - {*_RESERVED}
 
     def answer(self, request: dict[str, Any]) -> dict[str, Any] | None:
         """Serve one request of the adapter protocol. Raises `MissingRole` or MemoryError."""
@@ -124,7 +140,7 @@ class LabNodeHost:
     def _create(self, attributes: dict[str, Any]) -> None:
         """Begin as a new process would: with a new node, and with the global and class variables as they were."""
         if self._serialise(self._list_globals()) != self._first_globals:
-            self._reload()
+            attributes["disk"] = _carry_over(attributes["disk"], self._reload)
         name = str(attributes["options"].get("role")).capitalize()
         cls = vars(self._modules[0]).get(name)
         if not isinstance(cls, type) or not hasattr(cls, "send"):
@@ -139,29 +155,43 @@ class LabNodeHost:
         for value in [value for scope in self._scopes for value in scope.values()]:
             if isinstance(value, type) and value.__module__ in names and not issubclass(value, Enum):
                 self._scopes.append(vars(value))
+        values = [
+            value for scope in self._scopes for name, value in scope.items() if not name.startswith("__")
+        ]
+        functions = [
+            value for value in values if isinstance(value, FunctionType) and value.__module__ in names
+        ]
+        # A function keeps state in its defaults and its closure.
+        self._cells = [
+            x for f in functions for x in (f.__defaults__, f.__kwdefaults__, *(f.__closure__ or ())) if x
+        ]
+        generator = random.random.__self__  # type: ignore[attr-defined]
         self._uses_random = any(
-            value is random or getattr(value, "__self__", None) is random.random.__self__  # type: ignore[attr-defined]
-            for scope in self._scopes
-            for value in scope.values()
+            value is random or getattr(value, "__self__", None) is generator for value in values
         )
+        self._statics = {id(generator)}
         self._first_globals = self._serialise(self._list_globals())
 
     def _list_globals(self) -> list[Any]:
-        return [
+        return self._cells + [
             value
             for scope in self._scopes
             for name, value in scope.items()
-            if not (callable(value) or hasattr(type(value), "__get__") or type(value) is ModuleType)
+            if not (hasattr(type(value), "__get__") or isinstance(value, type | ModuleType))
             if not name.startswith(("__", "_abc_"))
         ]
 
     def _serialise(self, roots: list[Any]) -> Hashable:
-        keys = _Keys((), {}, self._constants)
+        keys = _Keys(self._statics, {}, self._constants)
         key = keys.serialise(roots)
         return key if keys.opaque is None else object()
 
     def _compute_key(self) -> Hashable:
+        attributes = vars(self._node)
+        unread = {name: attributes[name] for name in self._unread & attributes.keys()}
+        attributes.update(dict.fromkeys(unread))
         key = self._serialise([self._node, *self._list_globals()])
+        attributes.update(unread)
         return (key, hash(random.getstate())) if self._uses_random else key
 
     def _read_view(self) -> Any:

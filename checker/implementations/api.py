@@ -227,7 +227,7 @@ def _replay(runner: Runner, saved: SavedTrace, meter: Meter) -> tuple[Player, Re
     Auditor(system.table).repeat_all()
     if saved.connected and obstacle is None and not player.violations:
         group = frozenset(saved.connected)
-        if any(each <= group for each in runner.progress.list_groups(player.locals)):
+        if runner.progress.must_recover(group, player.locals):
             player = runner.check_progress(player, group) or player
         if not runner.progress.recoveries:
             obstacle = (

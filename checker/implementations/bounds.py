@@ -57,7 +57,7 @@ class Usage:
 class Bounds:
     """Maximum numbers of messages in flight and of events in a trace. The events of `schedule` are extra.
 
-    Changes beyond `changes` count as requests. With `only`, there are no other requests than for that operation.
+    With `only`, every request but a change is for that operation.
     """
 
     in_flight: int
@@ -82,9 +82,9 @@ class Bounds:
             if after := self._spend(usage, offer, "restarts"):
                 yield offer.restart, after
         elif offer.stimulus is Stimulus.CHANGE or self.only in (None, offer.name):
-            is_change = offer.stimulus is Stimulus.CHANGE and usage.changes < self.changes
-            counter = "changes" if is_change or self.only not in (None, offer.name) else "requests"
-            if after := self._spend(usage, offer, counter):
+            if after := self._spend(
+                usage, offer, "changes" if offer.stimulus is Stimulus.CHANGE else "requests"
+            ):
                 issued = (*usage.issued, offer.name)
                 yield build_request(len(issued), offer.name), evolve(after, issued=issued)
             if offer.name in manifest.retries and usage.retries < self.retries:
@@ -99,7 +99,9 @@ class Bounds:
         return evolve(usage, **{counter: used + 1}) if used < getattr(self, counter) else None
 
 
-UNBOUNDED = Bounds(in_flight=999, timeouts=10_000, requests=10_000, retries=10_000, restarts=10_000)
+UNBOUNDED = Bounds(
+    in_flight=999, timeouts=10_000, requests=10_000, retries=10_000, restarts=10_000, changes=10_000
+)
 """Bounds for following a given trace."""
 
 

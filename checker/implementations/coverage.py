@@ -8,6 +8,7 @@ from checker.implementations.disks import MAX_RESTARTS
 from checker.implementations.interface import Network, Receive, Request, Restart, Timeout
 from checker.implementations.labels import name_message, name_type
 from checker.implementations.properties import ANSWERED, LINEARIZABLE, Property
+from checker.implementations.raft_views import WRITES_COMMIT
 from checker.implementations.runner import Runner
 from checker.implementations.system import System
 from checker.lang.errors import counted
@@ -27,14 +28,16 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
         properties.append("progress (the adapter has no `@eventually` goal)")
     operations = {event.operation for event in events if isinstance(event, Request)}
     restarts = any(isinstance(event, Restart) for event in events)
+    has_files = any(state.disk.versions for state in states)
     faults = {
         "restarts": not restarts,
         "retried requests": bool(operations) and not manifest.retries,
         "reordering on a link": manifest.network is not Network.UNORDERED,
         "duplicated messages (see `duplicating`)": not manifest.duplicating,
         "a crash within a step, and loss of unsynced writes (see `write` and `sync`)": not (
-            restarts and any(state.disk.versions for state in states)
+            restarts and has_files
         ),
+        "loss of unsynced writes that have survived an earlier crash": restarts and has_files,
         f"more than {MAX_RESTARTS} combinations of unsynced writes in one crash": any(
             disk.is_too_varied for disk in {state.disk for state in states}
         ),
@@ -90,6 +93,10 @@ def _describe_progress(runner: Runner, checked: Sequence[Property]) -> list[str]
     line += ". One schedule of timers that reaches them is enough, so a livelock that random timeouts end is not found"
     if any(prop.name == ANSWERED for prop in checked) and not manifest.must_answer:
         line += ". A reply from any one node is enough (see `must_answer`)"
+    if progress.unwritable and any(prop.name == WRITES_COMMIT for prop in checked):
+        line += (
+            f". In {progress.unwritable:,} the leader offered no write, so `{WRITES_COMMIT}` was not checked"
+        )
     return [line]
 
 

@@ -73,16 +73,19 @@ def _list_restarts(disk: Disk) -> tuple[Restart, ...]:
     return tuple(restarts)
 
 
-def list_crash_points(disk: Disk, outputs: Sequence[Output]) -> list[tuple[int, Disk]]:
+def list_crash_points(disk: Disk, outputs: Sequence[Output], linked: int = 0) -> list[tuple[int, Disk]]:
     """Return the index of each sync before which a crash must be tried, and the disk at that moment.
 
     Any message may be lost, so a later crash that can leave the same files covers an earlier one. A crash before the
-    step covers one that leaves the same files and has emitted nothing.
+    step covers one that leaves the same files and has emitted nothing. With TCP, `linked` is the number of messages:
+    losing a later one would also lose the earlier ones.
     """
     points, before, covered = [], _list_images(disk), _list_images(disk.record(outputs))
     for index, sync in reversed(list(enumerate(outputs))):
         if isinstance(sync, Sync):
             current = disk.record(outputs[:index])
+            if 0 < sync.sent < linked:
+                covered, linked = set(), sync.sent
             is_silent = not sync.sent and all(isinstance(output, Write | Sync) for output in outputs[:index])
             if _list_images(current) - covered - (before if is_silent else set()):
                 points.append((index, current))

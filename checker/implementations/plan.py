@@ -73,7 +73,11 @@ def build_plan(
 ) -> list[Stage]:
     """Return the stages for a system. Raises CallError unless the user's `bounds` are among `LIMITS`."""
     given = {**validate_bounds(bounds or {}), **({} if restarts else {"restarts": 0})}
-    return fit_stages(system, _list_stages(system, effort), effort, given)
+    stages = (
+        evolve(stage, bounds=evolve(stage.bounds, changes=stage.bounds.changes or stage.bounds.requests))
+        for stage in _list_stages(system, effort)
+    )
+    return fit_stages(system, stages, effort, given)
 
 
 def validate_bounds(bounds: Mapping[str, int]) -> Mapping[str, int]:
@@ -148,6 +152,11 @@ def _list_stages(system: System, effort: float) -> Iterator[Stage]:
     yield Stage("unbounded network", Bounds(1, timeouts=2, requests=2), real_steps=5_000, is_unbounded=True)
     yield Stage("warm start", Bounds(2, requests=2, retries=1, restarts=1), Origin.SETTLED)
     yield Stage("warm start", Bounds(2, timeouts=1, requests=1, retries=1), Origin.WRITTEN)
+    # An ending may add one more change, and elects a leader of an old configuration.
+    schedule = (Stimulus.CHANGE, 0), (Stimulus.CHANGE, 0)
+    yield Stage(
+        "overlapping changes", Bounds(1, requests=1, changes=1, schedule=schedule), Origin.SETTLED, endings=2
+    )
     yield walks
     if _has_elections(system):
         # This stage is small enough to be exhaustive with five nodes.
@@ -193,6 +202,8 @@ def prepare_start(system: System, stage: Stage) -> Player | str:
         obstacle = _warm_up(player, _WARM_UPS[stage.origin])
         if obstacle is not None:
             return player if player.violations else obstacle
+    if Stimulus.CHANGE in dict(stage.bounds.schedule) and not _list_offers(player, Stimulus.CHANGE):
+        return "no node offers a change"
     needs_reads = any(name is Stimulus.READ for name, _ in stage.bounds.schedule)
     if needs_reads and not any(READ in state.transition.operations for state in system.table.states):
         return "no node accepts a read"

@@ -107,7 +107,7 @@ class Player:
         for move in self.taken:
             if isinstance(move, Move) and not isinstance(move.event, Start):
                 if self.system.table.states[move.source].interrupted is not None:
-                    histories[move.node].pop()
+                    del histories[move.node][-1:]  # there is none if it was booting
                 histories[move.node].append(move.event)
         return histories
 
@@ -152,11 +152,11 @@ class Player:
         self.taken.append(Reset(node, peer))
         return True
 
-    def lose_in_flight(self) -> None:
-        """Lose every message that has not arrived."""
-        while self._network is Network.TCP and self.in_flight:
-            self.reset(*self.in_flight[0][:2])
-        self._lose(self.in_flight[:])
+    def lose_in_flight(self, keep: int = 0) -> None:
+        """Lose the messages that have not arrived, except for the oldest few."""
+        while self._network is Network.TCP and len(self.in_flight) > keep:
+            self.reset(*self.in_flight[-1][:2])
+        self._lose(self.in_flight[keep:])
 
     def repeat(self, move: Move | Reset) -> bool:
         """Take a step of another trace, or else a similar one: without an election, messages have lower terms."""

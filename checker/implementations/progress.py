@@ -20,8 +20,8 @@ from checker.implementations.labels import name_message, name_type
 from checker.implementations.player import Move, Player, Stall
 from checker.implementations.properties import ANSWERED, Property, Source, call_method, evaluate
 from checker.implementations.raft_views import WRITES_COMMIT, RaftViews
-from checker.implementations.system import System
-from checker.implementations.table import Start
+from checker.implementations.system import CONVENTIONAL_TIMERS, System
+from checker.implementations.table import MAX_MESSAGES, Start
 from checker.lang.errors import CallError
 
 Group = frozenset[int]
@@ -49,8 +49,11 @@ SCHEDULES = (
 
 READS = (READ, "get")
 
-MAX_DELIVERIES = 200
-"""How many messages arrive between two timers, at most. It keeps a round finite if nodes answer each other forever."""
+MAX_DELIVERIES, CHARGED_DELIVERIES = 200, 20
+"""How many messages arrive between two timers, and how many of them count as a schedule's steps.
+
+If nodes go on answering each other beyond that, only the messages in flight arrive, so that timers get their turn.
+"""
 
 
 class Unmet(NamedTuple):
@@ -74,30 +77,48 @@ class Progress:
     def __init__(self, system: System, poll: Callable[[], None]) -> None:
         self.system, self.poll = system, poll
         self.recoveries = self.partial_recoveries = 0  # all, and those without some nodes
+        self.unwritable = 0  # the endings whose leader offered no write
         self.steps = 0
         self.pursued: set[str] = set()  # the goals that some ending has had reason to check
         self._quorums: dict[frozenset[Group], list[Group]] = {}
 
-    def list_endings(self, player: Player) -> Iterator[tuple[Player, Group]]:
-        """List each group that must make progress after a trace, or after a last change such as a failover."""
+    def list_endings(self, player: Player, *, changes: bool) -> Iterator[tuple[Player, Group]]:
+        """List the groups to try after a trace, or with `changes` also after a last change such as a failover."""
         system, starts = self.system, [player]
-        for node, local in enumerate(player.locals):
+        for node, local in enumerate(player.locals if changes else ()):
             for offer in system.list_offers(local):
                 if offer.stimulus is Stimulus.CHANGE:
                     starts.append(player.fork())
                     starts[-1].give(node, build_request(len(player.issued) + 1, offer.name))
-        return ((start, group) for start in starts for group in self.list_groups(start.locals))
+        for start in starts:
+            # A majority of one configuration alone need not make progress, but it must do no harm.
+            electorates = sorted(self._list_electorates(start.locals), key=sorted)
+            rivals = [
+                x for each in electorates for x in self._list_quorums(frozenset([each])) if electorates[1:]
+            ]
+            yield from (
+                (start, group) for group in dict.fromkeys([*self._list_groups(start.locals), *rivals])
+            )
 
-    def list_groups(self, locals: Sequence[int]) -> list[Group]:
-        """Return the whole cluster, and the smallest groups of nodes that must make progress on their own."""
-        system, everyone = self.system, frozenset(range(self.system.nodes))
-        if system.monitor.progress_groups is not None:
-            return self._call_hook(system.monitor.progress_groups, locals)
-        if system.manifest.progress_with is Quorum.ALL:
-            return [everyone]
+    def must_recover(self, group: Group, locals: Sequence[int]) -> bool:
+        """True if a group of nodes must make progress on its own."""
+        return any(each <= group for each in self._list_groups(locals))
+
+    def _list_groups(self, locals: Sequence[int]) -> list[Group]:
+        hook = self.system.monitor.progress_groups
+        return self._call_hook(hook, locals) if hook else self._list_quorums(self._list_electorates(locals))
+
+    def _list_electorates(self, locals: Sequence[int]) -> frozenset[Group]:
+        system = self.system
+        if system.manifest.progress_with is Quorum.ALL or system.monitor.progress_groups:
+            return frozenset()
         parsed = {node: system.monitor.parse(system.table.view(local)) for node, local in enumerate(locals)}
-        electorates = frozenset(system.monitor.family.list_electorates(parsed))
+        return frozenset(system.monitor.family.list_electorates(parsed))
+
+    def _list_quorums(self, electorates: frozenset[Group]) -> list[Group]:
+        """Return the whole cluster, and the smallest groups that have a majority of each electorate."""
         if electorates not in self._quorums:
+            everyone = frozenset(range(self.system.nodes))
             voters, quorums = frozenset[int]().union(*electorates), list[Group]()
             for size in range(1, len(voters) + 1):
                 for nodes in map(frozenset, combinations(sorted(voters), size)):
@@ -149,7 +170,7 @@ class _Stuck(Exception):
 
 
 class _Cut(Exception):
-    """The ending has violated a safety property, or the group is no longer one that must make progress."""
+    """The ending has violated a safety property, or has failed with a group that need not make progress."""
 
 
 class _Ending:
@@ -166,6 +187,7 @@ class _Ending:
         self._random = random.Random(hash((seed, *start.locals)))
         self._goals = {prop.name: prop for prop in self._monitor.goals}
         self._reached, self._rounds = 0, list[Round]()
+        self._free_steps, self._is_storm, self._is_excused = 0, False, False
         self._answered: set[int] = set()
         self._heard: set[tuple[int, int]] = set()
 
@@ -287,6 +309,8 @@ class _Ending:
         if "write" in map(name_type, self._list_operations(leader)):
             self._progress.pursued.add(WRITES_COMMIT)
             self._pursue(find_unmet, partial(self._submit, list_leader, "write", find_unmet))
+        else:
+            self._progress.unwritable += 1
 
     def _submit(
         self, list_nodes: Callable[[], Sequence[int]], name: str, find_unmet: Callable[[], Unmet | None]
@@ -309,7 +333,10 @@ class _Ending:
         check_first: bool = False,
     ) -> None:
         """Run rounds until nothing is unmet. A client submits its request again after ever longer waits."""
-        end, self._rounds = self.steps + self.schedule.steps * max(1, len(self._nodes) / 3), []
+        end, self._rounds = (
+            self.steps - self._free_steps + self.schedule.steps * max(1, len(self._nodes) / 3),
+            [],
+        )
         for number in count():
             self._progress.poll()
             if submit is not None and number in (0, 2, 6, 14, 62):
@@ -322,14 +349,13 @@ class _Ending:
             unmet = find_unmet()
             if unmet is None:
                 break
-            if not any(group <= self._group for group in self._progress.list_groups(self.player.locals)):
-                raise _Cut
+            self._is_excused |= not self._progress.must_recover(self._group, self.player.locals)
             in_flight = tuple(each[:3] for each in self.player.in_flight)
             state = *self.player.locals, len(self.player.issued), in_flight
             self._rounds.append(Round(len(self.player.taken), state, unmet))
             self.steps += 1
-            if self.steps > end:
-                raise _Stuck
+            if self.steps - self._free_steps > end:
+                raise _Cut if self._is_excused else _Stuck
             if (number + 1) % (self.schedule.patience + 1) == 0 and (
                 others := self._list_timers(routine=False)
             ):
@@ -355,8 +381,8 @@ class _Ending:
         return is_routine and not self._is_election(node, timer)
 
     def _is_election(self, node: int, timer: str) -> bool:
-        if timer in ("election", "heartbeat"):
-            return timer == "election"
+        if timer in CONVENTIONAL_TIMERS:
+            return CONVENTIONAL_TIMERS[timer] is Stimulus.TIMEOUT
         table, local = self._system.table, self.player.locals[node]
         views = table.view(local), table.view(table.step(local, Timeout(timer)).target)
         return self._monitor.family.is_election(*map(self._monitor.parse, views))
@@ -381,9 +407,11 @@ class _Ending:
 
     def _drain(self) -> None:
         player = self.player
-        for _ in range(MAX_DELIVERIES):
+        limit = min(len(player.in_flight), MAX_DELIVERIES) if self._is_storm else MAX_DELIVERIES
+        for count_so_far in range(limit):
             if not player.in_flight:
                 break
+            self._free_steps += count_so_far >= CHARGED_DELIVERIES
             sent = player.in_flight[0]
             if self.schedule not in QUICK:
                 sent = self._random.choice(player.in_flight)
@@ -393,6 +421,8 @@ class _Ending:
                 raise _Cut  # the step raises, and exceptions are not checked
             self._heard.add((sent.sender, sent.to))
             self._observe(sent.to)
+            player.lose_in_flight(keep=MAX_MESSAGES)
+        self._is_storm = bool(player.in_flight)
 
     def _give(self, node: int, event: Any) -> None:
         if self.player.give(node, event):

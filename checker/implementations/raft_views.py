@@ -88,7 +88,10 @@ class RaftViews(Views):
         ids = [id for each in listed if isinstance(each, tuple) for id in each]
         self._has_voters = bool(ids) and all(map(_is_natural, ids))
         self._ignores_voters = not self._has_voters and any(each is not None for each in listed)
-        self._first_id = 0 if 0 in ids else 1
+        learners = (view.get("learners") for view in booted if isinstance(view, Mapping))
+        self._first_id = (
+            0 if 0 in ids or any(isinstance(each, tuple) and 0 in each for each in learners) else 1
+        )
         servers = list(map(self.parse, booted))
         voting = frozenset(node for node, server in enumerate(servers) if server.title not in _NON_VOTERS)
         self._voters = next((server.electorates[0] for server in servers if server.electorates), voting)

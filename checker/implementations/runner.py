@@ -148,7 +148,9 @@ class _Search:
         try:
             endings = [
                 x
-                for x in progress.list_endings(self._tables.follow(trace))
+                for x in progress.list_endings(
+                    self._tables.follow(trace), changes=self._stage.bounds.changes > 0
+                )
                 if (*x[0].locals, x[1]) not in probed
             ]
             for player, group in self._random.sample(endings, min(ENDINGS_PER_SAMPLE, len(endings))):
@@ -288,7 +290,7 @@ class Runner:
 
         def stalls(player: Player) -> bool:
             assert stall is not None
-            is_required = any(group <= stall.connected for group in self.progress.list_groups(player.locals))
+            is_required = self.progress.must_recover(stall.connected, player.locals)
             longer = (
                 is_required and not player.violations and self.progress.check(player, stall.connected, QUICK)
             )

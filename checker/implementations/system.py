@@ -13,6 +13,8 @@ from checker.implementations.table import Row, Start, Table
 from checker.lang.errors import CallError
 from checker.tables.system import Numbering
 
+CONVENTIONAL_TIMERS = {"election": Stimulus.TIMEOUT, "heartbeat": Stimulus.ROUTINE}
+
 REPLAYS_PER_ROW, EVALUATIONS_PER_ROW = 20, 2
 """How many replayed events, and how many results of the monitor, cost about as much as one row of the table."""
 
@@ -99,8 +101,8 @@ class System:
 
     def classify(self, local: int, timer: str) -> Stimulus:
         """Classify a timer by its effect, unless it has a conventional name."""
-        if timer in ("election", "heartbeat"):
-            return Stimulus.TIMEOUT if timer == "election" else Stimulus.ROUTINE
+        if timer in CONVENTIONAL_TIMERS:
+            return CONVENTIONAL_TIMERS[timer]
         row = self.table.step(local, Timeout(timer))
         before, after = (self.monitor.parse(self.table.view(each)) for each in (local, row.target))
         is_new = row.target != local and self.monitor.family.starts_something(

@@ -18,7 +18,16 @@ from attrs import define, evolve, field, frozen
 
 from checker.implementations.disks import Disk, list_crash_points
 from checker.implementations.faults import diagnose_merge
-from checker.implementations.interface import Event, Implementation, Output, Raised, Restart, Sync, Transition
+from checker.implementations.interface import (
+    Event,
+    Implementation,
+    Network,
+    Output,
+    Raised,
+    Restart,
+    Sync,
+    Transition,
+)
 from checker.implementations.labels import format_node
 from checker.lang.errors import CallError
 from checker.tables.system import MAX_SENDS
@@ -119,19 +128,18 @@ class Table:
         if len(row.sends) <= MAX_SENDS:
             return row
         rest = Row(row.target, row.sends[MAX_SENDS:], ())
-        self.states.append(
-            evolve(
-                self.states[row.target], origin=None, started=False, interrupted=None, rows={Start(): rest}
-            )
-        )
+        self.states.append(evolve(self.states[row.target], origin=None, started=False, rows={Start(): rest}))
         return Row(len(self.states) - 1, row.sends[:MAX_SENDS], row.outputs)
 
     def _split_at_syncs(self, local: int, event: Event | Start) -> Row:
         row, state = self.step(local, event), self.states[local]
-        if isinstance(event, Start) or Sync not in map(type, row.outputs):
+        is_boot = isinstance(event, Start) and local == self.initial[state.node]
+        if (isinstance(event, Start) and not is_boot) or Sync not in map(type, row.outputs):
             return row
-        source = local if state.interrupted is None else state.interrupted
-        for index, disk in reversed(list_crash_points(state.disk.receive(event), row.outputs)):
+        source = row.target if is_boot else local if state.interrupted is None else state.interrupted
+        before = state.disk if isinstance(event, Start) else state.disk.receive(event)
+        is_tcp = self.implementation.manifest.network is Network.TCP
+        for index, disk in reversed(list_crash_points(before, row.outputs, len(row.sends) * is_tcp)):
             sync = row.outputs[index]
             assert isinstance(sync, Sync)
             rest = Row(row.target, row.sends[sync.sent :], row.outputs[index:])

@@ -31,7 +31,7 @@ RANGES = {"points": Between(1, 1000), "states": Between(0, 10**6), "steps": Betw
 
 @frozen
 class Scenario:
-    """One check of a lab. `states` is the budget of its exhaustive search, and `steps` that of its walks."""
+    """One check of a lab. `steps` is the budget of its searches, and `states` that of one more exhaustive search."""
 
     lab: Lab
     name: str

@@ -63,7 +63,7 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
         except CallError as error:
             yield _refuse(exercise, scenarios, scenarios[len(checks)], _blame(error)), None
             return
-        success = "No check has found a violation of safety, or a failure to make progress."
+        success = "No check has found a violation of safety, or a failure to make progress. That is a sample, and no proof."
         grade = combine_checks(checks, exercise.points, success)
         if shown is None:
             yield grade, None
@@ -105,6 +105,8 @@ def _run_check(program: Program, scenario: Scenario) -> tuple[Check, Player | No
             raise CallError("exercise/malformed", f"no node takes a step in the check “{scenario.name}”")
         summary = "Safe, and makes progress, in the sampled schedules."
         text = f"Safe in {counted(walks, 'random walk')}, and makes progress in {counted(runner.progress.recoveries, 'fault-free ending')}."
+        if any(result.stage.is_unbounded and not result.is_exhaustive for result in runner.results):
+            text += " An exhaustive search has not finished, because the nodes have too many states."
     else:
         prop = next(prop for prop in system.monitor.properties if prop.name == player.violations[0])
         summary = "No progress" if prop.is_goal else f"Violates {prop.name}"
