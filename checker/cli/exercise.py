@@ -109,7 +109,9 @@ def _grade(exercise: Exercise, answer: str, style: dict[str, Any], *, explore: b
         code, outcome = (0, "right") if grade.right else (1, "not yet right")
         verdict = format_verdict_line(code, f"the answer to {exercise.id} is {outcome}")
         Destination().echo(f"{format_grade(grade, **style)}\n{verdict}\n")
-        if explore or page is not None:
+        if (explore or page is not None) and player is None and not grade.right:
+            click.echo("there is no trace to explore: only a violation in a visible check has one", err=True)
+        elif explore or page is not None:
             from checker.cli.explore import show_real_nodes
 
             show_real_nodes(player, page, is_served=explore)

@@ -77,6 +77,8 @@ def verify_exercise(exercise: Exercise) -> Iterator[Finding]:
                 if fragment in result.feedback
                 else f"expected “{fragment}”: {result.feedback}"
             )
+            if {check.hidden for check in result.checks if not check.passed} == {True}:
+                text = f"only a hidden check fails it, so the handout accepts it: {text}"
             yield Finding(f"wrong {number}", not result.right and fragment in result.feedback, text)
         if exercise.kind == "fix":
             result = grade(exercise.start)

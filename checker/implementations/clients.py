@@ -159,7 +159,9 @@ def describe_calls(calls: Calls) -> list[str]:
         request = call.request
         argument = f" {request.value}" if request.operation == "write" else ""
         earlier = ", ".join(map(str, sorted(call.after)))
-        began = f", sent after the reply to {earlier}," if earlier else ""
+        began = f", sent after the {'replies' if len(call.after) > 1 else 'reply'} to {earlier}," * bool(
+            earlier
+        )
         has_result = request.operation == READ or call.result is not None
         results = ", and then ".join(map(format_data, (call.result, *call.other_results)))
         result = f"returned {results}" if has_result else "succeeded"

@@ -146,7 +146,7 @@ def _explain_stall(player: Player, stall: Stall, prop: Property) -> list[str]:
     names, length = player.system.names, len(player.taken)
     connected = ", ".join(names[node] for node in sorted(stall.connected))
     others = ", ".join(name for node, name in enumerate(names) if node not in stall.connected)
-    start = f"after step {stall.healed} the faults stop" if stall.healed else "there is no fault"
+    start = f"after step {stall.healed} the faults stop; " if stall.healed else "from the start, "
     group = f"{connected} are connected, and {others} cut off" if others else "all nodes are connected"
     reasons = [stall.reason]
     if prop.source is Source.USER:
@@ -163,7 +163,7 @@ def _explain_stall(player: Player, stall: Stall, prop: Property) -> list[str]:
         )
         rest = f"{steps} forever" if stall.is_exact else f"{steps}, perhaps with other numbers"
     return [
-        f"{start}; {group}",
+        start + group,
         *reasons,
         f"{rest}; none of {counted(stall.schedules, 'schedule')} of timers does better",
     ]

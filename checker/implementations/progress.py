@@ -96,15 +96,14 @@ class Progress:
             rivals = [
                 x for each in electorates for x in self._list_quorums(frozenset([each])) if electorates[1:]
             ]
-            yield from (
-                (start, group) for group in dict.fromkeys([*self._list_groups(start.locals), *rivals])
-            )
+            yield from ((start, group) for group in dict.fromkeys([*self.list_groups(start.locals), *rivals]))
 
     def must_recover(self, group: Group, locals: Sequence[int]) -> bool:
         """True if a group of nodes must make progress on its own."""
-        return any(each <= group for each in self._list_groups(locals))
+        return any(each <= group for each in self.list_groups(locals))
 
-    def _list_groups(self, locals: Sequence[int]) -> list[Group]:
+    def list_groups(self, locals: Sequence[int]) -> list[Group]:
+        """Return the groups that must make progress in a state."""
         hook = self.system.monitor.progress_groups
         return self._call_hook(hook, locals) if hook else self._list_quorums(self._list_electorates(locals))
 
@@ -144,13 +143,19 @@ class Progress:
             instead="Return a list of groups, each with the numbers of some nodes, such as [{0, 1}, {0, 2}].",
         )
 
-    def check(self, player: Player, group: Group, schedules: Sequence[Schedule] = SCHEDULES) -> Player | None:
-        """Return a longer trace that violates a goal or any other property; None if the group recovers."""
+    def check(
+        self, player: Player, group: Group, schedules: Sequence[Schedule] = SCHEDULES, *, shifts: int = 0
+    ) -> Player | None:
+        """Return a longer trace that violates a goal or any other property; None if the group recovers.
+
+        The partition then `shifts` up to so many times, so that nodes return with old state, and a new group must recover.
+        """
         failed = []
         for seed, schedule in enumerate(schedules):
             ending = _Ending(self, player, group, schedule, seed)
             try:
                 ending.run()
+                following = ending.shift() if shifts else None
             except _Stuck:
                 failed.append(ending)
                 continue
@@ -160,7 +165,7 @@ class Progress:
                 self.steps += ending.steps
             self.recoveries += 1
             self.partial_recoveries += len(group) < self.system.nodes
-            return None
+            return self.check(ending.player, following, shifts=shifts - 1) if following else None
         # An unlucky schedule may fail earlier than the bug. Among the others, a fair one shows most.
         return max(failed, key=lambda each: (each.rank, each.schedule == FAIR)).show_stall(len(failed))
 
@@ -210,6 +215,17 @@ class _Ending:
         if len(self.player.issued) > issued:
             self._pursue(self._find_unmet)
             self._read_from_minority()
+
+    def shift(self) -> Group | None:
+        """Write to the nodes that are cut off, such as a deposed leader. Return a group that has one of them."""
+        minority = {*range(self._system.nodes)} - self._group
+        self.player.stopped = {*self._group}
+        for node in sorted(minority):
+            if "write" in self._list_operations(node):
+                self._give(node, build_request(len(self.player.issued) + 1, "write"))
+                self._drain()
+        groups = [each for each in self._progress.list_groups(self.player.locals) if each & minority]
+        return self._random.choice(groups) if groups else None
 
     def _read_from_minority(self) -> None:
         """The nodes that were cut off have missed the new writes, and must not answer as if there were none."""

@@ -388,7 +388,9 @@ def _read_method(owner: object, name: str, source: Source) -> Property:
             f"the property `{name}` has {count} parameters after `self`",
             instead="Take `views`, the list of all nodes' views, or `before, after`, one node's views around a step.",
         )
-    doc = " ".join((inspect.getdoc(method) or "").partition("\n\n")[0].split())
+    # A goal without a docstring would inherit that of the formula which its decorator returns.
+    text = method.__doc__ if is_goal else inspect.getdoc(method)
+    doc = " ".join((text or "").partition("\n\n")[0].split())
     return Property(name, doc, source, method, is_step=count == 2, is_goal=is_goal)
 
 

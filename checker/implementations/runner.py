@@ -35,6 +35,9 @@ COST_PER_REAL_STEP = 3
 PLAYED_PER_ROW, SEARCHED_PER_ROW = 20, 500
 """How many known steps of a player, and of the engine, cost about as much as one row."""
 
+SHIFTS = (0, 1, 4)
+"""How often the partition of an ending may shift. Shifts reach deep states, but leave less time for other samples."""
+
 ENDINGS_PER_SAMPLE = 3
 """How many endings are tried from one state."""
 
@@ -155,7 +158,10 @@ class _Search:
             ]
             for player, group in self._random.sample(endings, min(ENDINGS_PER_SAMPLE, len(endings))):
                 probed.add((*player.locals, group))
-                self._violation = player if player.violations else progress.check(player, group)
+                shifts = self._random.choice(SHIFTS)
+                self._violation = (
+                    player if player.violations else progress.check(player, group, shifts=shifts)
+                )
                 if self._violation is not None:
                     raise _Stop
         finally:

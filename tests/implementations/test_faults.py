@@ -271,3 +271,56 @@ def test_a_timing_assumption_rules_out_traces(network):
     result = check_implementation(type("Timed", (TimedLease,), {"network": network}), effort=QUICK)
     assert result
     assert any("may_fire" in note for note in result.notes)
+
+
+class BootsInTwoWrites(toys.Toy):
+    nodes = 1
+
+    def boot(self):
+        self.state = 0
+        for file in ("meta", "log"):
+            self.write(file, 1)
+            self.sync()
+
+    def restart(self, files):
+        self.state = files["log"] if "meta" in files else 0
+
+
+@slow
+def test_a_node_may_crash_during_its_first_boot():
+    (violated,) = check_implementation(BootsInTwoWrites, effort=QUICK).violated
+    assert "KeyError" in "\n".join(violated.why)
+
+
+def test_with_tcp_a_crash_may_come_between_two_messages():
+    outputs = [Sync(None, 1), Write("a", 1)]
+    assert [len(list_crash_points(Disk(), outputs, linked)) for linked in (0, 2)] == [0, 1]
+
+
+class CountsChanges(toys.Toy):
+    nodes, restarts, object = 1, False, "register"
+
+    def boot(self):
+        self.state = 0
+
+    def operations(self):
+        return ["remove 0"]
+
+    def request(self, id, operation, value):
+        self.state += 1
+
+    def view(self):
+        return self.state
+
+    @always
+    def has_one_change(self, views):
+        return views[0] < 2
+
+
+@slow
+@pytest.mark.parametrize("changes", [1, 2])
+def test_no_stage_exceeds_the_bound_on_changes(changes):
+    result = check_implementation(
+        CountsChanges, effort=QUICK, bounds={"changes": changes}, properties=["has_one_change"]
+    )
+    assert len(result.violated) == changes - 1

@@ -99,6 +99,32 @@ class HidesItsCount(Patient):
         return None
 
 
+class PassesToken(Patient):
+    """Its network is never quiet."""
+
+    nodes = 3
+
+    def timeout(self, timer):
+        super().timeout(timer)
+        if (self.me, self.state) == (0, 1):
+            self.send(1, "token")
+
+    def timers(self):
+        return ["heartbeat"] if self.state < 20 else []
+
+    def receive(self, sender, message):
+        self.send((self.me + 1) % 3, message)
+
+
+class Floods(PassesToken):
+    def timeout(self, timer):
+        for peer in self.peers:
+            self.send(peer, "rumour")
+
+    def receive(self, sender, message):
+        self.timeout("heartbeat")
+
+
 @pytest.mark.parametrize(
     ("adapter", "goal", "reason"),
     [
@@ -112,6 +138,7 @@ class HidesItsCount(Patient):
         (NeverAnswersReads, "requests_are_answered", "`read` at any of them gets no reply"),
         (MustForwardReads, "requests_are_answered", "`read` at n2 gets no reply"),
         (NeedsNodeZero, "requests_are_answered", "n1 cut off"),
+        (Floods, "finishes", "stays false"),
     ],
 )
 def test_a_stuck_cluster_violates_a_goal(adapter, goal, reason):
@@ -134,6 +161,11 @@ def test_a_cluster_that_can_recover_passes(adapter):
     assert result
     assert all("progress in" in prop.evidence for prop in result.properties if prop.kind == "temporal")
     assert any(prop.kind == "temporal" for prop in result.properties)
+
+
+def test_a_network_that_is_never_quiet_is_no_stall():
+    goal = check_implementation(PassesToken, effort=QUICK)["finishes"]
+    assert (goal.trace, "progress in" in goal.evidence) == (None, True)
 
 
 def test_a_pass_says_what_it_asked_of_requests_and_groups():

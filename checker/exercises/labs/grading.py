@@ -64,6 +64,8 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
             yield _refuse(exercise, scenarios, scenarios[len(checks)], _blame(error)), None
             return
         success = "No check has found a violation of safety, or a failure to make progress. That is a sample, and no proof."
+        if not any(scenario.hidden for scenario in scenarios):
+            success += " Your lecturer may run more checks."
         grade = combine_checks(checks, exercise.points, success)
         if shown is None:
             yield grade, None
@@ -111,6 +113,8 @@ def _run_check(program: Program, scenario: Scenario) -> tuple[Check, Player | No
         prop = next(prop for prop in system.monitor.properties if prop.name == player.violations[0])
         summary = "No progress" if prop.is_goal else f"Violates {prop.name}"
         lines = explain(player, prop)[: None if prop.is_goal or not player.taken else -1]
+        if prop.is_goal:
+            del lines[2:-1]  # they trace the lab's own code
         reason = "; ".join(line.strip() for line in lines).replace(":; ", ": ")
         text = f"{summary}: {prop.doc + ' But ' if prop.is_goal else ''}{reason}."
         summary += "."

@@ -125,6 +125,33 @@ def test_a_node_may_count_its_messages(tmp_path):
 
 
 @pytest.mark.slow
+def test_a_node_may_use_globals_closures_and_its_own_classes_on_disk(tmp_path):
+    definitions = """
+import dataclasses
+BUSY = False
+@dataclasses.dataclass(frozen=True)
+class Peer:
+    id: int
+def alternate(bit=0):
+    def flip():
+        nonlocal bit
+        bit = 1 - bit
+        return bit
+    return flip
+flip = alternate()
+"""
+    source = definitions + COUNTER.read_text().replace('"value": value}', '"value": value, "bit": flip()}')
+    source = source.replace(
+        "        seq, result = self.last.get(sender,",
+        "        global BUSY\n        BUSY = True\n        seq, result = self.last.get(Peer(sender),",
+    )
+    result = grade(
+        "exactly-once", source.replace("self.last[sender]", "self.last[Peer(sender)]"), tmp_path, 2
+    )
+    assert result.right, result.feedback
+
+
+@pytest.mark.slow
 def test_a_failure_opens_in_the_explorer(tmp_path):
     (tmp_path / "mine.py").write_text(COUNTER.read_text().replace('message["seq"] > seq', "True"))
     run = quorate("exercise", "exactly-once", tmp_path / "mine.py", "--page", tmp_path / "page.html")
