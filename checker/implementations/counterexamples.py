@@ -152,7 +152,7 @@ def _explain_stall(player: Player, stall: Stall, prop: Property) -> list[str]:
     if prop.source is Source.USER:
         reasons += _explain_method(prop, (list_connected_views(player, stall.connected),))
     if stall.loop is None:
-        rest = "the trace ends after the first rounds of timers"
+        rest = "the trace shows only how that begins"
     elif stall.loop == length:
         rest = f"after step {length}, no timer has any effect" if length else "no timer has any effect"
     else:

@@ -193,6 +193,7 @@ class _Ending:
         self._goals = {prop.name: prop for prop in self._monitor.goals}
         self._reached, self._rounds = 0, list[Round]()
         self._free_steps, self._is_storm, self._is_excused = 0, False, False
+        self._storm_shown: int | None = None  # a length of the trace that shows how this goal's storm began
         self._answered: set[int] = set()
         self._heard: set[tuple[int, int]] = set()
 
@@ -217,14 +218,14 @@ class _Ending:
             self._read_from_minority()
 
     def shift(self) -> Group | None:
-        """Write to the nodes that are cut off, such as a deposed leader. Return a group that has one of them."""
+        """Write to the nodes that are cut off but accept it, such as a deposed leader. Return a group with one of them."""
         minority = {*range(self._system.nodes)} - self._group
+        writers = {node for node in minority if "write" in self._list_operations(node)}
         self.player.stopped = {*self._group}
-        for node in sorted(minority):
-            if "write" in self._list_operations(node):
-                self._give(node, build_request(len(self.player.issued) + 1, "write"))
-                self._drain()
-        groups = [each for each in self._progress.list_groups(self.player.locals) if each & minority]
+        for node in sorted(writers):
+            self._give(node, build_request(len(self.player.issued) + 1, "write"))
+        self._drain()
+        groups = [each for each in self._progress.list_groups(self.player.locals) if each & writers]
         return self._random.choice(groups) if groups else None
 
     def _read_from_minority(self) -> None:
@@ -377,7 +378,7 @@ class _Ending:
             ):
                 chosen = [each for each in others if self._random.random() < self.schedule.share]
                 self._fire(chosen or [self._random.choice(others)])
-        self._reached += 1
+        self._reached, self._storm_shown = self._reached + 1, None
 
     def _list_timers(self, *, routine: bool) -> list[tuple[int, str]]:
         served = () if routine else self._monitor.family.list_served(self._parse_views(), self._heard)
@@ -422,7 +423,7 @@ class _Ending:
         self._drain()
 
     def _drain(self) -> None:
-        player = self.player
+        player, length = self.player, len(self.player.taken)
         limit = min(len(player.in_flight), MAX_DELIVERIES) if self._is_storm else MAX_DELIVERIES
         for count_so_far in range(limit):
             if not player.in_flight:
@@ -438,6 +439,8 @@ class _Ending:
             self._heard.add((sent.sender, sent.to))
             self._observe(sent.to)
             player.lose_in_flight(keep=MAX_MESSAGES)
+        if not (self._is_storm and player.in_flight):
+            self._storm_shown = length + CHARGED_DELIVERIES if player.in_flight else None
         self._is_storm = bool(player.in_flight)
 
     def _give(self, node: int, event: Any) -> None:
@@ -466,6 +469,10 @@ class _Ending:
         goal = list(self._goals)[self.rank[1]]
         rounds = [each for each in self._rounds if each.unmet.goal == goal]
         loop, last, is_exact = next(self._list_loops(rounds), (None, rounds[:3][-1], False))
+        earlier = [each.length for each in self._rounds if each.length < rounds[0].length]
+        if self._storm_shown is not None and max(earlier, default=0) < self._storm_shown < last.length:
+            reason = f"{last.unmet.reason}, while the nodes never stop answering each other"
+            loop, last, is_exact = None, Round(self._storm_shown, None, Unmet(goal, reason)), False
         player = Player(self._system).play(self.player.taken[: last.length])
         player.stall = Stall(*last.unmet, self._group, self._healed, loop, is_exact, schedules)
         return player

@@ -190,7 +190,7 @@ MISTAKES = [
          '        if message["view"] != self.number:\n            return\n',
          '        if self.role is not Role.PRIMARY:\n            return\n',
         ),
-        ("backup keeps old log", 1, FAILS,
+        ("backup keeps old log", 2, FAILS,
          'else Role.IDLE\n                self.ops = []\n',
          'else Role.IDLE\n',
         ),
