@@ -1,6 +1,6 @@
 """The example adapters on published releases: the table in docs/test-your-implementation.md.
 
-These tests install the releases with pip and Go, so they need access to both registries.
+These tests install the releases with pip, Go and cargo, so they need access to their registries.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ PASS, FAIL, INCONCLUSIVE = 0, 1, 3
 
 # Nothing is resolved at install time: some of these releases require versions that no longer build.
 DEPENDENCIES = {
+    "pycrdt": ["anyio==4.16.0", "idna==3.22", "typing_extensions==4.16.0"],
     "vsr-trio": [
         "idna==3.22",
         "lmdb==3.0.0",
@@ -32,9 +33,39 @@ DEPENDENCIES = {
         "sortedcontainers==2.4.0",
         "tnetstring3==0.4.0",
         "trio==0.35.0",
-    ]
+    ],
 }
 needs_go = pytest.mark.skipif(shutil.which("go") is None, reason="needs Go 1.26 or later")
+needs_cargo = pytest.mark.skipif(shutil.which("cargo") is None, reason="needs cargo")
+
+# These leave out the goals that the same releases also violate, which would be found first.
+LOST_ENTRIES = ["--property", "committed_entries_are_safe"]
+TWO_LEADERS = ["--property", "election_safety", "--skip-property", "no_exception"]
+
+PRE_VOTE = ["-o", "pre_vote=true", "--no-restarts"]
+RECONFIGURED = ["-o", "membership=true", "-o", "compaction=true", "--effort", "0.1"]
+# What the default plan finds in raft-rs 0.3.0. A low effort samples too few endings to find it.
+STALE_VOTES = {
+    "schema": "quorate.implementation-trace/2",
+    "implementation": "raft-rs 0.3",
+    "property": "leader_is_elected",
+    "nodes": 3,
+    "network": "fifo",
+    "options": {"pre_vote": True},
+    "connected": [0, 2],
+    "steps": [
+        {"action": "timeout", "node": 0, "name": "election", "lost": [[1, 0]]},
+        {"action": "timeout", "node": 1, "name": "election", "lost": [[0, 0]]},
+        {"action": "deliver", "node": 2, "peer": 1},
+        {"action": "deliver", "node": 1, "peer": 2, "lost": [[0, 0]]},
+        {"action": "deliver", "node": 2, "peer": 1},
+        {"action": "deliver", "node": 2, "peer": 0},
+        {"action": "deliver", "node": 1, "peer": 2, "lost": [[2, 0]]},
+        {"action": "deliver", "node": 0, "peer": 1, "lost": [[1, 0]]},
+        {"action": "timeout", "node": 0, "name": "election", "lost": [[1, 0], [2, 0]]},
+        {"action": "deliver", "node": 0, "peer": 2},
+    ],
+}
 
 
 @frozen
@@ -58,6 +89,14 @@ def install(parent: Path, name: str, version: str) -> Release:
         for command in ("mod init adapter", f"get go.etcd.io/raft/v3@v{version}", "build"):
             subprocess.run(["go", *command.split()], cwd=folder, check=True)
         return Release(folder, ("--command", shlex.quote(str(folder / "adapter"))))
+    if name == "raft-rs":
+        shutil.copytree(EXAMPLES / "raft_rs", folder)
+        target = parent / "target"  # two releases share the compiled dependencies
+        for arguments in (["add", f"raft@={version}"], ["build", "--release", "--target-dir", str(target)]):
+            subprocess.run(["cargo", *arguments], cwd=folder, check=True)
+        return Release(
+            folder, ("--command", shlex.quote(str(shutil.copy(target / "release/adapter", folder))))
+        )
     pip = [sys.executable, "-m", "pip", "install"]
     if find_spec("pip") is None:  # uv creates environments without it
         pip = ["uv", "pip", "install", "--python", sys.executable]
@@ -80,9 +119,21 @@ def find_violation(release: Release, trace: Path, *options: str) -> str:
     [
         # Both of these releases also forget their votes, which would be found first.
         pytest.param(
-            "pysyncobj", "0.3.11", "0.3.12", ["--no-restarts"], "committed_entries_are_safe", id="figure-8"
+            "pysyncobj",
+            "0.3.11",
+            "0.3.12",
+            ["--no-restarts", *LOST_ENTRIES],
+            "committed_entries_are_safe",
+            id="figure-8",
         ),
-        pytest.param("pysyncobj", "0.3.15", "0.3.17", [], "election_safety", id="forgotten-vote"),
+        pytest.param(
+            "pysyncobj",
+            "0.3.15",
+            "0.3.17",
+            ["--property", "election_safety"],
+            "election_safety",
+            id="forgotten-vote",
+        ),
         pytest.param(
             "etcd-raft",
             "3.6.0",
@@ -106,14 +157,44 @@ def test_a_faulty_release_fails_and_its_fix_passes(
     release.run(*options, "--effort", "0.02", expected=(PASS,))
 
 
+@pytest.mark.slow
+@needs_cargo
+def test_a_stall_of_pre_vote_ends_with_its_fix(tmp_path: Path) -> None:
+    trace = tmp_path / "trace.json"
+    trace.write_text(json.dumps(STALE_VOTES))
+    install(tmp_path, "raft-rs", "0.3.0").run("--replay", trace, expected=(FAIL,))
+
+    release = install(tmp_path, "raft-rs", "0.3.1")
+    release.run("--replay", trace, expected=(PASS,))
+    release.run(*PRE_VOTE, "--effort", "0.05", expected=(PASS,))
+
+
+@pytest.mark.slow
+def test_replicas_of_a_text_diverge(tmp_path: Path) -> None:
+    release = install(tmp_path, "pycrdt", "0.14.13")
+    assert find_violation(release, tmp_path / "trace.json", "--effort", "0.1") == "strong_convergence"
+
+
 @pytest.mark.full
 @pytest.mark.parametrize(
     ("name", "version", "options", "violated"),
     [
-        ("pysyncobj", "0.3.17", [], "committed_entries_are_safe"),
+        ("pysyncobj", "0.3.17", [], "followers_catch_up"),
+        ("pysyncobj", "0.3.17", LOST_ENTRIES, "committed_entries_are_safe"),
         pytest.param("etcd-raft", "3.6.0", [], "linearizable", marks=needs_go),
-        ("raftos", "0.2.6", [], "no_exception"),
-        ("raftos", "0.2.6", ["--skip-property", "no_exception"], "election_safety"),
+        pytest.param("raft-rs", "0.3.0", PRE_VOTE, "leader_is_elected", marks=needs_cargo),
+        pytest.param("raft-rs", "0.3.1", [], "election_safety", marks=needs_cargo),
+        pytest.param(
+            "raft-rs",
+            "0.3.1",
+            ["-o", "first_snapshot=true", "-o", "must_sync=true"],
+            "committed_entries_are_safe",
+            marks=needs_cargo,
+        ),
+        ("raftos", "0.2.6", [], "writes_commit"),
+        ("raftos", "0.2.6", ["--skip-property", "writes_commit"], "no_exception"),
+        ("raftos", "0.2.6", TWO_LEADERS, "election_safety"),
+        ("pycrdt", "0.14.13", [], "strong_convergence"),
     ],
 )
 def test_the_default_plan_finds_a_bug(
@@ -123,7 +204,7 @@ def test_the_default_plan_finds_a_bug(
 
 
 @pytest.mark.full
-def test_walks_find_a_deep_bug_before_the_large_searches(tmp_path: Path) -> None:
+def test_a_deep_bug_is_found_before_the_large_searches(tmp_path: Path) -> None:
     release, trace, report = (
         install(tmp_path, "vsr-trio", "0.3.2"),
         tmp_path / "trace.json",
@@ -142,6 +223,9 @@ def test_walks_find_a_deep_bug_before_the_large_searches(tmp_path: Path) -> None
         ("pysyncobj", "0.3.17", ["-o", "batch_bytes=65536"]),
         ("composable-paxos", "1.0.0", []),
         pytest.param("etcd-raft", "3.7.0", [], marks=needs_go),
+        pytest.param("raft-rs", "0.3.1", PRE_VOTE, marks=needs_cargo),
+        pytest.param("raft-rs", "0.3.1", [*RECONFIGURED, "--no-restarts"], marks=needs_cargo),
+        pytest.param("raft-rs", "0.3.1", [*RECONFIGURED, "-o", "first_snapshot=true"], marks=needs_cargo),
     ],
 )
 def test_the_default_plan_finds_nothing(name: str, version: str, options: list[str], tmp_path: Path) -> None:
