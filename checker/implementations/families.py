@@ -93,6 +93,10 @@ class Views:
         """Return the sets of nodes of which a quorum needs a majority each."""
         return {frozenset(parsed)}
 
+    def list_removed(self, parsed: Mapping[int, Any]) -> frozenset[int]:
+        """Return the nodes that believe that they do not belong to the cluster."""
+        return frozenset()
+
     def list_members(self, parsed: Mapping[int, Any]) -> Collection[int]:
         """Return the nodes that still belong to the cluster."""
         return parsed.keys()

@@ -80,7 +80,7 @@ class Progress:
         self.unwritable = 0  # the endings whose leader offered no write
         self.steps = 0
         self.pursued: set[str] = set()  # the goals that some ending has had reason to check
-        self._quorums: dict[frozenset[Group], list[Group]] = {}
+        self._quorums: dict[tuple[frozenset[Group], Group], list[Group]] = {}
 
     def list_endings(self, player: Player, *, changes: bool) -> Iterator[tuple[Player, Group]]:
         """List the groups to try after a trace, or with `changes` also after a last change such as a failover."""
@@ -105,29 +105,37 @@ class Progress:
     def list_groups(self, locals: Sequence[int]) -> list[Group]:
         """Return the groups that must make progress in a state."""
         hook = self.system.monitor.progress_groups
-        return self._call_hook(hook, locals) if hook else self._list_quorums(self._list_electorates(locals))
+        if hook:
+            return self._call_hook(hook, locals)
+        removed = self.system.monitor.family.list_removed(self._parse(locals))
+        return self._list_quorums(self._list_electorates(locals), removed)
+
+    def _parse(self, locals: Sequence[int]) -> dict[int, Any]:
+        system = self.system
+        return {node: system.monitor.parse(system.table.view(local)) for node, local in enumerate(locals)}
 
     def _list_electorates(self, locals: Sequence[int]) -> frozenset[Group]:
         system = self.system
         if system.manifest.progress_with is Quorum.ALL or system.monitor.progress_groups:
             return frozenset()
-        parsed = {node: system.monitor.parse(system.table.view(local)) for node, local in enumerate(locals)}
-        return frozenset(system.monitor.family.list_electorates(parsed))
+        return frozenset(system.monitor.family.list_electorates(self._parse(locals)))
 
-    def _list_quorums(self, electorates: frozenset[Group]) -> list[Group]:
-        """Return the whole cluster, and the smallest groups that have a majority of each electorate."""
-        if electorates not in self._quorums:
+    def _list_quorums(self, electorates: frozenset[Group], removed: Group = frozenset()) -> list[Group]:
+        """Return the whole cluster, and the smallest groups that have a majority of each electorate.
+
+        A node that has been `removed` may have shut down, so it does not count.
+        """
+        key = electorates, removed
+        if key not in self._quorums:
             everyone = frozenset(range(self.system.nodes))
-            voters, quorums = frozenset[int]().union(*electorates), list[Group]()
+            voters, quorums = frozenset[int]().union(*electorates) - removed, list[Group]()
             for size in range(1, len(voters) + 1):
                 for nodes in map(frozenset, combinations(sorted(voters), size)):
                     if all(2 * len(nodes & each) > len(each) for each in electorates):
                         quorums += [nodes] * (not any(other <= nodes for other in quorums))
             # The other nodes stay: one of them may be about to become a voter.
-            self._quorums[electorates] = [
-                *dict.fromkeys([everyone, *(x | everyone - voters for x in quorums)])
-            ]
-        return self._quorums[electorates]
+            self._quorums[key] = [*dict.fromkeys([everyone, *(x | everyone - voters for x in quorums)])]
+        return self._quorums[key]
 
     def _call_hook(self, hook: Property, locals: Sequence[int]) -> list[Group]:
         groups = call_method(hook, ([thaw(self.system.table.view(local)) for local in locals],))

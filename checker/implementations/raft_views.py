@@ -281,6 +281,14 @@ class RaftViews(Views):
         """Return the voters of every configuration that a server has."""
         return {each for server in parsed.values() for each in server.electorates} or {self._voters}
 
+    def list_removed(self, parsed: Mapping[int, Server]) -> frozenset[int]:
+        """Return the servers that their own configuration leaves out."""
+        return frozenset(
+            node
+            for node, server in parsed.items()
+            if server.electorates and node not in server.learners.union(*server.electorates)
+        )
+
     def list_members(self, parsed: Mapping[int, Server]) -> Collection[int]:
         """Return the leader's voters and learners."""
         leader = self.find_leader(parsed)

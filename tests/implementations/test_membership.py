@@ -6,6 +6,8 @@ import pytest
 from quorate import Adapter
 
 from checker.implementations.api import check_implementation
+from checker.implementations.progress import Progress
+from tests.implementations.toys import build_system
 
 pytestmark = pytest.mark.slow
 
@@ -130,3 +132,12 @@ def test_removing_nodes_one_at_a_time_is_no_violation():
 def test_two_overlapping_changes_are_found():
     (violated,) = check_implementation(OverlapsChanges, effort=0.2).violated[:1]
     assert sum("remove" in step.event.label for step in violated.trace.steps[1:]) >= 2
+
+
+def test_a_server_that_knows_of_its_removal_is_in_no_majority():
+    class HasLeft(Reconfigures):
+        def view(self):
+            return super().view() | {"voters": [0, 1, 3] if self.me == 2 else [0, 1, 2, 3]}
+
+    system = build_system(HasLeft, 4)
+    assert Progress(system, int).list_groups(system.table.booted) == [{0, 1, 2, 3}]

@@ -133,6 +133,7 @@ def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[
     only = next((offer.name for offer in offers if offer.stimulus is Stimulus.WRITE), None)
     if students <= 3:
         small = Bounds(1, timeouts=2, requests=3, restarts=1, changes=2, only=only)
+        yield Stage("unbounded network", evolve(small, requests=0), real_steps=rows // 8, is_unbounded=True)
         yield Stage(
             "unbounded network", small, real_steps=max(rows * 3 // 4, scenario.states), is_unbounded=True
         )
