@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Annotated, Any, ClassVar, get_args, get_origin, get_type_hints
+from typing import Annotated, Any, get_args, get_origin
 
 from attrs import frozen
 
@@ -16,6 +16,7 @@ from checker.exercises.labs.raft_election import RaftElection
 from checker.implementations.plan import validate_bounds
 from checker.lang import Between
 from checker.lang.errors import CallError, QuorateError, suggestion
+from checker.lang.hints import field_hints
 from checker.library.discovery import file_and_name, load_file
 from checker.tables.system import MAX_BOUNDED_NODES
 
@@ -89,11 +90,7 @@ def _find_class(exercise: Exercise) -> type[Lab]:
 
 
 def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bool) -> Scenario:
-    hints = {
-        key: hint
-        for key, hint in get_type_hints(cls, include_extras=True).items()
-        if get_origin(hint) is not ClassVar
-    }
+    hints = field_hints(cls)
     _require_keys(exercise, "a check", check, ("name", *RANGES, *hints))
     name = check.get("name")
     if not isinstance(name, str):
