@@ -112,6 +112,14 @@ class Lease:
         if not run_blocking(self._lock.write(key, value)):
             raise self._lost_error()
 
+    def fence(self, client: StoreClient) -> Fence:
+        """Return the condition that this lease holds. Another cluster may have given the same token to anyone."""
+        if not client.has_same_cluster(self._client):
+            raise ValueError(
+                f"the lease of {self.name!r} belongs to another cluster: acquire the lock in this one"
+            )
+        return Fence(self.name, self.token)
+
     def mark_lost(self) -> None:
         """Record that the store has rejected the token."""
         self._lock.ended = True

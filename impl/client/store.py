@@ -219,11 +219,12 @@ class Store:
         Raises:
             LeaseLost: if a lease does not. Nothing was written.
             ConditionFailed: if another condition does not hold.
+            ValueError: if a lease belongs to another cluster.
         """
         if isinstance(delete, str) or isinstance(get, str):
             raise TypeError("`delete` and `get` take several keys: write [key] for a single one")
         conditions = [*conditions]
-        required = [_to_condition(each) for each in conditions]
+        required = [_to_condition(each, self._client) for each in conditions]
         values = {key: _to_bytes(value) for key, value in (put or {}).items()}
         response = self._client.transact(required, values, delete, get, _to_milliseconds(ttl))
         if response.status_code != 412:
@@ -400,9 +401,9 @@ def _read_batches(watching: Watching) -> Iterator[list[Change]]:
             ]
 
 
-def _to_condition(condition: Condition | Lease) -> Condition | Fence:
+def _to_condition(condition: Condition | Lease, client: StoreClient) -> Condition | Fence:
     if isinstance(condition, Lease):
-        return Fence(condition.name, condition.token)
+        return condition.fence(client)
     return condition if condition.value is None else evolve(condition, value=_to_bytes(condition.value))
 
 

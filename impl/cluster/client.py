@@ -20,6 +20,7 @@ from checker.lang.errors import CallError
 from impl.cluster import files, local, settings
 from impl.cluster.node_config import build_node_config
 from impl.cluster.per_process import PerProcess
+from impl.cluster.transport import ProxyFailure, Transport
 from impl.http.error_codes import HEADER, ErrorCode
 from impl.http.names import STAY_HEADER
 from impl.services.registry import NODE_BOUND, ON_ZAB
@@ -55,7 +56,8 @@ class Unanswered(Exception):
         all_run: bool = False,
         has_majority: bool = False,
     ) -> None:
-        super().__init__(f"{runs}; {why}" if runs else why)
+        is_repeated = why.removeprefix("last error: ") in runs
+        super().__init__(runs if is_repeated else f"{runs}; {why}" if runs else why)
         self.done = done
         self.runs = runs
         self.all_run = all_run
@@ -147,13 +149,18 @@ class Client:
 
     def _configure(self, endpoints: Endpoints) -> None:
         """Switch to these endpoints. Existing connections stay open, since a response may still be streaming."""
-        self._new_pool = new_pool = partial(
-            httpx.Client,
-            verify=endpoints.tls or False,
-            headers={"Authorization": f"Bearer {endpoints.token}"},
-            timeout=6,
-            event_hooks={"response": [partial(_check_authorised, self._describe_file(files.TOKEN, "token"))]},
-        )
+        check_token = partial(_check_authorised, self._describe_file(files.TOKEN, "token"))
+
+        def new_pool() -> httpx.Client:
+            return httpx.Client(
+                transport=Transport(endpoints.tls or False),
+                trust_env=False,
+                headers={"Authorization": f"Bearer {endpoints.token}"},
+                timeout=6,
+                event_hooks={"response": [check_token]},
+            )
+
+        self._new_pool, self._token = new_pool, endpoints.token
         cleanup = self._cleanup
         self._pool = PerProcess(lambda: cleanup.get().enter_context(new_pool()))
         with self._lock.get():
@@ -161,8 +168,14 @@ class Client:
             # Threads read this list without the lock, so it is replaced and never changed in place.
             self._order = [*self.urls.values()] if self.node is None else [self.urls[self.node]]
 
+    def has_same_cluster(self, other: Client) -> bool:
+        """True if two clients belong to one cluster. A client at fixed endpoints knows only its token."""
+        if self._cluster and other._cluster:
+            return self._cluster == other._cluster
+        return self._token == other._token
+
     def status(self, name: str) -> dict[str, Any]:
-        """Return a node's status. It includes `why` if the node's certificate is rejected."""
+        """Return a node's status. It includes `why` if its certificate is rejected, or `proxy` if a proxy fails."""
         return self._fetch_status(self.urls[name])
 
     def _fetch_status(self, url: str) -> dict[str, Any]:
@@ -170,7 +183,11 @@ class Client:
             response = self._http.get(f"{url}/v1/status", timeout=2)
         except httpx.TransportError as error:
             tls_error = certificate_error(error)
-            return {"role": SILENT} if tls_error is None else {"role": SILENT, "why": tls_error}
+            if tls_error is not None:
+                return {"role": SILENT, "why": tls_error}
+            return (
+                {"role": SILENT, "proxy": str(error)} if isinstance(error, ProxyFailure) else {"role": SILENT}
+            )
         body: dict[str, Any] = (
             response.json() if response.is_success else {"role": SILENT}
         )  # the node is about to stop
@@ -181,7 +198,7 @@ class Client:
         try:
             return self._http.get(f"{self.urls[name]}{path}", timeout=2).text.strip()
         except httpx.TransportError as error:
-            return certificate_error(error) or SILENT
+            return certificate_error(error) or (str(error) if isinstance(error, ProxyFailure) else SILENT)
 
     def persist(
         self,
@@ -350,6 +367,9 @@ class Client:
     def _describe(self, statuses: dict[str, dict[str, Any]]) -> str:
         reachable = sum(row["role"] != SILENT for row in statuses.values())
         tls_errors = {name: row["why"] for name, row in statuses.items() if "why" in row}
+        proxy_error = next((row["proxy"] for row in statuses.values() if "proxy" in row), None)
+        if proxy_error and not reachable:  # otherwise the proxy works, and a node behind it does not
+            return f"no node answers: {proxy_error}"
         if not tls_errors and self.node:
             return f"{self.node} {'runs' if reachable else SILENT}"
         if not tls_errors:
@@ -393,7 +413,7 @@ def _has_majority(statuses: Mapping[str, Mapping[str, Any]]) -> bool:
 
 def note_refusal(refused: dict[str, float], url: str, error: httpx.TransportError) -> bool:
     """Record when a node started refusing connections. Returns True if `error` is a refused connection."""
-    refuses = os.strerror(ECONNREFUSED) in str(error)
+    refuses = os.strerror(ECONNREFUSED) in str(error) and not isinstance(error, ProxyFailure)
     if refuses:
         refused.setdefault(url, time.monotonic())
     else:

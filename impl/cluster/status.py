@@ -23,14 +23,16 @@ def collect_status(folder: Path) -> list[dict[str, Any]]:
 
 
 def split_problems(rows: list[dict[str, Any]]) -> tuple[list[dict[str, Any]], list[str]]:
-    """Split the data loss reports out of the status rows. Returns the remaining rows and the distinct messages."""
+    """Split the reports of data loss and of a failing proxy out of the status rows. Returns the remaining rows and the distinct messages."""
     messages = [
         f"{prefix}{name} {why}"
         for kind, prefix in PROBLEM_PREFIXES.items()
         for row in rows
         for name, why in row.get(kind, {}).items()
     ]
-    return [{name: row[name] for name in row if name not in PROBLEM_PREFIXES} for row in rows], [
+    messages += [row["proxy"] for row in rows if "proxy" in row]
+    hidden = {*PROBLEM_PREFIXES, "proxy"}
+    return [{name: row[name] for name in row if name not in hidden} for row in rows], [
         *dict.fromkeys(messages)
     ]
 

@@ -33,7 +33,7 @@ from quorate import (
 )
 
 from impl.cluster import local, settings
-from impl.cluster.client import Unanswered
+from impl.cluster.client import Unanswered, read_endpoints
 from impl.cluster.creation import make
 from impl.services.store.client import StoreClient
 
@@ -257,6 +257,18 @@ def test_waiting_tasks_do_not_use_up_the_executor(cluster: Path) -> None:
             assert [first.value, (await anext(changes)).value, await store.get("async")] == [b"1", b"2", b"3"]
 
     asyncio.run(main())
+
+
+@pytest.mark.slow
+def test_a_transaction_refuses_a_lease_of_another_cluster(store, cluster):
+    (url, *_), token = read_endpoints(cluster).urls.values(), read_endpoints(cluster).token
+    with store.lock("foreign") as lease, quorate.connect(cluster) as same:
+        same.transact([lease], put={"foreign": "1"})
+        with quorate.connect(url, token=token) as by_url:
+            assert lease.fence(by_url._client).token == lease.token
+        with quorate.connect(url, token="other") as other, pytest.raises(ValueError, match="another cluster"):
+            other.transact([lease], put={"foreign": "2"})
+    assert store.get("foreign") == b"1"
 
 
 @pytest.mark.slow
