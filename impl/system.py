@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ctypes
+import errno
 import fcntl
 import os
 import resource
@@ -18,6 +19,8 @@ POLL_S = 0.1
 """Seconds between polls for the parent process, on systems without a parent-death signal."""
 DROP_TIME = 0x80
 """The macOS socket option TCP_RXT_CONNDROPTIME (in seconds), for which Python has no constant."""
+UNSUPPORTED = (errno.ENOTSUP, errno.EOPNOTSUPP, errno.EINVAL, errno.ENOTTY)
+"""The errors of a file system that lacks F_FULLFSYNC, such as a network mount."""
 FILE_LIMITS = (1 << 20, 1 << 16, 10_240)
 """Open-file limits to try when the hard limit is `unlimited` but the system rejects that value. macOS accepts
 the last.
@@ -70,7 +73,10 @@ def full_fsync(descriptor: int) -> None:
     """Flush a file to stable storage. On macOS, plain `fsync` does not flush the drive's cache."""
     full = getattr(fcntl, "F_FULLFSYNC", None)
     if full is not None:
-        with suppress(OSError):  # unsupported on some file systems, such as network mounts
+        try:
             fcntl.fcntl(descriptor, full)
             return
+        except OSError as error:
+            if error.errno not in UNSUPPORTED:  # a second attempt can succeed although the data is lost
+                raise
     os.fsync(descriptor)

@@ -13,6 +13,7 @@ from __future__ import annotations
 import fcntl
 import os
 import re
+import shutil
 import threading
 import zlib
 from base64 import b64decode, b64encode
@@ -105,6 +106,7 @@ class _Files:
         folder.mkdir(exist_ok=True)
         self._folder = folder.resolve()
         self._checkpoint, self._draft = self._folder / "checkpoint", self._folder / "draft"
+        self._contents = b""  # as read; a page whose sync has failed may be evicted before a second read
         self._ends = [0]  # the size of the file with each number of the records that were read
         self._lock = (folder / "lock").open("ab")
         try:
@@ -142,7 +144,8 @@ class _Files:
 
     async def read_log(self) -> list[Record | None]:
         self.log.seek(0)
-        matches = [*RECORD.finditer(self.log.read())]
+        self._contents = self.log.read()
+        matches = [*RECORD.finditer(self._contents)]
         self._ends = [0, *(match.end() for match in matches)]
         return [_decode(match) for match in matches]
 
@@ -152,7 +155,19 @@ class _Files:
             data = data[self.log.write(data) :]
 
     async def truncate_log(self, length: int) -> None:
-        self.log.truncate(self._ends[length])
+        file, copy = self._folder / "log", self._folder / "log.new"
+        kept, self._contents = self._contents[: self._ends[length]], b""
+        try:
+            copy.touch(mode=0o600)
+            copy.write_bytes(kept)
+            shutil.copymode(file, copy)
+            sync_path(copy)
+            copy.replace(file)
+        finally:
+            copy.unlink(missing_ok=True)
+        sync_path(self._folder)
+        with self.log:
+            self.log = file.open("a+b", buffering=0)
 
     async def sync_log(self) -> None:
         system.full_fsync(self.log.fileno())

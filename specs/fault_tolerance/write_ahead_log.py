@@ -29,7 +29,9 @@ class CorruptLog(Exception):
 class Disk(Protocol):
     """A log file, a checkpoint file and its draft. A change is durable only after the matching sync.
 
-    A read returns None in place of data whose checksum is wrong.
+    A read returns None in place of data whose checksum is wrong. `truncate_log` must write the records that it keeps
+    anew, without risk to their old copy. After a failed sync they can still be read from the page cache, but no later
+    sync writes them (Rebello and others, "Can Applications Recover from fsync Failures?", USENIX ATC 2020).
     """
 
     async def read_log(self) -> list[Record | None]: ...
@@ -70,7 +72,8 @@ class Log:
                 raise CorruptLog(f"record {last + 1} is damaged or missing, although it had been synced")
         # If only the process was killed, the checkpoint and the records just read may not be durable yet.
         await self.disk.sync_directory()
-        # A record behind a gap must go, or it would be replayed once new records have filled the gap.
+        # A record behind a gap must go, or it would be replayed once new records have filled the gap. The others
+        # are written again, in case their sync has failed.
         await self.disk.truncate_log(length)
         self.written = last
         await self.sync()

@@ -5,6 +5,8 @@ Modelling decisions.
 - A crash either kills the process and leaves the page cache intact, or is a power failure. Then each unsynced
   position of the log independently keeps its old contents, gets the new ones, or is torn. An unsynced rename may be
   undone, and an unsynced draft is torn. Writing a record does not damage its synced neighbours.
+- A sync of the log may fail, which ends the writer. The unsynced records stay in the page cache, but count as clean:
+  later syncs skip them until they are written again. A draft is always written anew before it is synced.
 - Bit rot damages one record that a later record proves to have been synced. Elsewhere it looks like a torn write.
 - The application's state is the sequence of its commands. A command is the number of the boot that issued it, so a
   record that survives from an earlier boot differs from the one that replaces it.
@@ -25,6 +27,8 @@ class Disk(Service):
     draft: Checkpoint | None = None
     draft_is_synced: bool = True
     has_rotted: bool = False
+    skipped: frozenset[int] = frozenset()  # the positions that a failed sync has marked as clean
+    truncates_in_place: bool = False
 
     async def read_log(self) -> list[Record | None]:
         return self.log
@@ -34,9 +38,10 @@ class Disk(Service):
 
     async def truncate_log(self, length: int) -> None:
         self.log = self.log[:length]
+        self.skipped = frozenset(each for each in self.skipped if each < length and self.truncates_in_place)
 
     async def sync_log(self) -> None:
-        self.durable_log = list(self.log)
+        self.durable_log = [None if each in self.skipped else self.log[each] for each in range(len(self.log))]
 
     async def read_checkpoint(self) -> Checkpoint | None:
         return self.checkpoint
@@ -55,6 +60,14 @@ class Disk(Service):
     async def sync_directory(self) -> None:
         self.durable_checkpoint = self.checkpoint
 
+    def fail_sync(self) -> None:
+        """Mark the unsynced records as clean."""
+        self.skipped = frozenset(
+            each
+            for each in range(len(self.log))
+            if each >= len(self.durable_log) or self.log[each] != self.durable_log[each]
+        )
+
     def lose_power(self) -> None:
         """Keep any combination of the unsynced changes."""
         survivors: list[Record | None] = []
@@ -67,6 +80,7 @@ class Disk(Service):
             fates //= 3
         self.log = list(survivors)
         self.durable_log = list(survivors)
+        self.skipped = frozenset()
         if self.draft is None and not self.draft_is_synced:  # it was renamed too early
             self.checkpoint = None
         self.checkpoint = choose((self.checkpoint, self.durable_checkpoint))
@@ -107,6 +121,8 @@ class WriteAheadLog(Model[State]):
             s.disk.lose_power()
             if not s.disk.has_rotted and choose((False, True)):
                 s.disk.rot()
+        elif choose((False, True)):
+            self.fail_sync(s)
         log = Log(s.disk)
         try:
             state, commands = await log.recover()
@@ -126,6 +142,10 @@ class WriteAheadLog(Model[State]):
             elif choose((False, True)):
                 await self.checkpoint(s, log)
                 s.acknowledged = s.memory
+
+    def fail_sync(self, s: State) -> None:
+        """The previous boot has ended in a sync that failed."""
+        s.disk.fail_sync()
 
     async def commit(self, s: State, log: Log) -> None:
         await log.sync()
@@ -184,3 +204,12 @@ class WriteAheadLogUnsyncedRename(WriteAheadLog):
         await s.disk.rename_draft()
         await s.disk.truncate_log(0)
         await log.sync()
+
+
+@frozen
+class WriteAheadLogTrustsFailedSync(WriteAheadLog):
+    """Broken: recovery cuts the file in place, and takes a second sync as proof that its records are durable."""
+
+    def fail_sync(self, s: State) -> None:
+        s.disk.fail_sync()
+        s.disk.truncates_in_place = s.disk.truncates_in_place or len(s.disk.skipped) > 0

@@ -149,8 +149,8 @@ def test_a_checkpoint_can_be_interrupted_at_each_sync(
     with WriteAheadLog(folder) as log, monkeypatch.context() as patch:
         patch.setattr(system, "full_fsync", copy_folder)
         log.checkpoint(b"state")
-    assert synced == ["draft", "live", "log"]
-    for copy, expected in zip(copies, [(b"", COMMANDS), (b"state", []), (b"state", [])], strict=True):
+    assert synced == ["draft", "live", "log.new", "live", "log"]
+    for copy, expected in zip(copies, [(b"", COMMANDS), *[(b"state", [])] * 4], strict=True):
         with WriteAheadLog(copy) as log:
             assert (log.state, log.commands, log.append(b"five")) == (*expected, 5)
 
@@ -165,6 +165,43 @@ def test_a_failed_sync_closes_the_log(tmp_path: Path, monkeypatch: pytest.Monkey
             log.append(b"one")
         with pytest.raises(ValueError, match="closed"):
             log.sync()
+
+
+def test_recovery_syncs_a_new_copy_of_the_records(tmp_path, monkeypatch):
+    """After a failed sync, no sync of the old file would write them. A crash may come at any point of the copy."""
+    folder, copies, synced = tmp_path / "live", [], []
+
+    def copy_folder(descriptor):
+        synced.append(os.fstat(descriptor).st_ino)
+        copies.append(shutil.copytree(folder, tmp_path / str(len(copies))))
+
+    write(folder)
+    (folder / "log").chmod(0o640)
+    old = (folder / "log").stat()
+    with monkeypatch.context() as patch:
+        patch.setattr(system, "full_fsync", copy_folder)
+        WriteAheadLog(folder).close()
+    new = (folder / "log").stat()
+    assert (old.st_ino in synced, new.st_ino in synced, new.st_mode) == (False, True, old.st_mode)
+    for copy in copies:
+        with WriteAheadLog(copy) as log:
+            assert log.commands == COMMANDS
+
+
+def test_recovery_keeps_the_records_that_it_has_returned(tmp_path, monkeypatch):
+    """A page whose sync has failed can be evicted at any time, and then reads as it is on the disk."""
+    size, read_log = len(b"".join(write(tmp_path))), command_log._Files.read_log
+
+    async def read_and_evict(files):
+        records = await read_log(files)
+        (tmp_path / "log").write_bytes(bytes(size))
+        return records
+
+    with monkeypatch.context() as patch:
+        patch.setattr(command_log._Files, "read_log", read_and_evict)
+        WriteAheadLog(tmp_path).close()
+    with WriteAheadLog(tmp_path) as log:
+        assert log.commands == COMMANDS
 
 
 def test_misuse_is_refused_and_leaves_the_log_usable(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
+import errno
+import fcntl
 import json
 import os
 import signal
 import subprocess
 import sys
 import time
+from contextlib import nullcontext
 from pathlib import Path
+from unittest.mock import Mock
 
 import psutil
 import pytest
@@ -18,6 +22,7 @@ from checker.cli.app import group
 from checker.lang.errors import CallError
 from impl.cluster import local, settings
 from impl.cluster.creation import make
+from impl.system import full_fsync
 from impl.torture.run import torture
 
 ELSEWHERE = """
@@ -83,3 +88,14 @@ def test_torture_says_that_it_needs_linux(tmp_path: Path, monkeypatch: pytest.Mo
     with pytest.raises(CallError, match="cannot run on this system"):
         torture(tmp_path / "torture", lambda: True, seconds=1, nodes=3, clients=1, seed=0)
     assert not (tmp_path / "torture").exists()
+
+
+@pytest.mark.parametrize(("code", "falls_back"), [(errno.ENOTSUP, True), (errno.EIO, False)])
+def test_only_an_unsupported_full_sync_is_repeated(code, falls_back, monkeypatch):
+    synced = []
+    monkeypatch.setattr(fcntl, "F_FULLFSYNC", 51, raising=False)
+    monkeypatch.setattr(fcntl, "fcntl", Mock(side_effect=OSError(code, "failed")))
+    monkeypatch.setattr(os, "fsync", synced.append)
+    with nullcontext() if falls_back else pytest.raises(OSError, match="failed"):
+        full_fsync(7)
+    assert synced == [7] * falls_back
