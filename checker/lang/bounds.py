@@ -131,6 +131,14 @@ class Provided:
     condition: str
 
 
+@frozen
+class NamesRequest:
+    """The marker of `RequestId`."""
+
+
+RequestId = Annotated[T, NamesRequest()]
+"""Marks the integer field that a command and its reply share: `id: RequestId[Id]`. A running node fills it in."""
+
 Durable = Annotated[T, Durability(durable=True)]
 """Marks a field as kept on stable storage, so that it survives a crash: `Durable[Term]`."""
 

@@ -307,6 +307,50 @@ def test_a_client_that_releases_a_lock_is_not_told_that_it_holds_it(folder: Path
     ]
 
 
+@pytest.mark.slow
+def test_a_reply_that_names_its_request_is_the_answer_after_a_crash(folder: Path) -> None:
+    assert run("cluster", "init", "--service", SPECS / "tickets.py")[0] == 0
+    edit(folder / "cluster.toml", "service =", "journal = true\nservice =")
+    assert run("cluster", "start")[0] == run("cluster", "stop", "--kill", "n2", "n3")[0] == 0
+    assert run("cluster", "request", "--node", "n1", "Take()") == (0, "n1: accepted, no reply")
+    assert run("cluster", "stop", "--kill", "n1")[0] == run("cluster", "start")[0] == 0
+    with Client(folder, node="n1") as client:
+        bodies = [{"text": "Take()"}, {"request": {}}, {"text": "Take(id=1)"}, {"request": {"id": 1}}]
+        replies = [client.persist("POST", "/v1/requests", json=body).json()["reply"] for body in bodies]
+    assert len({each["id"] for each in replies}) == len({each["number"] for each in replies}) == 4
+    run("cluster", "stop")
+    code, output = run("validate", SPECS / "tickets.py", *(folder / name / "journal.jsonl" for name in NODES))
+    assert code == 0, output
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "message"),
+    [
+        ("Take:\n    id: RequestId[Id]", "Take:\n    id: Id", "the command `Take` has no `RequestId`"),
+        ("Ticket:\n    id: RequestId[Id]", "Ticket:\n    id: Id", "the reply type has no `RequestId`"),
+        ("Take:\n    id: RequestId[Id]", "Take:\n    id: RequestId[bool]", "not a single integer field"),
+    ],
+)
+def test_request_ids_that_cannot_match_are_refused(old, new, message, folder, tmp_path):
+    file = Path(shutil.copy(SPECS / "tickets.py", tmp_path))
+    edit(file, old, new)
+    code, output = run("cluster", "init", "--service", file)
+    assert (code, message in output) == (2, True), output
+
+
+def test_only_a_commands_own_id_is_left_out(tmp_path):
+    file = Path(shutil.copy(SPECS / "tickets.py", tmp_path / "renewals.py"))
+    edit(file, "import Annotated", "import Annotated, NamedTuple")
+    edit(
+        file,
+        "@frozen\nclass Take:\n",
+        "class Take(NamedTuple):\n    count: Number\n    last: 'Ticket'\n",
+    )
+    types = prepare(str(file), (), NODES).assembly.service.types
+    command = parse_value(types, "Take(2, Ticket(77, 1, n2))", types.command)
+    assert format_value(command) == "Take(count=2, last=Ticket(id=77, number=1, by=n2), id=0)"
+
+
 def test_a_converted_sort_may_be_part_of_a_union() -> None:
     codec, hint = Types(Pipeline(), {}, {Data: BYTES}).codec, Data | Queue
     for value in (b"x", Queue((1,))):

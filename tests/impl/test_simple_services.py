@@ -101,6 +101,18 @@ def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service:
     assert explained(folder)
 
 
+@pytest.mark.parametrize("service", ["zab", "quorum-register"])
+def test_a_node_without_a_quorum_is_not_healthy(service, tmp_path):
+    with running(tmp_path, service):
+        until(lambda: run(tmp_path, "cluster", "health")[0] == 0)
+        local.stop(tmp_path, NODES[1:])
+        until(lambda: "reaches 1 of 3 nodes" in run(tmp_path, "cluster", "health")[1])
+        assert (run(tmp_path, "cluster", "health")[0], run(tmp_path, "cluster", "health", "--live")[0]) == (
+            1,
+            0,
+        )
+
+
 def test_a_counter_counts_on_both_sides_of_a_partition(tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     with running(folder, "crdt-counter", NODES[:2]) as proxies:
@@ -214,6 +226,12 @@ def test_a_full_store_refuses_writes_and_still_reads(
     ]
     assert statuses(api.service, tmp_path, *too_long, *puts) == [413, 413, 200, 200, 413]
     assert statuses(api.service, tmp_path, puts[-1], ("GET", "/v1/kv/a", {})) == [413, 200]
+
+
+def test_a_full_store_that_cannot_read_is_not_ready(tmp_path, monkeypatch):
+    monkeypatch.setattr(setup, "TIMESTAMP", evolve(setup.TIMESTAMP, capacity=1, logs_reads=True))
+    requests = ("PUT", "/v1/kv/a", {"content": b"x"}), ("GET", "/readyz", {})
+    assert statuses("timestamp-store", tmp_path, *requests) == [200, 503]
 
 
 def test_counters_and_amounts_are_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

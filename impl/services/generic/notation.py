@@ -13,6 +13,7 @@ from checker.lang.hints import members
 from checker.lang.plain import build, field_names
 from checker.lang.values import order
 from impl.codec import Malformed, is_any_record, is_sort, plain_type
+from impl.services.generic.request_ids import is_request_id
 from impl.services.generic.types import Types
 from specs.store.tables import Table
 
@@ -42,9 +43,7 @@ def format_type(types: Types, hint: Any) -> str:
     if len(options := members(plain_type(hint))) > 1:
         return "|".join(format_type(types, option) for option in options)
     if is_any_record(cls):
-        fields = (
-            f"{name}={format_type(types, field)}" for name, field in types.fields(plain_type(hint)).items()
-        )
+        fields = (f"{name}={format_type(types, field)}" for name, field in _list_given(types, hint).items())
         return f"{cls.__name__}({', '.join(fields)})"
     if cls is int and high is not None:
         return f"{low}..{high}"
@@ -107,13 +106,27 @@ def _name_of(node: ast.expr) -> str:
     return ast.unparse(node.func if isinstance(node, ast.Call) else node)
 
 
+def _list_given(types: Types, record: Any) -> dict[str, Any]:
+    """Return the fields that a client supplies: all but a command's own id. The id of an earlier request has no bounds."""
+    is_command = plain_type(record) in map(plain_type, members(plain_type(types.command)))
+    return {
+        name: int if is_request_id(hint) else hint
+        for name, hint in types.fields(plain_type(record)).items()
+        if not (is_command and is_request_id(hint))
+    }
+
+
 def _convert_record(types: Types, node: ast.expr, hint: Any) -> Any:
-    fields = types.fields(hint)
+    """A command's own id is read as 0, whether or not the text has one."""
+    fields = _list_given(types, hint)
+    ids = dict.fromkeys(types.fields(hint).keys() - fields.keys(), 0)
     positional, keywords = (node.args, node.keywords) if isinstance(node, ast.Call) else ([], [])
+    keywords = [each for each in keywords if each.arg not in ids]
     given = dict(zip(fields, positional, strict=False)) | {str(each.arg): each.value for each in keywords}
     if given.keys() != fields.keys() or len(positional) + len(keywords) != len(fields):
         raise Malformed(f"expected {format_type(types, hint)}, not `{ast.unparse(node):.80}`")
-    return build(types.split(hint)[0], {name: _convert(types, given[name], fields[name]) for name in fields})
+    values = ids | {name: _convert(types, given[name], fields[name]) for name in fields}
+    return build(types.split(hint)[0], {name: values[name] for name in types.fields(hint)})
 
 
 def _convert_collection(types: Types, node: ast.expr, cls: Any, arguments: tuple[Any, ...]) -> Any:

@@ -21,6 +21,7 @@ from impl.network.messages import INSTANCE
 from impl.node import Instance
 from impl.services.generic.node import Failed
 from impl.services.generic.notation import format_type, format_value, parse_value
+from impl.services.generic.request_ids import RequestIds
 from impl.services.generic.service import ACCEPTED, Ambiguous, ProtocolService
 from impl.storage.journal import decode_bytes, encode_bytes
 
@@ -43,6 +44,7 @@ class Gateway:
         self.host = host
         self.service = service
         self._types = service.types
+        self._ids = RequestIds(service.types)
         self._turns: WeakValueDictionary[Instance, asyncio.Lock] = WeakValueDictionary()
         self.routes = [
             ExactRoute("/v1/requests", Resource(post=self.post_request)),
@@ -109,7 +111,7 @@ class Gateway:
         """
         instance, body = self._instance(request), await read_json_object(request)
         try:
-            command = self._parse(body)
+            command = self._ids.assign(self._parse(body))
         except Malformed as error:
             forms = [format_type(self._types, option) for option in members(self._types.command)]
             return JSONResponse({"error": str(error), "forms": forms}, 422)
@@ -137,7 +139,8 @@ class Gateway:
                 data = json.loads(json.dumps(body["request"]), object_hook=decode_bytes)
             except (TypeError, ValueError) as error:
                 raise Malformed(f"invalid bytes: {error}") from error
-            body = {"text": format_value(self._types.codec.value(data, hint))}  # parsing checks the bounds
+            command = self._types.codec.value(self._ids.complete_json(data), hint)
+            body = {"text": format_value(command)}  # parsing checks the bounds
         if [*body] != ["text"] or not isinstance(body["text"], str):
             raise Malformed("the body must have either the string `text` or `request`, and nothing else")
         return parse_value(self._types, body["text"], hint)

@@ -5,7 +5,7 @@ exactly one reply, from its own node. Otherwise a reply may be meant for another
 request caused it: releasing a lock grants it to a client that gave up waiting. Such replies are passed on as
 `Ambiguous`. The number of unanswered requests is durable, because a reply may follow a restart.
 
-None of this is needed if commands and replies carry the same unique id.
+None of this is needed if commands and replies carry the same unique id, such as a `RequestId`.
 """
 
 from __future__ import annotations
@@ -115,6 +115,8 @@ class ProtocolService(Service):
         for reply in replies_in(step.effects):
             if waiting := self._waiting.pop(self._slot(step.instance, reply), None):
                 self._after_write.append(partial(waiting.caller.answer, reply))
+            else:
+                self.undelivered.append((step.instance, reply))
 
     def _match(self, step: Step) -> None:
         instance, replies = step.instance, replies_in(step.effects)

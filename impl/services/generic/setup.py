@@ -15,9 +15,11 @@ from checker.lang.protocol import N
 from impl.codec import Conversion
 from impl.host import Host
 from impl.http.application import application
+from impl.monitoring.metrics import STARTS, Vitals
 from impl.services.assembly import Assembly, NodeConfig
 from impl.services.generic.node import CheckedNode
 from impl.services.generic.notation import format_value
+from impl.services.generic.request_ids import RequestIds
 from impl.services.generic.routes import Gateway
 from impl.services.generic.service import ProtocolService
 from impl.services.generic.types import Types
@@ -39,6 +41,7 @@ def assemble_protocol(
     concurrent: bool = False,
     routes: Callable[[Gateway], Sequence[Route]] = lambda gateway: (),
     status: Callable[[Gateway], Mapping[str, Any]] = lambda gateway: {},
+    trouble: Callable[[Gateway], str] = lambda gateway: "",
     delays: Delays | None = None,
     reads_back: bool = True,
     title: str = "",
@@ -47,8 +50,9 @@ def assemble_protocol(
     """Build a node that runs `protocol`, whose node sort must have one member for each node in `config`.
 
     `conversions` replace model types at run time. With `keyed`, there is one instance of the protocol per name.
-    `id_of` returns the unique id that a command and its reply share; `concurrent` then lets requests overlap.
-    `routes` and `status` add to or replace the generic ones, and
+    `id_of` returns the unique id that a command and its reply share, by default their `RequestId`;
+    `concurrent` then lets requests overlap.
+    `routes` and `status` add to or replace the generic ones, `trouble` says why the node cannot serve, and
     `delays` replaces default timeouts. `reads_back` decodes
     each changed field before a step takes effect, which takes time in proportion to the field's size.
 
@@ -60,6 +64,8 @@ def assemble_protocol(
     types = Types(protocol, names, conversions or {})
     schema = types.schema()
     node = CheckedNode(types, config.member(sort), config.log, reads_back=reads_back)
+    if ids := RequestIds(types):
+        id_of = ids.id_of
     service = ProtocolService(types, keyed=keyed, id_of=id_of)
 
     def app(host: Host) -> Any:
@@ -72,6 +78,7 @@ def assemble_protocol(
             host,
             lambda: {"role": "node", **status(gateway), "failed steps": node.failures},
             config.token,
+            lambda: Vitals(trouble(gateway) if host.metrics.turns else STARTS),
         )
 
     chosen = choose_delays(types, delays or {}, config.timers)

@@ -6,7 +6,6 @@ new request.
 
 from __future__ import annotations
 
-import secrets
 from collections.abc import Callable, Mapping
 from typing import Any
 
@@ -21,6 +20,7 @@ from impl.http.application import ExactRoute, Handler, Resource, value_response
 from impl.http.error_codes import ErrorCode
 from impl.http.names import STAY_HEADER
 from impl.http.requests import parse_json_int, path_name, read_body, read_fields, reject_conditions
+from impl.services.generic.request_ids import new_id
 from impl.services.generic.routes import Gateway
 from impl.services.registry import NODE_BOUND
 from impl.services.replicas.register_names import instance_of
@@ -45,11 +45,6 @@ STORE_PATHS = {
     "/v1/requests": "raw requests",  # they could reuse an id, or exceed a limit
 }
 """The paths that a client may expect, each with what it offers."""
-
-
-def new_id() -> Any:
-    """Return a request id that is unique with overwhelming probability."""
-    return 1 + secrets.randbits(62)
 
 
 def limit_reached(service: str, why: str) -> HTTPException:

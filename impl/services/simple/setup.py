@@ -70,7 +70,9 @@ def assemble_paxos(config: NodeConfig, spec: type[Any] | None = None) -> Assembl
     """Build a node with a write-once register for each key."""
     cls = select_protocol(spec, paxos_register_node.PaxosRegisterNode)
     protocol = cls(acceptors=len(config.nodes), max_ballot=UNBOUNDED)
-    return _assemble_store(PAXOS, protocol, config, {paxos_node.Timer.RETRY: (0.2, 0.6)})
+    return _assemble_store(
+        PAXOS, protocol, config, {paxos_node.Timer.RETRY: (0.2, 0.6)}, len(config.nodes) // 2 + 1
+    )
 
 
 def assemble_zab(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
@@ -90,14 +92,16 @@ def assemble_quorum(config: NodeConfig, spec: type[Any] | None = None) -> Assemb
         replicas=len(config.nodes), max_id=UNBOUNDED, **quorums
     )
     shown = {name.replace("_", " "): size for name, size in quorums.items()}
-    return _assemble_store(QUORUM, protocol, config, {quorum_replica.Timer.RETRY: PERIOD}, lambda _: shown)
+    return _assemble_store(
+        QUORUM, protocol, config, {quorum_replica.Timer.RETRY: PERIOD}, max(quorums.values()), lambda _: shown
+    )
 
 
 def assemble_timestamp(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica of the store in which the latest timestamp wins."""
     cls = select_protocol(spec, timestamp_replica.TimestampReplica)
     protocol = cls(replicas=len(config.nodes), max_id=UNBOUNDED, batch=100)
-    return _assemble_store(TIMESTAMP, protocol, config, {timestamp_replica.Timer.GOSSIP: PERIOD})
+    return _assemble_store(TIMESTAMP, protocol, config, {timestamp_replica.Timer.GOSSIP: PERIOD}, quorum=1)
 
 
 def assemble_counter(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
@@ -147,7 +151,7 @@ def read_quorums(config: NodeConfig) -> dict[str, int]:
 
 def _assemble_on_zab(api: KeyValueApi, cls: type[Any], config: NodeConfig) -> Assembly:
     protocol = cls(nodes=len(config.nodes), max_epoch=UNBOUNDED, max_iteration=UNBOUNDED)
-    return _assemble_store(api, protocol, config, ZAB_DELAYS, _zab_status)
+    return _assemble_store(api, protocol, config, ZAB_DELAYS, len(config.nodes) // 2 + 1, _zab_status)
 
 
 def _zab_status(gateway: Gateway) -> dict[str, Any]:
@@ -163,8 +167,16 @@ def _assemble_store(
     protocol: Any,
     config: NodeConfig,
     delays: Delays,
+    quorum: int,
     status: Callable[[Gateway], Mapping[str, Any]] = lambda gateway: {},
 ) -> Assembly:
+    def find_trouble(gateway: Gateway) -> str:
+        if api.logs_reads and api.used(gateway.host.node.states) >= api.capacity:
+            return f"it has reached its limit of {api.capacity:,} {api.unit}"
+        if (reached := 1 + len(gateway.host.metrics.connected())) < quorum:
+            return f"it reaches {reached} of {len(config.nodes)} nodes, and needs {quorum}"
+        return "it has no leader" if status(gateway).get("role") == "candidate" else ""
+
     return assemble_protocol(
         protocol,
         config,
@@ -179,6 +191,7 @@ def _assemble_store(
             "used": api.used(gateway.host.node.states),
             "capacity": api.capacity,
         },
+        trouble=find_trouble,
         delays=delays,
         reads_back=api.keyed,  # too slow for a log
         title=f"Quorate {api.service}",
