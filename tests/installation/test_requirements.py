@@ -59,7 +59,7 @@ def test_every_imported_package_is_declared() -> None:
                         nodes += orelse
                     case node if not isinstance(node, ast.expr):
                         nodes += ast.iter_child_nodes(node)
-    known = {"checker", "impl", "specs", "annotationlib", *sys.stdlib_module_names}
+    known = {"checker", "impl", "specs", "quorate", "annotationlib", *sys.stdlib_module_names}
     modules = {name.partition(".")[0] for name in imported} - known
     assert "click" in modules
     assert [module for module in modules if find_group(module) is None] == []
