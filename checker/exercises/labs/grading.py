@@ -14,7 +14,7 @@ from checker.exercises.exercise import Exercise
 from checker.exercises.grades import Check, Grade, combine_checks
 from checker.exercises.labs.checks import Scenario, read_scenarios
 from checker.exercises.labs.lab import LabNodes, SolutionNode, create_nodes, lab_error
-from checker.exercises.labs.programs import BROKEN, Program
+from checker.exercises.labs.programs import Program
 from checker.exercises.limits import Limits
 from checker.explore.budget import Budget, Meter
 from checker.implementations.audit import Auditor
@@ -34,7 +34,13 @@ AUDIT_RUNS = 100
 STEPS_PER_ROW, SHORTENING_ROWS = 5, 1000
 """How much of a check's `steps` buys one real step, and the real steps for shortening a trace."""
 
-_STUDENTS_FAULTS = (BROKEN, "adapter/hangs", "test/view", "test/too-many-messages", "test/unknown-request")
+_STUDENTS_FAULTS = (
+    "exercise/broken-program",
+    "adapter/hangs",
+    "test/view",
+    "test/too-many-messages",
+    "test/unknown-request",
+)
 _UNPREDICTABLE = ("test/nondeterministic", "test/fingerprint", "test/snapshot")
 
 

@@ -37,10 +37,6 @@ _FORMS = (
 )
 
 
-BROKEN = "exercise/broken-program"
-"""The code of the error for a solution that has exited, hung, or broken the adapter protocol."""
-
-
 class _Processes(Child):
     """The processes of a solution. They serve clusters of several sizes, and each node has its own options."""
 
@@ -73,9 +69,13 @@ class _Processes(Child):
             return environment_error(cause)
         problem = super()._explain(process, failure, requests, output).problem
         if self._file.suffix.lower() != ".py":
-            return CallError(BROKEN, problem.what, notes=problem.notes, instead=problem.instead)
+            return CallError(
+                "exercise/broken-program", problem.what, notes=problem.notes, instead=problem.instead
+            )
         reason = process.stderr_tail.rpartition("\n")[2]  # the host's last words
-        return CallError(BROKEN, f"`{self._file.name}` {failure}" + f": {reason}" * bool(reason))
+        return CallError(
+            "exercise/broken-program", f"`{self._file.name}` {failure}" + f": {reason}" * bool(reason)
+        )
 
 
 class Program:
@@ -128,7 +128,9 @@ class Program:
         assert self._processes is not None
         if time.monotonic() > self.deadline:
             raise CallError(
-                BROKEN, f"`{self._file.name}` is too slow", instead="No handler may sleep or wait."
+                "exercise/broken-program",
+                f"`{self._file.name}` is too slow",
+                instead="No handler may sleep or wait.",
             )
         return self._processes
 
