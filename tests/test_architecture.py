@@ -94,6 +94,8 @@ def modules() -> dict[str, Path]:
     found = {}
     for folder in ("checker", "specs", "impl"):
         for path in sorted((ROOT / folder).rglob("*.py")):
+            if path.parent == ROOT / "specs/exercises":
+                continue  # no package: the grader loads a lab by its path, as it does a lecturer's file
             parts = path.relative_to(ROOT).with_suffix("").parts
             found[".".join(parts[:-1] if parts[-1] == "__init__" else parts)] = path
     return found
