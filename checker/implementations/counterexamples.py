@@ -188,7 +188,7 @@ def _explain_views(player: Player, prop: Property) -> list[str]:
             f"{system.names[last.node]} {when}: {format_fields(system.table.view(x))}"
             for when, x in states.items()
         ]
-    parsed = {node: monitor.parse(system.table.view(local)) for node, local in enumerate(player.locals)}
+    parsed = system.parse_views(player.locals)
     history = monitor.histories.values[player.history].summary.family
     return [
         *monitor.family.explain_violation(prop.name, parsed, history),

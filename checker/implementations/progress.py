@@ -107,18 +107,14 @@ class Progress:
         hook = self.system.monitor.progress_groups
         if hook:
             return self._call_hook(hook, locals)
-        removed = self.system.monitor.family.list_removed(self._parse(locals))
+        removed = self.system.monitor.family.list_removed(self.system.parse_views(locals))
         return self._list_quorums(self._list_electorates(locals), removed)
-
-    def _parse(self, locals: Sequence[int]) -> dict[int, Any]:
-        system = self.system
-        return {node: system.monitor.parse(system.table.view(local)) for node, local in enumerate(locals)}
 
     def _list_electorates(self, locals: Sequence[int]) -> frozenset[Group]:
         system = self.system
         if system.manifest.progress_with is Quorum.ALL or system.monitor.progress_groups:
             return frozenset()
-        return frozenset(system.monitor.family.list_electorates(self._parse(locals)))
+        return frozenset(system.monitor.family.list_electorates(self.system.parse_views(locals)))
 
     def _list_quorums(self, electorates: frozenset[Group], removed: Group = frozenset()) -> list[Group]:
         """Return the whole cluster, and the smallest groups that have a majority of each electorate.
@@ -156,7 +152,7 @@ class Progress:
     ) -> Player | None:
         """Return a longer trace that violates a goal or any other property; None if the group recovers.
 
-        The partition then `shifts` up to so many times, so that nodes return with old state, and a new group must recover.
+        The partition then shifts at most `shifts` times, so that nodes return with old state, and a new group must recover.
         """
         failed = []
         for seed, schedule in enumerate(schedules):
@@ -253,8 +249,7 @@ class _Ending:
     # -- goals --
 
     def _parse_views(self) -> dict[int, Any]:
-        views, number_view = self._monitor.views.values, self._system.number_view
-        return {node: views[number_view(self.player.locals[node])][0] for node in self._nodes}
+        return self._system.parse_views(self.player.locals, self._nodes)
 
     def _find_unmet(self) -> Unmet | None:
         for name, goal in self._goals.items():

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from checker.implementations.bounds import READ, Bounds, Offer, Stimulus, Usage
 from checker.implementations.interface import Event, Family, Network, Receive, Restart, Timeout
@@ -80,6 +80,12 @@ class System:
         if key not in self.steps:
             self.steps[key] = self._compute_effect(local, self.events.values[number])
         return self.steps[key]
+
+    def parse_views(self, locals: Sequence[int], nodes: Sequence[int] | None = None) -> dict[int, Any]:
+        """Return the family's form of the views of some nodes, or of all. Each view is parsed only once."""
+        views = self.monitor.views.values
+        chosen = range(self.nodes) if nodes is None else nodes
+        return {node: views[self.number_view(locals[node])][0] for node in chosen}
 
     def number_view(self, local: int) -> int:
         """Return the monitor's number for the view of a local state."""
