@@ -210,7 +210,9 @@ def draw_zab(model: Any, w: Any, trace: TracePrefix) -> Picture:
 
 def label_zab_message(model: Any, message: Any) -> str | None:
     """Label a message with its name in the paper."""
-    m = getattr(message, "message", message)
+    m = message
+    while hasattr(m, "message"):  # in an envelope
+        m = m.message
     match type(m).__name__:
         case "CEpoch":
             return f"CEPOCH {m.accepted_epoch}"
@@ -237,6 +239,10 @@ def describe_zab_step(model: Any, step: TraceStep) -> str | None:
     if step.message is None and step.command is None:
         return None
     old, new = step.before.nodes[me], step.after.nodes[me]
+    if (discarded := getattr(new, "discarded", 0)) > getattr(old, "discarded", 0):
+        if new.history and new.history[0] not in old.history:
+            return f"{me} installs a snapshot from {new.leader}"
+        return f"{me} compacts its history, and has now discarded {discarded} of its transactions"
     if new.delivered > old.delivered:
         return f"{me} delivers {', '.join(str(t.value) for t in new.history[old.delivered : new.delivered])}"
     if new.leader == me and new.phase is not old.phase and new.phase.value == "broadcast":

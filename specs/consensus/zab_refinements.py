@@ -22,11 +22,19 @@ from checker.lang import (
     refines,
     tolerates,
 )
-from specs.consensus import zab_messages, zab_store_server
+from specs.consensus import zab_messages, zab_snapshot_server, zab_store_server
 from specs.consensus.abstract_zab import AbstractZab, Epochs, Promise, precedes
 from specs.consensus.zab import Zab
 from specs.consensus.zab_messages import Epoch, Node, Value
 from specs.consensus.zab_server import Oracle, Phase, Server
+from specs.consensus.zab_snapshot_server import Compacted
+from specs.consensus.zab_snapshots import (
+    CallsAndOrder,
+    SequentialSnapshots,
+    SnapshotClients,
+    ZabSnapshots,
+    restore,
+)
 from specs.consensus.zab_store import ZabClients, ZabStore
 from specs.consensus.zab_store_server import Command, StoreServer, Timer
 from specs.consensus.zab_world import Past
@@ -125,8 +133,8 @@ class ZabRefinement(Zab, Cluster[Node, Server, zab_messages.Message, Oracle, Val
             super().begin_history(), PastEpochs, epochs=begin_epochs(self.every(Node), self.every(Epoch))
         )
 
-    def remember(self, history: PastEpochs, me: Node, before: Server, after: Server) -> PastEpochs:  # type: ignore[override]  # an extended history
-        return evolve(  # type: ignore[call-arg, return-value]  # an extended history
+    def remember(self, history: PastEpochs, me: Node, before: Server, after: Server) -> PastEpochs:
+        return evolve(
             super().remember(history, me, before, after),
             epochs=record_step(history.epochs, me, after, self.max_epoch, self.requests),
         )
@@ -164,7 +172,7 @@ class StoreMapping(
     def begin_history(self) -> CallsAndEpochs:
         return CallsAndEpochs(frozenset(), begin_epochs(self.every(Node), self.every(Epoch)))
 
-    def remember(  # type: ignore[override]  # an extended history
+    def remember(
         self, history: CallsAndEpochs, me: Node, before: StoreServer, after: StoreServer
     ) -> CallsAndEpochs:
         return evolve(
@@ -192,3 +200,59 @@ class ZabStoreRefinement(ZabStore, StoreMapping):
 @frozen
 class SequentialServersRefinement(SequentialServers, StoreMapping):
     """The store with local reads refines `abstract-zab`."""
+
+
+@frozen
+class OrderAndEpochs(CallsAndOrder):
+    """The requests to a store with compaction, its executed transactions, and the past epochs."""
+
+    epochs: Epochs
+
+
+SnapshotState = World[Node, Compacted, zab_snapshot_server.Message, Timer, Answer[Value], OrderAndEpochs]
+
+
+@frozen(slots=False)
+class SnapshotMapping(
+    SnapshotClients,
+    RecordingCluster[
+        Node, Compacted, zab_snapshot_server.Message, Timer, Command, Answer[Value], OrderAndEpochs
+    ],
+):
+    """The refinement mapping of any store on Zab with compaction. It restores the discarded transactions."""
+
+    def begin_history(self) -> OrderAndEpochs:
+        return OrderAndEpochs(frozenset(), (), begin_epochs(self.every(Node), self.every(Epoch)))
+
+    def remember(
+        self, history: OrderAndEpochs, me: Node, before: Compacted, after: Compacted
+    ) -> OrderAndEpochs:
+        history = super().remember(history, me, before, after)
+        server = restore(history.executed, after)
+        return evolve(
+            history, epochs=record_step(history.epochs, me, server, max(self.every(Epoch)), self.requests)
+        )
+
+    @refines(AbstractZab)
+    def as_abstract_zab(self, w: SnapshotState) -> Epochs:
+        """Keep the promises, histories and deliveries; drop the keys and the replies."""
+        return to_epochs(w.history.epochs, w.nodes.map(lambda server: restore(w.history.executed, server)))
+
+    @always
+    def mapping_is_faithful(self, w: SnapshotState) -> bool:
+        """The abstract state has each server's deliveries, in the same order."""
+        return all(
+            is_represented(w.history.epochs, n, restore(w.history.executed, w.nodes[n])) for n in w.nodes
+        )
+
+
+@tolerates()
+@frozen
+class ZabSnapshotsRefinement(ZabSnapshots, SnapshotMapping):
+    """The linearizable store with compaction refines `abstract-zab`."""
+
+
+@tolerates()
+@frozen
+class SequentialSnapshotsRefinement(SequentialSnapshots, SnapshotMapping):  # type: ignore[misc]
+    """The store with local reads and compaction refines `abstract-zab`."""

@@ -256,8 +256,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
         if server.leader != me or not self.may_broadcast(server):
             return None
         epoch = server.current_epoch
-        counter = 1 + len([t for t in server.history if t.epoch == epoch])
-        transaction = Transaction(epoch, counter, command)
+        transaction = Transaction(epoch, self.next_counter(server.history, epoch), command)
         leader = evolve(server, history=(*server.history, transaction))
         return leader, self.to_followers(me, leader, Propose(epoch, transaction))
 
@@ -313,6 +312,10 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
             history=server.history,
             delivered=server.delivered,
         )
+
+    def next_counter(self, history: History, epoch: int) -> int:
+        """The counter of the epoch's next transaction."""
+        return 1 + len([t for t in history if t.epoch == epoch])
 
     def zxid(self, history: History) -> tuple[int, int]:
         """The identifier of the last transaction, or (0, 0) for an empty history."""

@@ -12,7 +12,7 @@ Modelling decisions.
   only one asks at a time. Safety does not depend on that.
 - Proposals are not retransmitted. A follower that lacks one begins a new iteration and gets the whole history,
   as it would after a broken connection.
-- The history is never truncated.
+- The history is never truncated. `specs.consensus.zab_snapshots` adds that.
 """
 
 from __future__ import annotations

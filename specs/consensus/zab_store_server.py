@@ -199,9 +199,7 @@ class ZabStoreServer(ZabRules[StoreServer, Added, Timer, Command, Answer[Value]]
         if m.iteration != server.iteration:
             return False
         if isinstance(message, Propose):
-            return message.transaction.counter == 1 + len(
-                [t for t in server.history if t.epoch == message.epoch]
-            )
+            return message.transaction.counter == self.next_counter(server.history, message.epoch)
         return not isinstance(message, Commit) or message.length <= len(server.history)
 
     def finish(self, me: Node, step: Next) -> Next:

@@ -6,6 +6,7 @@ from checker.lang import Map, frozen, refines, tolerates
 from specs.consistency import causal_replica, causal_replicas, timestamp_replica, timestamp_replicas
 from specs.consistency.abstract_causal_store import AbstractCausalStore, Store, Write
 from specs.consistency.causal_replicas import CausalReplicas
+from specs.consistency.causal_snapshots import CausalSnapshots
 from specs.consistency.histories import Replica
 from specs.consistency.timestamp_replicas import TimestampReplicas
 
@@ -46,6 +47,12 @@ class CausalReplicasRefinement(CausalReplicas):
                 }
             ),
         )
+
+
+@tolerates()
+@frozen
+class CausalSnapshotsRefinement(CausalSnapshots, CausalReplicasRefinement):
+    """The causal replicas with compaction refine `abstract-causal-store`."""
 
 
 @tolerates()

@@ -181,7 +181,9 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
         """Log a new write, and apply all writes whose dependencies are satisfied."""
         if update.vector[update.by] <= local.known[me][update.by]:
             return local
-        local = self.logged(local, update)
+        return self.apply_ready(me, self.logged(local, update))
+
+    def apply_ready(self, me: Replica, local: Local) -> Local:
         for _ in range(self.writes * self.replicas):
             ready = self.ready(me, local)
             if len(ready) == 0:
@@ -201,11 +203,16 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
         return all(update.vector[r] <= mine[r] for r in mine if r != update.by)
 
     def apply(self, me: Replica, local: Local, update: Update) -> Local:
-        """Apply a write, unless the key already has a later one."""
+        """Store a write, and count it in the replica's vector."""
+        vector = local.known[me].set(update.by, update.vector[update.by])
+        return self.knowing(self.store(me, local, update), me, vector)
+
+    def store(self, me: Replica, local: Local, update: Update) -> Local:
+        """Make a write the copy of its key, unless that is later."""
         there = local.copies[update.key]
         if there is None or self.is_later(update, there):
-            local = evolve(local, copies=local.copies.set(update.key, update))
-        return self.knowing(local, me, local.known[me].set(update.by, update.vector[update.by]))
+            return evolve(local, copies=local.copies.set(update.key, update))
+        return local
 
     def is_later(self, update: Update, than: Update) -> bool:
         """True if `update` is later in the total order: by Lamport clock (the vector's sum), then by rank."""
@@ -254,7 +261,9 @@ class CausalReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
     def forget(self, local: Local, r: Replica, number: int) -> Local:
         """Drop a write from the log, and also its tombstone if it is a deletion that is still current."""
         update = local.log[r, number]
-        if update is not None and update.value is None and local.copies[update.key] == update:
+        if update is None:
+            return local
+        if update.value is None and local.copies[update.key] == update:
             local = evolve(local, copies=local.copies.set(update.key, None))
         return evolve(local, log=local.log.set((r, number), None))
 

@@ -28,7 +28,7 @@ Modelling decisions.
 
 - Ranks break ties between concurrent writes. They are assigned arbitrarily at the start, and never change.
 - A partition is modelled as message loss. The log grows while it lasts, and forever if a replica never
-  returns, since membership is fixed.
+  returns, since membership is fixed. `specs.consistency.causal_snapshots` bounds it.
 - A replica that lost its disk, or restored an old one, would reuse its sequence numbers. That must not
   happen.
 - A replica that is far behind catches up in batches of `batch` writes per writer.

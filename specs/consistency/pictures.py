@@ -104,6 +104,8 @@ def describe_gossip(model: Any, step: TraceStep) -> str | None:
         return f"{step.node} tells the others which writes it has"
     if type(step.message).__name__ == "Progress":
         return f"{step.node} learns that {step.sender} is at {format_vector(step.message.vector)}, and sends any writes that it lacks"
+    if type(step.message).__name__ == "Snapshot":
+        return f"{step.node} installs a snapshot from {step.sender}, at {format_vector(step.message.vector)}"
     return None
 
 
@@ -111,6 +113,8 @@ def label_message(model: Any, m: Any) -> str | None:
     """Label an update with its write and its time, and a progress report with its vector."""
     if type(m).__name__ == "Progress":
         return f"has {format_vector(m.vector)}"
+    if type(m).__name__ == "Snapshot":
+        return f"snapshot {format_vector(m.vector)}"
     if type(m).__name__ != "Update":
         return None
     return (
@@ -120,12 +124,16 @@ def label_message(model: Any, m: Any) -> str | None:
     )
 
 
+def _list_kept(local: Any) -> list[Any]:
+    return [u for u in local.copies.values() if u] if hasattr(local, "copies") else [*local.log]
+
+
 def draw_timestamp_replicas(model: Any, w: Any) -> Picture:
     """The writes that each replica has applied, in the order of their timestamps."""
     rows = {
         Cell(r, f"clock {local.clock}"): [
             Cell(_format_write(u.write), f"time {u.clock}, {u.by}", color=u.by)
-            for u in sorted(local.log, key=lambda u: (u.clock, u.write.id))
+            for u in sorted(_list_kept(local), key=lambda u: (u.clock, u.write.id))
         ]
         for r, local in w.nodes.items()
     }

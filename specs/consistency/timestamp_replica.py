@@ -23,6 +23,7 @@ from checker.lang import (
     SetTimer,
     Size,
     Step,
+    evolve,
     frozen,
 )
 from specs.consistency.histories import Key, Replica
@@ -124,7 +125,9 @@ class TimestampReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Ans
     def apply(self, local: Local, update: Update) -> Local:
         """Add a write to the log."""
         vector = local.vector.set(update.by, local.vector[update.by] + 1)
-        return Local(self.clock_after(local.clock, update), vector, (*local.log, update))
+        return evolve(
+            local, clock=self.clock_after(local.clock, update), vector=vector, log=(*local.log, update)
+        )
 
     def clock_after(self, clock: int, update: Update) -> int:
         """Advance the clock to the time of a write, if that is later (Lamport 1978, IR2)."""

@@ -10,7 +10,7 @@ receiving writes, on durable state, and on unique request ids.
 Modelling decisions.
 
 - The request id breaks ties between timestamps, so replicas need no ranks.
-- A replica keeps every write. `specs.consistency.causal_replica` shows how to discard them.
+- A replica keeps every write. `specs.consistency.timestamp_snapshots` discards the superseded ones.
 - A replica that is far behind catches up in batches of `batch` writes.
 """
 

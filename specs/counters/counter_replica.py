@@ -96,7 +96,7 @@ class CounterReplica(NodeProtocol[Replica, Local, Counts, Timer, Command, Answer
     def request(self, me: Replica, local: Local, command: Command) -> Next | None:
         """Answer at once, without any other replica."""
         counts = self.add(local.counts, me, command.amount) if isinstance(command, Add) else local.counts
-        return Local(counts), (Reply(Answer(command.id, self.value(counts))),)
+        return evolve(local, counts=counts), (Reply(Answer(command.id, self.value(counts))),)
 
     def timeout(self, me: Replica, local: Local, timer: Timer) -> Next:
         """Send all entries to the others, and set the timer again."""
@@ -106,7 +106,9 @@ class CounterReplica(NodeProtocol[Replica, Local, Counts, Timer, Command, Answer
     def receive(self, me: Replica, local: Local, sender: Replica, message: Counts) -> Next:
         """Merge: entries only grow, so the higher of two is the newer."""
         mine = local.counts
-        return Local(Counts(higher(mine.ups, message.ups), higher(mine.downs, message.downs))), ()
+        return evolve(
+            local, counts=Counts(higher(mine.ups, message.ups), higher(mine.downs, message.downs))
+        ), ()
 
     def add(self, counts: Counts, me: Replica, amount: int) -> Counts:
         """Raise the replica's own entry for increments or for decrements."""

@@ -29,12 +29,13 @@ DONE = [
     "outbox", "cache-aside", "saga",
     "counter-replicas", "sequential-servers",
     "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
+    "zab-snapshots", "timestamp-snapshots", "causal-snapshots", "acked-counter-replicas",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
 ELSEWHERE = [
     "paxos-nodes-reliable", "perfect-failure-detector", "raft-reads-as-raft", "raft-reads-led",
-    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store",
+    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store", "sequential-snapshots",
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 

@@ -19,7 +19,7 @@ REFINEMENTS = {entry["spec"]: entry for entry in TABLES["refinement"]}
 SPECS = {entry.id: entry.cls for entry in library()[0] if not entry.broken}
 
 NODES = {"acceptors", "nodes", "processes", "replicas", "sites"}
-THRESHOLDS = {"batch", "batch_entries", "grows_after", "max_message_size", "probe_lag"}
+THRESHOLDS = {"batch", "batch_entries", "grows_after", "keep", "max_message_size", "probe_lag"}
 """Constants that tune a protocol, and say nothing about the size of an instance."""
 
 

@@ -21,6 +21,7 @@ MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
 TOLD_APART = {
     "cas-counter": "increments_return",
     "causal-replicas": "every_write_arrives",
+    "causal-snapshots": "every_write_arrives",
     "heartbeat-nodes": "no_mistake_lasts",
     "raft-reconnection": "everybody_follows_a_leader",
     "two-phase-commit-sites": "ac5_everyone_decides",

@@ -38,7 +38,7 @@ MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "model
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
 SOLVED_TOO = {"raft-elections"}
 """Originals without a proof whose formulas are small all the same."""
-NOT_SOLVED = {"abstract-raft", "counter-replicas", "versioned-counter"}
+NOT_SOLVED = {"abstract-raft", "acked-counter-replicas", "counter-replicas", "versioned-counter"}
 """Originals with a proof whose broken variants are only searched, because their formulas are large."""
 NOT_UNROLLED = NOT_SOLVED | {
     "causal-store",
