@@ -94,6 +94,10 @@ BYTES: Conversion[bytes] = Conversion(to_data=lambda value: value, from_data=par
 """Conversion for a sort whose members are bytes at runtime."""
 TEXT: Conversion[str] = Conversion(to_data=lambda value: value, from_data=partial(require_type, str))
 """Conversion for a sort whose members are strings at runtime."""
+OPTIONAL_BYTES: Conversion[bytes | None] = Conversion(
+    to_data=lambda value: value, from_data=lambda data: None if data is None else require_type(bytes, data)
+)
+"""Conversion for the values of a store in which writing None deletes a key."""
 
 
 class Hooks:
@@ -193,6 +197,10 @@ class Codec:
         """Return how values of a type are split into records, or None if they are stored whole."""
         values = self._values.get(type_)
         return None if values is None else values.splitter
+
+    def is_converted(self, type_: Any) -> bool:
+        """True if a type has its own conversion or representation, so that its annotation says nothing about its data."""
+        return any(each in self._values or each in self._forms for each in (type_, plain_type(type_)))
 
     def form(self, type_: type[Any]) -> Representation[Any]:
         """Return the record type that a class is serialised as. By default this is the class itself."""

@@ -61,16 +61,17 @@ class Host:
         journal: Journal | NullJournal,
         patient: Collection[Any] = (),
         heartbeat: Any = None,
+        idle_slowdown: float = 1,
     ) -> None:
         """`send` takes the receiver's name, the instance and the message, and passes the message to the network.
 
         `patient` lists the timers that wait for a peer's message, such as the election timer. `heartbeat` is
-        the timer that triggers heartbeats.
+        the timer that triggers heartbeats. `idle_slowdown` stretches the timers of instances without requests.
         """
         self._patient = patient
         self._send = send
-        self.outdated: set[str] = set()  # connected peers that cannot decode the latest additions to messages
-        self.for_outdated: Callable[[Any], Any] = lambda message: message  # downgrades a message for them
+        # The connected peers that cannot decode the messages of an `impl.network.greetings.Level`.
+        self.peers_below: Callable[[int], Collection[str]] = lambda level: ()
         self._journal = journal
         self.node = node
         self.service = service
@@ -89,7 +90,9 @@ class Host:
         self.halted = False
         self._writer = ThreadPoolExecutor(1, thread_name_prefix="disk")  # one thread keeps writes in order
         self._loop = loop = asyncio.get_running_loop()
-        self._timers = Timers(delays, SystemRandom(), loop.time, loop.call_later, self._enqueue)
+        self._timers = Timers(
+            delays, SystemRandom(), loop.time, loop.call_later, self._enqueue, idle_slowdown
+        )
         self._heartbeat = heartbeat
         _, self._heartbeat_interval = delays.get(heartbeat, (0, 0))
         self._heartbeats: dict[Instance, Sequence[Send[Any, Any]]] = {}
@@ -155,6 +158,11 @@ class Host:
         """Restart the election timers: a large message is arriving, so its sender is alive."""
         self._timers.postpone(self._patient)
 
+    def note_peer_lost(self) -> None:
+        """Wake all instances, since some may have to fail over."""
+        for instance in self.node.states:
+            self._timers.wake(instance)
+
     def submit(self, input_: Input) -> None:
         """Queue a client request.
 
@@ -163,6 +171,7 @@ class Host:
         """
         if self.halted or not self._has_room.is_set():
             raise Busy
+        self._timers.wake(input_.instance)
         self._enqueue(input_)
 
     def _enqueue(self, input_: Input) -> None:
@@ -225,8 +234,7 @@ class Host:
 
     def _send_all(self, instance: Instance, sent: Sequence[Send[Any, Any]]) -> None:
         for effect in () if self.halted else sent:
-            to, message = self._names[effect.to], effect.message
-            self._send(to, instance, self.for_outdated(message) if to in self.outdated else message)
+            self._send(self._names[effect.to], instance, effect.message)
 
     async def inputs(self) -> Sequence[Input]:
         """Wait for inputs, and return all of them."""

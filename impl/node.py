@@ -86,7 +86,7 @@ class Node:
         self.over: Container[Instance] = ()
         """Instances that the service has discarded. Late messages for them are dropped."""
         self._started: set[Instance] = set()  # since this node has started
-        self._timers: set[tuple[Instance, Any]] = set()
+        self.timers: set[tuple[Instance, Any]] = set()  # those that are set
         self._timer_versions: Counter[tuple[Instance, Any]] = Counter()
 
     def handle(
@@ -122,7 +122,7 @@ class Node:
             self.states.pop(instance, None)
             self._started.discard(instance)
         if instances:
-            self._timers = {which for which in self._timers if which[0] not in instances}
+            self.timers = {which for which in self.timers if which[0] not in instances}
             for which in [which for which in self._timer_versions if which[0] in instances]:
                 del self._timer_versions[which]
 
@@ -130,9 +130,9 @@ class Node:
         instance, event = input_.instance, input_.event
         if isinstance(event, Timeout):
             which = (instance, event.timer)
-            if which not in self._timers or input_.timer_version not in {None, self._timer_versions[which]}:
+            if which not in self.timers or input_.timer_version not in {None, self._timer_versions[which]}:
                 return  # an earlier step has cancelled the timer, or set it again
-            self._timers.remove(which)
+            self.timers.remove(which)
         before = self.states[instance]
         step = self._apply(before, event)
         if step is None:
@@ -151,7 +151,7 @@ class Node:
             if isinstance(effect, SetTimer | CancelTimer):
                 which = (instance, effect.timer)
                 self._timer_versions[which] += 1
-                (self._timers.add if isinstance(effect, SetTimer) else self._timers.discard)(which)
+                (self.timers.add if isinstance(effect, SetTimer) else self.timers.discard)(which)
 
 
 class Service:
@@ -162,7 +162,7 @@ class Service:
     """
 
     released: Collection[str] = ()
-    """Connected peers that run an older release, which does not support every message."""
+    """Connected peers that run the first release, which does not support every message."""
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """Called at startup with the states and records read from disk. Returns the first inputs."""

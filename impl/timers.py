@@ -3,6 +3,8 @@
 A protocol sets a timer without a duration, because it must be correct whenever the timer fires. The operator
 configures a range for each timer, and each timeout is drawn at random from that range so that nodes do not
 act in lockstep.
+
+A service with many instances can slow down the timers of those that no client uses.
 """
 
 from __future__ import annotations
@@ -17,6 +19,8 @@ from impl.node import Effect, Input, Instance
 
 Delays = Mapping[Any, tuple[float, float]]
 """The timeout range of each timer, in seconds. A timer without a range never fires by itself."""
+AWAKE_S = 2.0
+"""Seconds after `Timers.wake` until an instance is idle."""
 
 
 class Timers:
@@ -29,14 +33,18 @@ class Timers:
         now: Callable[[], float],
         after: Callable[[float, Callable[[], None]], Any],
         fire: Callable[[Input], None],
+        idle_slowdown: float = 1,
     ) -> None:
+        """The timeouts of an idle instance are `idle_slowdown` times as long."""
+        self._idle_slowdown = idle_slowdown
+        self._awake_until: dict[Instance, float] = {}
         self._delays = delays
         self._rng = rng
         self._now = now
         self._after = after
         self._fire = fire
         self._deadlines: dict[tuple[Instance, Any], float] = {}
-        self._waiting: set[tuple[Instance, Any]] = set()
+        self._waiting: dict[tuple[Instance, Any], object] = {}  # identifies the one valid callback
         self._versions: Counter[tuple[Instance, Any]] = Counter()
 
     def apply(self, instance: Instance, effects: Iterable[Effect]) -> None:
@@ -55,6 +63,19 @@ class Timers:
             if key[1] in timers:
                 self._deadlines[key] = self._now() + self._rng.uniform(*self._delays[key[1]])
 
+    def wake(self, instance: Instance) -> None:
+        """Run an instance's timers at their normal speed for a while, starting with those that are set."""
+        if self._idle_slowdown == 1:
+            return
+        was_idle, self._awake_until[instance] = self._is_idle(instance), self._now() + AWAKE_S
+        for key in [(instance, timer) for timer in self._delays if was_idle]:
+            self._waiting.pop(key, None)
+            if key in self._deadlines:
+                self._set(key)
+
+    def _is_idle(self, instance: Instance) -> bool:
+        return self._now() >= self._awake_until.get(instance, 0)
+
     def forget(self, instances: Collection[Instance]) -> None:
         """Cancel and discard all timers of finished instances."""
         if instances:
@@ -67,18 +88,22 @@ class Timers:
         self._deadlines.clear()
 
     def _set(self, key: tuple[Instance, Any]) -> None:
-        seconds = self._rng.uniform(*self._delays[key[1]])
+        seconds = self._rng.uniform(*self._delays[key[1]]) * (
+            self._idle_slowdown if self._is_idle(key[0]) else 1
+        )
         self._deadlines[key] = self._now() + seconds
         if key not in self._waiting:  # a postponed timer is rechecked at its old deadline
             self._wait(key, seconds)
 
     def _wait(self, key: tuple[Instance, Any], seconds: float) -> None:
-        self._waiting.add(key)
-        self._after(seconds, lambda: self._fire_if_due(key))
+        token = self._waiting[key] = object()
+        self._after(seconds, lambda: self._fire_if_due(key, token))
 
-    def _fire_if_due(self, key: tuple[Instance, Any]) -> None:
+    def _fire_if_due(self, key: tuple[Instance, Any], token: object) -> None:
         """Fire a timer, unless it was postponed or cancelled."""
-        self._waiting.discard(key)
+        if self._waiting.get(key) is not token:
+            return
+        del self._waiting[key]
         deadline = self._deadlines.get(key)
         if deadline is None:
             return

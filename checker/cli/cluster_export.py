@@ -1,5 +1,5 @@
-"""`quorate cluster export` and `quorate cluster init --from`: back up a store to a file, and restore it into
-a new cluster.
+"""`quorate cluster export` and `quorate cluster init --from`: back up keys and counters to a file, and restore
+them into a new store.
 """
 
 from __future__ import annotations
@@ -30,10 +30,10 @@ WORDS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "
     help="Read a stopped node's folder, for example after losing the majority. Repeat for each surviving node.",
 )
 def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> None:
-    """Write a consistent snapshot of a store to FILE.
+    """Write the keys and counters of a cluster to FILE.
 
-    The snapshot holds all keys, counters, locks and sessions. `quorate cluster init --from FILE` restores it
-    into a new cluster. With - as FILE, it goes to standard output.
+    The file has every acknowledged write. For a `store` it is a consistent snapshot, with locks and sessions.
+    `quorate cluster init --from FILE` restores it into a new `store`. With - as FILE, it goes to standard output.
     """
     from impl.services.store.export_file import check_new, export_to
 
@@ -50,24 +50,32 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
     """Write the state of a running store, or of stopped nodes. Returns a summary of the contents."""
     head = _write_stopped(out, folders) if folders else _write_running(out, folder)
-    return f"{format_contents(head['counts'])}, up to revision {head['state'].get('revision', 0)}"
+    revision = f", up to revision {head['state'].get('revision', 0)}" if head["service"] == "store" else ""
+    return format_contents(head["counts"]) + revision
 
 
 def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
-    """Export a running store. Exits with code 3 if the cluster does not answer."""
+    """Export a running cluster. Exits with code 3 if it does not answer."""
     from impl.cluster import settings
     from impl.cluster.client import Client, Unanswered
+    from impl.cluster.node_config import identity_of
+    from impl.services.generic.export import fetch_merged
     from impl.services.store.export_client import fetch
 
-    check_service(settings.read(folder).service)
+    service = settings.read(folder).service
     try:
+        if service != "store":
+            return _write_state(
+                out, fetch_merged(folder), {"service": service, "cluster": identity_of(folder)}
+            )
         with Client(folder) as client, progress("export") as show:
             return fetch(client, out, show)
     except Unanswered as error:
+        lost = "a majority is" if service == "store" else "nodes are"
         advice = (
             "Run the same command again once the cluster can serve it."
             if error.has_majority
-            else "If a majority is permanently lost, stop the remaining nodes and read their folders: "
+            else f"If {lost} permanently lost, stop the remaining nodes and read their folders: "
             f"add `--from-folder {folder}`."
         )
         click.echo(f"{error}\nNothing was exported. {advice}", err=True)
@@ -76,31 +84,24 @@ def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
 
 def _write_stopped(out: IO[bytes], folders: Sequence[Path]) -> Mapping[str, Any]:
     """Export the data of stopped nodes, and warn about writes that may be missing."""
-    from impl.services.store.export_file import ProgressStream, copy
-    from impl.services.store.export_lines import build_header, lines
-    from impl.services.store.stopped_nodes import find_node_folders, read_best
+    from impl.services.stopped_nodes import find_node_folders, read_stopped
 
-    recovered = read_best([node for each in folders for node in find_node_folders(each)])
-    head = build_header(recovered.state, {"cluster": recovered.best.cluster, "node": recovered.best.name})
-    with progress("export") as show:
-        copy(ProgressStream(lines(recovered.state, head), show), out)
-    for line in recovered.caveats():
+    recovered = read_stopped([node for each in folders for node in find_node_folders(each)])
+    head = _write_state(out, recovered.state, recovered.about)
+    for line in recovered.caveats:
         click.echo(line, err=True)
     return head
 
 
-def check_service(service: str) -> None:
-    """Raise `CallError` unless the service supports export."""
-    from checker.lang.errors import CallError
+def _write_state(out: IO[bytes], state: Any, about: Mapping[str, str]) -> Mapping[str, Any]:
+    """Write an export, and return its header."""
+    from impl.services.store.export_file import ProgressStream, copy
+    from impl.services.store.export_lines import build_header, lines
 
-    if service != "store":
-        raise CallError(
-            "cluster/other-service",
-            f"this cluster runs `{service}`, which cannot be exported",
-            why="Only a `store` can take a consistent snapshot.",
-            instead="Stop all nodes (`quorate cluster stop`), and copy the whole folder of the cluster: the copy can be started "
-            "in its place, also on other machines.",
-        )
+    head = build_header(state, about)
+    with progress("export") as show:
+        copy(ProgressStream(lines(state, head), show), out)
+    return head
 
 
 def format_contents(counts: Mapping[str, int]) -> str:
@@ -136,7 +137,7 @@ def check_importing(service: str) -> None:
         raise CallError(
             "call/contradiction",
             f"`{service}` cannot be initialised from an export",
-            why="An export holds the state of a `store`.",
+            why="An export can be restored only into a `store`.",
             instead="Leave --service out.",
             at=on_command_line(f"--service {service}"),
         )

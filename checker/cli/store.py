@@ -137,7 +137,7 @@ def swap(folder: Path, key: str, old: str, new: str) -> None:
 @node_option
 def delete(folder: Path, key: str, revision: int | None, node: str | None) -> None:
     """Delete KEY."""
-    response = call_store(folder, lambda store: store.delete(key, revision), node, KV_SERVICES)
+    response = call_store(folder, lambda store: store.delete(key, revision), node, GET_PUT_SERVICES)
     finish(response, describe_missing_key(response, key))
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from impl.services.store.client import StoreClient
 
 KV_SERVICES = ("store", "causal-store", "failover")
-"""Services that store keys and values, and can list and delete them."""
+"""Services that store keys and values, and can list them."""
 GET_PUT_SERVICES = (*KV_SERVICES, "paxos", "zab", "quorum-register", "sequential-store", "timestamp-store")
 """Services that can get and put."""
 COUNTER_SERVICES = ("store", "crdt-counter")

@@ -65,7 +65,7 @@ def command(
     then checks the client history and the nodes' journals. With --wipe, half of the faults are lost disks:
     the node restarts on an empty disk, must be refused, and gets its disk back.
 
-    For paxos, zab, quorum-register, sequential-store, timestamp-store and crdt-counter, the history is checked
+    For a service with keys or counters, the history is checked
     against the service's own guarantees. For a spec, clients send random requests. The command checks the journals, the
     invariants, and that no handler failed, but not the replies.
 
@@ -81,10 +81,9 @@ def command(
     from checker.cli.journals import explain
     from checker.cli.watch import listening
     from checker.lang.errors import counted
-    from impl.services.registry import SIMPLE
     from impl.services.store.histories import group_by_object
     from impl.torture.run import count_completed, torture
-    from impl.torture.simple_clients import MODELS
+    from impl.torture.workloads import COUNTER, MODELS
 
     folder = unused_folder(folder)
     if service != "store" and given["members"]:
@@ -92,7 +91,7 @@ def command(
     nodes = [f"n{number}" for number in range(1, given["nodes"] + 1)]
     service, install = resolve_service(service, constants, nodes, folder)
     is_store = service == "store"
-    model = "linearizable" if is_store else MODELS.get(service)
+    model = MODELS.get(service)
     with listening() as watch:
         run = torture(
             folder,
@@ -130,7 +129,7 @@ def command(
             code, "a node did not follow the protocol" if is_store else "the journals violate the spec"
         )
     checked = model or (
-        "converged" if service in SIMPLE else f"{text.splitlines()[0]}; replies were not checked"
+        "converged" if service == COUNTER else f"{text.splitlines()[0]}; replies were not checked"
     )
     if given["wipe"]:
         wiped = len(run.noticed) + len(run.unnoticed)

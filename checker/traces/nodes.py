@@ -190,14 +190,19 @@ class NodeReplayer:
         return self._forget(index, entry.forgotten)
 
     def _forget(self, index: int, instances: Sequence[str]) -> Unexplained | None:
-        """Discard finished protocol instances, checking that none of them has a timer set."""
-        self.discarded.update(instances)
+        """Discard finished protocol instances, checking that none of them has a timer set.
+
+        An instance that is as it was booted has nothing to lose, and may start again.
+        """
         for instance in instances:
             if any(waiting == instance for waiting, _ in self.timers):
                 return Unexplained(
                     self.me, index, f"the node discards {instance}, which still has a pending timer"
                 )
-            self.states.pop(instance, None)
+            if self.states.pop(instance, None) == self.protocol.boot(self.me):
+                self.started.discard(instance)
+            else:
+                self.discarded.add(instance)
         return None
 
     def _has_same_effects(self, instance: str, effects: Sequence[Any], others: Sequence[Any]) -> bool:

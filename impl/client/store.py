@@ -120,7 +120,7 @@ class Store:
     Every operation is linearizable, and takes effect at most once however often it is retried. Any method can
     raise `StoreUnavailable`, or `StoreError` if the request is invalid or the store is full.
 
-    The simple services, such as `zab`, have their own guarantees. They offer only `get` and `put`, or `add` and
+    The simple services, such as `zab`, have their own guarantees. They offer only `get`, `put` and `delete`, or `add` and
     `counter`, and a write whose outcome is unknown is not retried.
     """
 

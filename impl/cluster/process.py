@@ -47,7 +47,7 @@ from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError, SQLiteDisk
 from impl.storage.file_errors import REASONS, explain_file_error
 from impl.storage.integrity import Owner
-from impl.storage.journal import Journal, NullJournal
+from impl.storage.journal import COMPACTING, Journal, NullJournal
 from impl.system import die_with_parent, raise_file_limit
 
 PEER_WAIT_S = 2.0
@@ -99,7 +99,8 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     own, authority, stem = cluster.nodes[name], folder / files.AUTHORITY, folder / name / "node"
     label = lineage.own_label(folder, name)
     secure = certificates.load_security(authority, stem) if cluster.tls else Security(None, None)
-    parts = assemble(cluster.service, evolve(build_node_config(folder, cluster, label), log=log))
+    config = evolve(build_node_config(folder, cluster, label), log=log)
+    parts = assemble(cluster.service, config)
 
     owner = Owner(label, certificates.identity(authority))
     disk = SQLiteDisk(folder / name, owner)
@@ -107,7 +108,11 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     write_atomically(folder / name / PID, f"{os.getpid()}\n")
     lineage.record_lineage(folder / name, cluster)
     if parts.schema:
-        check_database(disk, parts.schema)
+        check_database(
+            disk,
+            parts.schema,
+            lambda: assemble(cluster.service, evolve(config, journal=COMPACTING - 1)).schema,
+        )
 
     def send(to: str, instance: str, message: Any) -> None:
         if to != label:
@@ -126,8 +131,8 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
         open_journal(folder / name, cluster, label, parts, log),
         parts.deferrable_timers,
         parts.heartbeat,
+        parts.idle_slowdown,
     )
-    host.for_outdated = parts.for_outdated
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
         guard = SchemaGuard(guard, parts.schema, label)
@@ -165,8 +170,8 @@ async def open_links(
     own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
     links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.downgrade)
-    links.is_ordered = parts.schema is not None
-    parts.service.released = links.released
+    links.is_ordered, links.on_disconnect = parts.schema is not None, host.note_peer_lost
+    parts.service.released, host.peers_below = links.released, links.peers_below
     with explain_bind_errors(name, "peers", own):
         await links.open(own)
     if parts.roster:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from typing import Any
 
 from impl.codec import Codec, Malformed, unpack_plain
@@ -17,8 +17,12 @@ CODEC = Codec({})
 FACTS = dict[str, str]
 
 
-def check_database(disk: SQLiteDisk, schema: Schema) -> None:
+def check_database(
+    disk: SQLiteDisk, schema: Schema, earlier: Callable[[], Schema | None] = lambda: None
+) -> None:
     """Check that the stored states were written with this schema. A database without states adopts it.
+
+    So does one with the schema that `earlier` returns, whose states this version must be able to read.
 
     Raises:
         DiskError: if not.
@@ -26,7 +30,7 @@ def check_database(disk: SQLiteDisk, schema: Schema) -> None:
     packed = disk.find(KEY).get(KEY)
     written = {} if packed is None else CODEC.unpack(packed, FACTS)
     if difference := find_difference(schema.stored, written, "in the spec", "in the database"):
-        if disk.find(archive.PREFIX):
+        if disk.find(archive.PREFIX) and not ((old := earlier()) and old.stored == written):
             raise DiskError(
                 f"{disk.path} was written with other types or constants: {difference}. "
                 "Restore the spec, or create a new cluster."

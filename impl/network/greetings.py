@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from enum import IntEnum
 
 import msgpack
 from attrs import frozen
@@ -19,11 +20,21 @@ GREETS_AS = 1.0
 Older releases send an integer, and still accept the greeting because 1.0 == 1. A peer that sends a float
 supports introductions, chunked messages and the newer message types.
 """
-LEVEL = 1
-"""Counts the additions to messages that nodes with the same greeting cannot decode. 1: fenced transactions.
 
-It is a field of the introduction, which earlier releases ignore and do not send.
-"""
+
+class Level(IntEnum):
+    """What a node can decode. Each level adds to the one before.
+
+    It is a field of the introduction, which earlier releases ignore and do not send.
+    """
+
+    FIRST_RELEASE = -1  # sends no introduction at all
+    INTRODUCTIONS = 0  # also transactions, key leases and membership changes
+    FENCES = 1  # fenced transactions
+    CAUSAL_SNAPSHOTS = 2
+
+
+LEVEL = max(Level)
 MAX_GREETING = 1024
 REMOVED = b"removed"
 """Sent instead of an introduction to tell a node that it was removed from the cluster."""
@@ -71,12 +82,14 @@ def greeting(label: str, address: object) -> bytes:
 
 def with_level(introduction: bytes) -> bytes:
     """Add this node's `LEVEL` to an introduction, which is a MessagePack map."""
-    packed: bytes = msgpack.packb({**unpack_plain(introduction), "level": LEVEL})
+    packed: bytes = msgpack.packb({**unpack_plain(introduction), "level": int(LEVEL)})
     return packed
 
 
-def is_outdated(introduction: bytes) -> bool:
-    """True unless the sender of an introduction says that it can decode all messages of this node."""
+def level_of(introduction: bytes | None) -> int:
+    """Return the `Level` of the node that sent an introduction, or that sent none."""
+    if introduction is None:
+        return Level.FIRST_RELEASE
     fields = unpack_plain(introduction)
     level = fields.get("level") if isinstance(fields, dict) else None
-    return not isinstance(level, int) or level < LEVEL
+    return level if isinstance(level, int) else Level.INTRODUCTIONS

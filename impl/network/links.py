@@ -25,7 +25,7 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import Any, Protocol
+from typing import Any
 
 from impl.codec import Codec, Malformed
 from impl.labels import has_same_name, name_in
@@ -35,11 +35,13 @@ from impl.network.addresses import Address
 from impl.network.frames import FrameReader, FrameWriter
 from impl.network.greetings import (
     FAREWELL,
+    LEVEL,
     MAX_GREETING,
     REMOVED,
     Greeting,
+    Level,
     greeting,
-    is_outdated,
+    level_of,
     with_level,
 )
 from impl.network.listener import Listener, ReceiveLoop
@@ -63,13 +65,6 @@ certificate.
 REMOVED_REASON = "the peer reports that this node was removed from the cluster"
 
 
-class LinkOwner(MessageSink, Protocol):
-    """The node that the links belong to."""
-
-    outdated: set[str]
-    """The peers that it can send to and that have a lower `LEVEL`. The links keep this up to date."""
-
-
 class Links:
     """All connections of one node."""
 
@@ -80,12 +75,12 @@ class Links:
         security: Security,
         codec: Codec,
         kind: Any,
-        hearer: LinkOwner,
+        hearer: MessageSink,
         log: Log,
         guard: Guard = TRUSTING,
-        for_released: Callable[[Any], Any] = lambda message: message,
+        downgrade: Callable[[Any, int], Any] = lambda message, level: message,
     ) -> None:
-        """`kind` is the message type. `for_released` translates a message for a peer on an older release, or
+        """`kind` is the message type. `downgrade` translates a message for a peer of a lower `Level`, or
         returns None to drop it.
         """
         self.me = me
@@ -98,7 +93,8 @@ class Links:
         self._outbox = Outbox(codec, framed, log)
         self._log = log
         self._guard = guard
-        self._for_released = for_released
+        self._downgrade = downgrade
+        self._levels: dict[str, int] = {}  # of the peers that this node can send to
         self.released: dict[str, Any] = {}  # the connections of nodes that run an earlier version
         self._is_released = defaultdict[str, asyncio.Event](asyncio.Event)
         self._frame_writers: dict[str, FrameWriter] = {}
@@ -108,6 +104,7 @@ class Links:
         self._incoming: dict[str, asyncio.StreamWriter] = {}  # the latest incoming connection from each peer
         self._greeted: dict[str, asyncio.StreamWriter] = {}  # the last connection that each peer has opened
         self.is_ordered = False  # True to drop messages that would otherwise arrive out of order
+        self.on_disconnect: Callable[[], None] = lambda: None
         self.roster: Roster | None = None
         self.removed = asyncio.Event()  # this node was removed
 
@@ -160,6 +157,13 @@ class Links:
         """Return the peers that this node has no connection to."""
         return frozenset(self._peers) - self.connected() - {self.me}
 
+    def peers_below(self, level: int) -> set[str]:
+        """Return the connected peers that cannot decode the messages of a `Level`."""
+        return {name for name in (*self.released, *self._levels) if self._level(name) < level}
+
+    def _level(self, name: str) -> int:
+        return Level.FIRST_RELEASE if name in self.released else self._levels.get(name, LEVEL)
+
     def progress(self, name: str) -> tuple[int, int]:
         """Return the bytes sent and the total size of the last large message to a peer."""
         return self._frame_writers[name].progress if name in self._frame_writers else (0, 0)
@@ -176,8 +180,8 @@ class Links:
         The message is dropped if there is no connection, the buffer is full, it is still being encoded, the
         peer's release does not support it, or with `is_ordered` it would overtake a large message.
         """
-        if to in self.released:
-            message = self._for_released(message)
+        if (level := self._level(to)) < LEVEL:
+            message = self._downgrade(message, level)
         frame_writer = None if message is None else self._frame_writers.get(to)
         if frame_writer is not None and self.is_ordered and frame_writer.is_streaming():
             frame_writer = None
@@ -212,16 +216,16 @@ class Links:
                 raise Refused(REMOVED_REASON)
             if introduction is not None:
                 await self._answer_introduction(frame_writer, name, introduction)
-                if is_outdated(introduction):
-                    self._hearer.outdated.add(name)
+            self._levels[name] = level_of(introduction)
             self._frame_writers[name] = frame_writer
             await self._wait_closed(name, reader)
         except Malformed:
             await close_gracefully(writer)
             raise
         finally:
-            self._frame_writers.pop(name, None)
-            self._hearer.outdated.discard(name)
+            if self._frame_writers.pop(name, None):
+                self.on_disconnect()
+            self._levels.pop(name, None)
             writer.transport.abort()
 
     async def _answer_introduction(self, frame_writer: FrameWriter, name: str, introduction: bytes) -> None:

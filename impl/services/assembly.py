@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Coroutine, Mapping
+from collections.abc import Callable, Collection, Coroutine, Mapping, Sequence
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -18,9 +18,9 @@ from impl.host import Host
 from impl.labels import number_in
 from impl.monitoring.logs import Log, null_log
 from impl.network.peers import Roster
-from impl.node import Node, Service
+from impl.node import Instance, Node, Service
 from impl.schema import Schema
-from impl.storage.journal import VERSION, JournalCodec, ProtocolTypes
+from impl.storage.journal import COMPACTING, VERSION, JournalCodec, ProtocolTypes
 from impl.timers import Delays
 
 P = TypeVar("P")
@@ -52,6 +52,21 @@ class NodeConfig:
         return sort(number_in(self.name) or self.nodes.index(self.name) + 1)
 
 
+States = Mapping[Instance, Any]
+"""The states of one node's instances."""
+
+
+@frozen
+class Export:
+    """Computes the contents of a cluster, keys or counters, from the states of its nodes.
+
+    The states of any `quorum` nodes include every acknowledged write.
+    """
+
+    quorum: int
+    merge: Callable[[Sequence[States]], Mapping[str, bytes | int]]
+
+
 @frozen
 class Assembly:
     """A node with its service, ready to run."""
@@ -66,16 +81,16 @@ class Assembly:
     heartbeat: Any = None  # the heartbeat timer; heartbeats are also sent during a disk write
     journal_codec: Codec | None = None  # codec for journals, if different from `codec`
     digest_codec: Codec | None = None  # codec for state digests, if different from `codec`
-    # Downgrades a message for a peer that runs an earlier version.
-    downgrade: Callable[[Any], Any] = lambda message: message
+    # Downgrades a message for a peer of a lower `impl.network.greetings.Level`.
+    downgrade: Callable[[Any, int], Any] = lambda message, level: message
     leave: Callable[[Host], Coroutine[Any, Any, None]] | None = None  # shutdown hook
     tolerates_disk_loss: bool = False  # True if no state must be durable, so a node may lose its disk
     runs: type[Any] | None = None  # the most general protocol supported, if not the default
     roster: Roster | None = None  # the membership, if it can change
     # What peers and the database must agree on. Links between nodes that have a schema also keep messages in order.
     schema: Schema | None = None
-    # Like `downgrade`, for a peer that lacks only the latest additions (`Host.outdated`).
-    for_outdated: Callable[[Any], Any] = lambda message: message
+    idle_slowdown: float = 1  # stretches the timers of instances that no client uses (`impl.timers`)
+    export: Export | None = None  # how to merge the states of the nodes, if there is no leader to ask
 
     @property
     def message(self) -> Any:
@@ -105,3 +120,10 @@ def select_protocol(spec: type[Any] | None, default: type[P]) -> type[P]:
             instead=f"Use a spec that derives from {default.__name__}.",
         )
     return spec
+
+
+def with_layer(cls: type[Any], layer: type[Any], config: NodeConfig) -> type[Any]:
+    """Add a layer to a protocol, except for the journals of versions before `COMPACTING`, which lacked it."""
+    if issubclass(cls, layer) or config.journal < COMPACTING:
+        return cls
+    return layer if issubclass(layer, cls) else frozen(type(cls.__name__, (layer, cls), {}))

@@ -12,26 +12,26 @@ SERVICES = {
     "store": "impl.services.store.setup:assemble",
     "two-phase-bank": "impl.services.bank.setup:assemble_two_phase",
     "three-phase-bank": "impl.services.bank.setup:assemble_three_phase",
-    "causal-store": "impl.services.replicas.causal:assemble",
-    "failover": "impl.services.replicas.failover:assemble",
-    "failure-detector": "impl.services.replicas.detector:assemble",
-    "paxos": "impl.services.simple.setup:assemble_paxos",
-    "zab": "impl.services.simple.setup:assemble_zab",
-    "quorum-register": "impl.services.simple.setup:assemble_quorum",
-    "sequential-store": "impl.services.simple.setup:assemble_sequential",
-    "timestamp-store": "impl.services.simple.setup:assemble_timestamp",
-    "crdt-counter": "impl.services.simple.setup:assemble_counter",
+    "causal-store": "impl.services.generic.causal:assemble",
+    "failover": "impl.services.generic.failover:assemble",
+    "failure-detector": "impl.services.generic.detector:assemble",
+    "paxos": "impl.services.generic.stores:assemble_paxos",
+    "zab": "impl.services.generic.stores:assemble_zab",
+    "quorum-register": "impl.services.generic.stores:assemble_quorum",
+    "sequential-store": "impl.services.generic.stores:assemble_sequential",
+    "timestamp-store": "impl.services.generic.stores:assemble_timestamp",
+    "crdt-counter": "impl.services.generic.counters:assemble",
 }
 """Maps each service name in `cluster.toml` to the function that builds its `Assembly` from a `NodeConfig`."""
 SIMPLE = {
     "paxos": "paxos-register",
-    "zab": "zab-store",
+    "zab": "zab-snapshots",
     "quorum-register": "quorum-replicas",
-    "sequential-store": "sequential-servers",
-    "timestamp-store": "timestamp-replicas",
-    "crdt-counter": "counter-replicas",
+    "sequential-store": "sequential-snapshots",
+    "timestamp-store": "timestamp-snapshots",
+    "crdt-counter": "acked-counter-replicas",
 }
-"""The services of `impl.services.simple`, each with the library model that checks its protocol."""
+"""The services with no listing and no simulated clients, each with the library model that checks its protocol."""
 ON_ZAB = ("zab", "sequential-store")
 """The services that elect a primary with Zab."""
 NODE_BOUND = ("sequential-store", "timestamp-store")

@@ -8,8 +8,8 @@ from impl.simulation.services import ServiceSubject
 
 SUBJECTS = {
     "store": "impl.services.store.simulated:SimulatedStore",
-    "causal-store": "impl.services.replicas.simulated:causal_store",
-    "failover": "impl.services.replicas.simulated:registers",
+    "causal-store": "impl.services.generic.simulated:causal_store",
+    "failover": "impl.services.generic.simulated:registers",
     "two-phase-bank": "impl.services.bank.simulated:two_phase_bank",
     "three-phase-bank": "impl.services.bank.simulated:three_phase_bank",
 }

@@ -1,12 +1,14 @@
 """Converts the durable fields of a node's states to key-value records and back.
 
     state/<instance>/<field>               a field
+    state/<instance>/<field>/+<number>     a later change to that field (`impl.storage.patches`)
     state/<instance>/<field>/<position>    an item of a sequence field
     state/<instance>/<field>/<key>         an entry of a table field
     state/<instance>/<field>/<piece>       a chunk of a chunked field (`impl.codec.Splitter`)
     state/<instance>/<field>/unfinished    an older version crashed mid-write; discard the chunks
 
 When a sequence grows or is truncated at either end, or a table changes, only the changed items are written.
+Any other large field gets a patch for each change, and is written whole only when its patches have outgrown it.
 The protocol's `recover` determines the state after a restart. A state may be stored as a different record
 type (`impl.codec.Representation`). This module is independent of how the records are stored.
 """
@@ -17,17 +19,32 @@ from functools import cache
 from itertools import groupby
 from typing import Any, get_args, get_origin
 
+from attrs import define
+
 from checker.lang import NodeProtocol, evolve
 from checker.lang.hints import durability, members
 from checker.lang.shared_tuple import SharedTuple
-from impl.codec import Codec, Splitter, plain_type
+from impl.codec import Codec, Splitter, plain_type, unpack_plain
 from impl.node import Batch, Changes, Instance, Records
+from impl.storage import patches
+from impl.storage.patches import common_prefix_length, count_removed_prefix
 from specs.store.tables import Table
 
 PREFIX = "state/"
 UNFINISHED = "unfinished"
 Items = tuple[Any, ...] | SharedTuple[Any]
 SEQUENCES = (tuple, SharedTuple)
+MIN_PATCHED = 1024
+"""Size in bytes below which a field is always written whole."""
+
+
+@define
+class Stored:
+    """The size in bytes of a field's record, and the keys and total size of the patches after it."""
+
+    size: int
+    patch_keys: list[str]
+    patch_size: int = 0
 
 
 class Archive:
@@ -57,6 +74,7 @@ class Archive:
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
         self._first: dict[tuple[Instance, str], int] = {}
+        self._stored: dict[tuple[Instance, str], Stored] = {}  # of the fields that may get patches
         self._left_over: list[str] = []  # chunks of an unfinished field, deleted by the next write
 
     # -- from records --
@@ -76,6 +94,7 @@ class Archive:
         fields: dict[str, Any] = {}
         pieces: dict[str, dict[str, bytes]] = {}
         items: dict[str, list[Any]] = {}
+        patched: dict[str, list[patches.Patch]] = {}
         for key in keys:
             _, _, name, *position = key.split("/")
             if isinstance(getattr(self._fresh, name), Table):
@@ -89,10 +108,17 @@ class Archive:
                 continue
             if not position:
                 fields[name] = self._codec.unpack(records[key], self._fields[name])
+                self._note_whole((instance, name), records[key])
+                continue
+            if position[0].startswith("+"):
+                patched.setdefault(name, []).append(unpack_plain(records[key]))
+                self._note_patch((instance, name), key, records[key])
                 continue
             self._first.setdefault((instance, name), int(position[0]))
             items.setdefault(name, []).append(self._codec.unpack(records[key], self._item_type(name)))
         fields.update({name: tuple(stored) for name, stored in items.items()})
+        for name, changes in patched.items():
+            fields[name] = patches.apply(self._codec, fields[name], self._fields[name], changes)
         for name, stored in pieces.items():
             if UNFINISHED in stored:
                 self._left_over += [f"{PREFIX}{instance}/{name}/{piece}" for piece in stored]
@@ -139,9 +165,10 @@ class Archive:
         """Return the keys of all records that an instance may have."""
         written, keys = self._written.get(instance, self._fresh), set()
         for name in self._fields:
-            keys |= {f"{PREFIX}{instance}/{name}"}
+            keys |= {f"{PREFIX}{instance}/{name}", *self._drop_patches((instance, name))}
             keys |= {*self._field(instance, name, getattr(self._fresh, name), getattr(written, name))}
             self._first.pop((instance, name), None)
+            self._stored.pop((instance, name), None)
         return keys
 
     def _field(self, instance: Instance, name: str, old: Any, new: Any) -> Changes:
@@ -152,7 +179,33 @@ class Archive:
             return self._entries(name, key, old, new)
         if divided := self._divided(name, new):
             return {f"{key}/{piece}": packed for piece, packed in divided.split(new, old).items()}
-        return {} if old == new else {key: self._codec.pack(new, self._fields[name])}
+        return {} if old == new else self._value((instance, name), key, old, new)
+
+    def _value(self, field: tuple[Instance, str], key: str, old: Any, new: Any) -> Changes:
+        """Return a patch for a field, or the whole field if that is small or its patches take as much room."""
+        codec, hint = self._codec, self._fields[field[1]]
+        if stored := self._stored.get(field):
+            patch = codec.pack(patches.diff(codec, old, new, hint, codec.plain), Any)
+            if stored.patch_size + 2 * len(patch) < stored.size:
+                patch_key = f"{key}/+{len(stored.patch_keys):012}"
+                self._note_patch(field, patch_key, patch)
+                return {patch_key: patch}
+        packed, obsolete = codec.pack(new, hint), self._drop_patches(field)
+        self._note_whole(field, packed)
+        return {**dict.fromkeys(obsolete), key: packed}
+
+    def _note_whole(self, field: tuple[Instance, str], packed: bytes) -> None:
+        if len(packed) >= MIN_PATCHED:
+            self._stored[field] = Stored(len(packed), [])
+
+    def _note_patch(self, field: tuple[Instance, str], key: str, patch: bytes) -> None:
+        self._stored[field].patch_keys.append(key)
+        self._stored[field].patch_size += len(key) + len(patch)
+
+    def _drop_patches(self, field: tuple[Instance, str]) -> list[str]:
+        """Stop patching a field. Returns the keys of its patches."""
+        stored = self._stored.pop(field, None)
+        return stored.patch_keys if stored else []
 
     def _entries(self, name: str, key: str, old: Table[Any, Any], new: Table[Any, Any]) -> Changes:
         """Return the records for the table entries that were set."""
@@ -207,21 +260,3 @@ def is_itemised(hint: Any, booted: Any) -> bool:
     is_fixed = get_origin(plain_type(hint)) is tuple and ... not in get_args(plain_type(hint))
     is_union = len(members(plain_type(hint))) > 1
     return isinstance(booted, SEQUENCES) and not booted and not is_fixed and not is_union
-
-
-def count_removed_prefix(old: Items, new: Items) -> int:
-    """Return the number of items removed from the front of a sequence."""
-    if not old or (new and new[0] is old[0]):
-        return 0
-    if not new:
-        return len(old)
-    front = new[0]
-    return next((index for index, item in enumerate(old) if item is front), len(old))
-
-
-def common_prefix_length(old: Items, new: Items) -> int:
-    """Return the length of the common prefix of two sequences."""
-    shorter = min(len(old), len(new))
-    if old[:shorter] == new[:shorter]:
-        return shorter
-    return next(index for index in range(shorter) if old[index] != new[index])

@@ -45,14 +45,16 @@ from impl.storage.file_errors import explain_file_error
 
 FILE = "journal.jsonl"
 FORMAT = "quorate-journal"
-VERSION = 5
-"""The current journal version. All versions share one file format, and differ only in the store's protocol."""
+VERSION = 6
+"""The current journal version. All versions share one file format, and differ only in the services' protocols."""
 EARLIER = 2
 """The oldest supported version, whose store has no pre-vote and no membership changes."""
 PROBING = 4
 """The first version whose leaders probe followers that lag behind."""
 SPARING_LEARNERS = 5
 """The first version whose leaders send a long log to a learner in chunks, and do not ask learners to confirm reads."""
+COMPACTING = 6
+"""The first version whose other key-value services compact their logs, and whose counters stop gossiping."""
 VERSIONS = range(EARLIER, VERSION + 1)
 LAST = "journal/last"
 """Key of the record that holds the number of the last line whose step is durable."""

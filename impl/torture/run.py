@@ -18,16 +18,14 @@ from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.membership import ChangeRejected
 from impl.cluster.settings import Settings
 from impl.network.addresses import Address
-from impl.services.registry import SIMPLE
 from impl.services.store.histories import Event
 from impl.storage.journal import FILE
-from impl.torture.clients import Clients, count_completed, draw_with_transactions
+from impl.torture.clients import Clients, count_completed
 from impl.torture.nemesis import Nemesis
-from impl.torture.protocol_clients import ProtocolClients
 from impl.torture.proxies import Proxies, ProxyLink
 from impl.torture.recovery import NoRecovery, check_all_running, wait_for_progress
-from impl.torture.simple_clients import SimpleClients
 from impl.torture.watcher import Watcher
+from impl.torture.workloads import choose_workload
 
 __all__ = ["TortureResult", "count_completed", "create_links", "torture"]
 
@@ -47,7 +45,7 @@ class TortureResult:
     noticed: tuple[str, ...] = ()  # nodes that lost their disks, and were refused
     unnoticed: tuple[str, ...] = ()  # nodes that lost their disks and were not refused
     failure: str | None = None  # the symptom, if the cluster did not recover from the last fault
-    violation: str | None = None  # found by the clients of a simple service
+    violation: str | None = None  # found by the workload itself
 
 
 def torture(
@@ -89,11 +87,8 @@ def torture(
     cluster = evolve(cluster, journal=True, routes=routes)
     settings.write(folder, cluster)
     is_store, proxies = service == "store", Proxies(links)
-    work = (
-        Clients(folder, clients, seed, draw_with_transactions)
-        if is_store
-        else (SimpleClients if service in SIMPLE else ProtocolClients)(folder, clients, seed)
-    )
+    workload = choose_workload(folder)
+    work = Clients(workload, clients, seed)
     watcher = Watcher(folder, work.note) if is_store else None
     nemesis = Nemesis(folder, proxies, Random(seed), members=members, wipe=wipe)
     failure: str | None = None
@@ -108,9 +103,8 @@ def torture(
             _inject_faults(seconds, nemesis, folder, work.history, stopped, report)
             wait_for_progress(work.count_answers, clients)
             time.sleep(CALM_S)
-            if isinstance(work, SimpleClients):
-                work.stop()
-                violation = work.find_violation()
+            work.stop()
+            violation = workload.find_violation(work.history)
         except (CallError, Unanswered, ChangeRejected, NoRecovery) as error:  # the history is still checked
             failure = error.problem.what if isinstance(error, CallError) else str(error)
     finally:

@@ -15,8 +15,8 @@ from checker.lang import Map
 from impl.cluster.settings import Timing
 from impl.host import Host
 from impl.services.assembly import NodeConfig
+from impl.services.generic import causal
 from impl.services.registry import assemble
-from impl.services.replicas import causal
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
@@ -73,7 +73,7 @@ def test_what_a_replica_keeps_for_one_that_is_down_is_limited(
             answers = [await put(client, "a") for _ in range(6)]
             assert [status for status, _ in answers] == [200] * 5 + [413]
             assert "another replica is missing too many writes" in answers[-1][1]
-            assert (await client.delete("/v1/kv/a")).status_code == 413
+            assert (await client.delete("/v1/kv/b")).status_code == 200
         async with replica(tmp_path) as (host, client):
             assert (await client.get("/v1/kv/a")).status_code == 200
             assert (await put(client, "a"))[0] == 413
@@ -99,7 +99,7 @@ def test_what_is_in_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.Mon
                 assert (await put(client, str(number)))[0] == 200
             await arrives(5)
             status, error = await put(client, "5")
-            assert (status, "keys and values are limited" in error) == (413, True)
+            assert (status, "limits keys and values" in error) == (413, True)
             assert (await client.delete("/v1/kv/0")).status_code == 200
             assert (await put(client, "5"))[0] == 200
 

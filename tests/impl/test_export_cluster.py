@@ -113,7 +113,7 @@ def test_without_a_majority_it_says_what_to_do(folders: Path) -> None:
     assert (code, "is running" in told, (folders / "file").exists()) == (2, True, False)
 
 
-@pytest.mark.parametrize("service", ["causal-store", "failover", "two-phase-bank", "failure-detector"])
+@pytest.mark.parametrize("service", ["two-phase-bank", "failure-detector"])
 def test_other_services_are_refused_with_what_to_do(service: str, tmp_path: Path) -> None:
     """Both ways."""
     make(tmp_path / "old", NODES, service)

@@ -60,7 +60,6 @@ class Listener:
         self.heard: list[tuple[str, str, Any]] = []
         self.lines: list[dict[str, Any]] = []
         self.signs = 0
-        self.outdated: set[str] = set()
         self.free = asyncio.Event()
         self.free.set()
         self.halted = False
@@ -166,7 +165,7 @@ def test_a_node_of_an_earlier_version_gets_only_what_it_knows(
 
     async def talk() -> None:
         async with pair(secured) as (one, two, _):
-            one.links._for_released = lambda message: None if message == VOTE else message
+            one.links._downgrade = lambda message, level: None if message == VOTE else message
             await until(lambda: two.links.connected() and bool(one.links.released) is earlier)
             one.links.send("n2", "", VOTE)
             one.links.send("n2", "", AppendEntries(1, 0, 0, (), 0))

@@ -25,6 +25,7 @@ from impl.services.store.timing import MAX_LOG
 from impl.services.store.watch_client import Watching
 from impl.storage.journal import FILE
 from impl.torture.clients import Clients
+from impl.torture.workloads import StoreWorkload
 
 ANSWERS = 60
 """Answers that clients get between two changes."""
@@ -64,7 +65,7 @@ def members(folder: Path) -> dict[str, bool]:
 def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
     """One node loses its disk and is replaced, two join, two leave, one of which may lead."""
     with cluster_in(tmp_path / "cluster") as folder:
-        clients = Clients(folder, 3, seed=1)
+        clients = Clients(StoreWorkload(folder), 3, seed=1)
         clients.start()
 
         def answers() -> None:

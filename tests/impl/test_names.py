@@ -21,7 +21,7 @@ from impl.cluster.creation import make
 from impl.http.application import application
 from impl.http.server import create_server
 from impl.network.messages import INSTANCE
-from impl.services.replicas.register_names import instance_of, name_of
+from impl.services.generic.instance_names import instance_of, name_of
 from impl.services.store import http
 from impl.services.store.client import StoreClient
 from impl.services.store.protocol import decode_command, encode_command

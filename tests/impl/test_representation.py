@@ -37,6 +37,7 @@ from specs.consensus.raft_snapshots import Compaction, InstallSnapshot
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.causal_replicas import CausalReplicas, Ranking
 from specs.consistency.histories import Replica
+from specs.consistency.timestamp_snapshot_replica import TimestampSnapshotReplica
 from specs.store import keys, locks, machine, sessions, world
 from specs.store.small_tables import SmallTable
 from specs.store.tables import Table
@@ -52,6 +53,7 @@ HOOKS: dict[type[Any], set[str]] = {
         *("progress_keys", "newcomers", "has_fresh_ids"),
     },
     CausalReplica: {"rank_of", "empty_copies", "empty_log"},
+    TimestampSnapshotReplica: {"empty_copies"},
 }
 """The methods that `impl` may override, by spec. A new one needs a comparison with its spec below."""
 
@@ -416,12 +418,20 @@ def test_the_ranks_of_a_cluster_are_a_ranking_of_the_model() -> None:
     assert Ranking(ranks) in model.rankings()
 
 
-@pytest.mark.parametrize("hook", ["empty_copies", "empty_log"])
-def test_a_table_reads_like_the_map_of_the_model(hook: str) -> None:
-    model, rng = CausalReplica(keys=3, replicas=3), Random(0)
-    table, expected = getattr(protocol_of("causal-store"), hook)(), getattr(model, hook)()
+@pytest.mark.parametrize(
+    ("service", "spec", "hook"),
+    [
+        ("causal-store", CausalReplica, "empty_copies"),
+        ("causal-store", CausalReplica, "empty_log"),
+        ("timestamp-store", TimestampSnapshotReplica, "empty_copies"),
+    ],
+)
+def test_a_table_reads_like_the_map_of_the_model(service, spec, hook) -> None:
+    model, rng = spec(keys=3, replicas=3), Random(0)
+    table, expected = getattr(protocol_of(service), hook)(), getattr(model, hook)()
     update = Update("key", b"value", Replica(1), 0, Map())  # type: ignore[arg-type]  # as in a running replica
     for _ in range(50):
         assert [table[key] for key in expected] == [*expected.values()]
+        assert {*table} == {key for key in expected if expected[key] is not None}
         key, value = rng.choice([*expected]), rng.choice([update, None])
         table, expected = table.set(key, value), expected.set(key, value)

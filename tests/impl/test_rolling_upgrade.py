@@ -22,6 +22,7 @@ from impl.cluster.membership import ChangeRejected, add
 from impl.cluster.status import leader
 from impl.services.store.client import StoreClient
 from impl.torture.clients import Clients
+from impl.torture.workloads import StoreWorkload
 from specs.store.operations import Fence
 
 ROOT = Path(__file__).parents[2]
@@ -94,7 +95,7 @@ def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, 
     with mixed(tmp_path / "cluster", released) as cluster:
         cluster.start(*NODES, released=True)
         assert psutil.Process(local.running(cluster.folder, "n1")).environ()["PYTHONPATH"] == str(released)
-        clients = Clients(cluster.folder, 3, 1)
+        clients = Clients(StoreWorkload(cluster.folder), 3, 1)
         clients.start()
         try:
             for name, back in (("n1", False), ("n2", False), ("n2", True), ("n2", False), ("n3", False)):
@@ -111,7 +112,7 @@ def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, 
 def wait_for_answers(clients: Clients) -> None:
     """Wait until clients have so many answers more."""
     seen = len(clients.history)
-    with StoreClient(clients._folder, 60) as store:
+    with StoreClient(clients._workload._folder, 60) as store:
         while sum(event["type"] == "ok" for event in clients.history[seen:]) < ANSWERS:
             assert store.get("k0").status_code in {200, 404}  # or the cluster is stuck
 

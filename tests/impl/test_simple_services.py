@@ -19,19 +19,21 @@ from checker.cli.client_histories import check_objects
 from checker.cli.torture import find_failed_step
 from impl.client.errors import StoreError, StoreUnavailable
 from impl.cluster import local, settings, status
-from impl.cluster.client import read_endpoints
+from impl.cluster.client import Unanswered, read_endpoints
 from impl.cluster.creation import make
 from impl.host import Host
 from impl.services.assembly import NodeConfig
+from impl.services.generic import counters, key_value
 from impl.services.registry import NODE_BOUND, ON_ZAB, SIMPLE, assemble
-from impl.services.simple import routes, setup
 from impl.services.store.client import StoreClient
+from impl.services.store.export_file import read
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
+from impl.torture.clients import Clients
 from impl.torture.proxies import Proxies
 from impl.torture.run import create_links
-from impl.torture.simple_clients import MODELS, SimpleClients
+from impl.torture.workloads import MODELS, RegisterWorkload
 from tests.impl.test_services import NODES, explained, until
 
 pytestmark = pytest.mark.slow
@@ -62,7 +64,7 @@ def running(folder: Path, service: str, nodes: tuple[str, ...] = NODES) -> Itera
         proxies.stop()
 
 
-def wait_for_operations(clients: SimpleClients, count: int) -> None:
+def wait_for_operations(clients: Clients, count: int) -> None:
     """Wait until `count` more operations have succeeded, one of them a write."""
     start = len(clients.history)
 
@@ -73,11 +75,12 @@ def wait_for_operations(clients: SimpleClients, count: int) -> None:
     until(is_done)
 
 
-@pytest.mark.parametrize("service", SIMPLE)
+@pytest.mark.parametrize("service", [*SIMPLE, "causal-store", "failover"])
 def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service: str, tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     with running(folder, service) as proxies:
-        clients = SimpleClients(folder, 6, seed=1)
+        workload = RegisterWorkload(folder)
+        clients = Clients(workload, 6, seed=1)
         clients.start()
         try:
             wait_for_operations(clients, 20)
@@ -94,7 +97,7 @@ def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service:
             wait_for_operations(clients, 30)
         finally:
             clients.stop()
-        assert clients.find_violation() is None
+        assert workload.find_violation(clients.history) is None
     if service in MODELS:
         assert check_objects({"register": clients.history}, MODELS[service]) == (None, 0)
     assert find_failed_step(folder) is None
@@ -213,31 +216,33 @@ def statuses(service: str, folder: Path, *requests: tuple[str, str, dict[str, An
     return asyncio.run(talk())
 
 
-@pytest.mark.parametrize("name", ["PAXOS", "QUORUM", "TIMESTAMP"])
-def test_a_full_store_refuses_writes_and_still_reads(
-    name: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    api = evolve(getattr(setup, name), capacity=2)
-    monkeypatch.setattr(setup, name, api)
-    puts = [("PUT", f"/v1/kv/{key}", {"content": b"x" * api.max_value}) for key in ("a", "é" * 74, "c")]
-    too_long = [
-        ("PUT", "/v1/kv/a", {"content": b"x" * (api.max_value + 1)}),
-        ("GET", f"/v1/kv/{'é' * 75}", {}),
-    ]
-    assert statuses(api.service, tmp_path, *too_long, *puts) == [413, 413, 200, 200, 413]
-    assert statuses(api.service, tmp_path, puts[-1], ("GET", "/v1/kv/a", {})) == [413, 200]
-
-
-def test_a_full_store_that_cannot_read_is_not_ready(tmp_path, monkeypatch):
-    monkeypatch.setattr(setup, "TIMESTAMP", evolve(setup.TIMESTAMP, capacity=1, logs_reads=True))
-    requests = ("PUT", "/v1/kv/a", {"content": b"x"}), ("GET", "/readyz", {})
-    assert statuses("timestamp-store", tmp_path, *requests) == [200, 503]
+@pytest.mark.parametrize(
+    ("service", "size"), [("paxos", 4096), ("quorum-register", 4096), ("timestamp-store", 1024)]
+)
+def test_full_store_refuses_only_new_keys(service, size, tmp_path, monkeypatch):
+    monkeypatch.setattr(key_value, "MAX_KEYS", 2)
+    puts = [("PUT", f"/v1/kv/{key}", {"content": b"x" * size}) for key in ("a", "é" * 74, "c")]
+    too_long = [("PUT", "/v1/kv/a", {"content": b"x" * (size + 1)}), ("GET", f"/v1/kv/{'é' * 75}", {})]
+    misses = [("GET", f"/v1/kv/{key}", {}) for key in "uvwu"]
+    assert statuses(service, tmp_path, *too_long, *misses, *puts) == [413, 413, *[404] * 4, 200, 200, 413]
+    requests = puts[-1], puts[0], ("GET", "/v1/kv/a", {}), misses[0], ("GET", "/readyz", {})
+    assert statuses(service, tmp_path, *requests) == [413, 200, 200, 404, 200]
+    freed = statuses(service, tmp_path, ("DELETE", "/v1/kv/a", {}), ("GET", "/v1/kv/a", {}), puts[-1])
+    assert freed == ([422, 200, 413] if service == "paxos" else [200, 404, 200])
 
 
 def test_counters_and_amounts_are_limited(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(routes, "MAX_COUNTERS", 1)
-    monkeypatch.setattr(routes, "MAX_TOTAL", 5)
-    additions = [("b", 0), ("b", routes.MAX_AMOUNT + 1), ("a", 5), ("b", 1), ("a", 1), ("a", -1), ("a", "x")]
+    monkeypatch.setattr(counters, "MAX_COUNTERS", 1)
+    monkeypatch.setattr(counters, "MAX_TOTAL", 5)
+    additions = [
+        ("b", 0),
+        ("b", counters.MAX_AMOUNT + 1),
+        ("a", 5),
+        ("b", 1),
+        ("a", 1),
+        ("a", -1),
+        ("a", "x"),
+    ]
     requests = [("POST", f"/v1/counters/{name}", {"json": {"amount": amount}}) for name, amount in additions]
     assert statuses("crdt-counter", tmp_path, *requests) == [200, 413, 200, 413, 413, 200, 422]
 
@@ -246,12 +251,57 @@ def test_the_workload_notices_a_second_value_and_a_lost_addition(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     make(tmp_path / "paxos", NODES, "paxos")
-    writers = SimpleClients(tmp_path / "paxos", 0, seed=1)
-    for value in "12":
-        writers.note({"type": "ok", "f": "write", "key": "k0", "value": value})
-    assert writers.find_violation() == "k0 had the values ['1', '2']"
-    monkeypatch.setattr("impl.torture.simple_clients.RECOVERS_S", 0)
+    writes = [{"type": "ok", "f": "write", "key": "k0", "value": value} for value in "12"]
+    assert RegisterWorkload(tmp_path / "paxos").find_violation(writes) == "k0 had the values ['1', '2']"
+    monkeypatch.setattr("impl.torture.workloads.RECOVERS_S", 0)
     with running(tmp_path / "counter", "crdt-counter", NODES[:1]):
-        adders = SimpleClients(tmp_path / "counter", 0, seed=1)
-        adders.note({"type": "ok", "f": "add", "key": "k0", "value": 1})
-        assert adders.find_violation() == "k0 is 0, which is not the sum of its additions"
+        violation = RegisterWorkload(tmp_path / "counter").find_violation(
+            [{"type": "ok", "key": "k0", "value": 1}]
+        )
+        assert violation == "k0 is 0, which is not the sum of its additions"
+
+
+def read_export(file):
+    state = read(str(file)).state
+    return {key: entry.value for key, entry in state.entries.items()} | dict(state.counters.items())
+
+
+@pytest.mark.parametrize("service", [*SIMPLE, "causal-store", "failover"])
+def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
+    folder, file = tmp_path / "cluster", tmp_path / "export.jsonl"
+    is_counter, needs_all = (
+        service == "crdt-counter",
+        service in {"crdt-counter", "timestamp-store", "causal-store"},
+    )
+    expected = {"a/é": -2} if is_counter else {"a/é": b"\xff"}
+    with running(folder, service) as proxies:
+        for pair in proxies.links:
+            if "n1" in pair:
+                proxies.cut(pair)
+        with StoreClient(folder, 30, "n2") as client:
+            if is_counter:
+                assert client.add("a/é", -2).is_success
+            else:
+                until(lambda: succeeds(lambda: client.put("a/é", b"\xff")))
+                if service != "paxos":
+                    until(lambda: succeeds(lambda: client.put("gone", b"1")))
+                    until(lambda: succeeds(lambda: client.delete("gone")))
+        local.kill(folder, "n3")
+        code, output = run(folder, "cluster", "export", str(file))
+        assert (code, file.exists(), "needs 3 of 3 nodes" in output) == (
+            (3, False, True) if needs_all else (0, True, False)
+        )
+        local.start(folder, settings.read(folder), ["n3"])
+        assert run(folder, "cluster", "export", "--force", str(file))[0] == 0
+        assert read_export(file) == expected
+    code, output = run(folder, "cluster", "export", "--force", "--from-folder", str(folder), str(file))
+    assert (code, "no acknowledged write is missing" in output, read_export(file)) == (0, True, expected)
+    code, output = run(folder, "cluster", "export", "--force", "--from-folder", str(folder / "n1"), str(file))
+    assert (code, "only the others have are missing" in output, read_export(file)) == (0, True, {})
+
+
+def succeeds(send):
+    try:
+        return send().is_success
+    except Unanswered:  # an election
+        return False

@@ -12,7 +12,7 @@ import pytest
 
 from checker.lang.errors import CallError
 from impl.cluster.lineage import BORN
-from impl.services.store.stopped_nodes import find_node_folders, read, read_best
+from impl.services.stopped_nodes import find_node_folders, read, read_stopped
 from specs.consensus.raft_server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_upgrades import unpacked
@@ -56,13 +56,17 @@ def left(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def keys(*folders: Path) -> list[str]:
     """The keys that are found."""
-    return sorted(read_best(folders).state.entries)
+    return sorted(read_stopped(folders).state.entries)
+
+
+def is_majority(recovered):
+    return "no acknowledged write is missing" in recovered.caveats[-1]
 
 
 def test_nothing_in_the_folders_changes(left: Path) -> None:
     """Not even when a file was changed."""
     before = contents(left)
-    read_best(find_node_folders(left))
+    read_stopped(find_node_folders(left))
     assert contents(left) == before
 
 
@@ -71,21 +75,19 @@ def test_the_best_log_is_taken(left: Path) -> None:
     assert keys(left / "n3") == ["first"]
     assert keys(left / "n3", left / "n2") == ["first", "second"]
     assert keys(*find_node_folders(left)) == ["first", "second", "third"]
-    assert read_best(find_node_folders(left)).best.name == "n1"
+    assert read_stopped(find_node_folders(left)).about["node"] == "n1"
 
 
 def test_it_says_what_may_be_missing(left: Path) -> None:
     """With a majority nothing is.  With fewer, it says from which revision on."""
-    alone = read_best([left / "n3"])
-    assert not alone.is_majority()
+    alone = read_stopped([left / "n3"])
     assert (
         "1 of 3 nodes is there, which is not a majority: writes after revision 1 may be missing"
-        in alone.caveats()
+        in alone.caveats
     )
-    two = read_best([left / "n3", left / "n2"])
-    assert two.is_majority()
-    assert two.caveats() == ["2 of 3 nodes are there, a majority: no acknowledged write is missing"]
-    assert not read_best([left / "n2", left / "n2"]).is_majority()
+    two = read_stopped([left / "n3", left / "n2"])
+    assert two.caveats == ["2 of 3 nodes are there, a majority: no acknowledged write is missing"]
+    assert not is_majority(read_stopped([left / "n2", left / "n2"]))
 
 
 def test_a_folder_that_cannot_be_read_is_left_out(left: Path, tmp_path: Path) -> None:
@@ -94,10 +96,11 @@ def test_a_folder_that_cannot_be_read_is_left_out(left: Path, tmp_path: Path) ->
     for file in (tmp_path / "cluster" / "n2").glob("node.db*"):
         file.write_bytes(b"damaged" + file.read_bytes()[7:])
     broken, good = tmp_path / "cluster" / "n2", tmp_path / "cluster" / "n3"
-    found = read_best([broken, good])
-    assert (found.best.name, found.is_majority(), len(found.unreadable)) == ("n3", False, 1)
+    found = read_stopped([broken, good])
+    assert (found.about["node"], is_majority(found)) == ("n3", False)
+    assert "n2` cannot be read" in found.caveats[0]
     with pytest.raises(CallError, match="cannot be read"):
-        read_best([broken])
+        read_stopped([broken])
 
 
 def test_a_node_that_lacks_its_last_writes_counts_for_no_majority(left: Path, tmp_path: Path) -> None:
@@ -105,7 +108,7 @@ def test_a_node_that_lacks_its_last_writes_counts_for_no_majority(left: Path, tm
     shutil.copytree(left, tmp_path / "cluster")
     for name in ("n2", "n3"):
         (tmp_path / "cluster" / name / "node.db-writes").write_text(f"{10**6:020}")
-    assert not read_best(find_node_folders(tmp_path / "cluster")).is_majority()
+    assert not is_majority(read_stopped(find_node_folders(tmp_path / "cluster")))
 
 
 def test_a_node_that_runs_is_refused(left: Path) -> None:
@@ -114,7 +117,7 @@ def test_a_node_that_runs_is_refused(left: Path) -> None:
     try:
         fcntl.flock(opened, fcntl.LOCK_EX)
         with pytest.raises(CallError, match="is running"):
-            read_best(find_node_folders(left))
+            read_stopped(find_node_folders(left))
     finally:
         os.close(opened)
 
@@ -131,9 +134,9 @@ def test_the_data_of_an_earlier_version_are_read(name: str, tmp_path: Path) -> N
     """Stopped in good order or killed."""
     found = read(unpacked(name, tmp_path / "n1"))
     assert found.is_whole
-    assert found.after.state.entries["greeting"].value.startswith(b"hello")
+    assert read_stopped([tmp_path / "n1"]).state.entries["greeting"].value.startswith(b"hello")
 
 
 def test_the_data_of_another_service_are_refused(tmp_path: Path) -> None:
-    with pytest.raises(CallError, match="only a store can be exported"):
-        read(unpacked("bank-two-phase", tmp_path) / "n1")
+    with pytest.raises(CallError, match="cannot be exported"):
+        read_stopped([unpacked("bank-two-phase", tmp_path) / "n1"])

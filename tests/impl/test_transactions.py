@@ -246,7 +246,7 @@ def test_a_malformed_fence_is_rejected(fence: Any) -> None:
 
 
 def test_no_earlier_version_gets_a_fenced_transaction() -> None:
-    host: Any = SimpleNamespace(submit=None, outdated={"n3"})
+    host: Any = SimpleNamespace(submit=None, peers_below=lambda level: {"n2", "n3"})
     service: Any = SimpleNamespace(released={"n2": None})
 
     async def ask() -> None:

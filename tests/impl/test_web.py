@@ -17,8 +17,8 @@ from impl.cluster.settings import Timing
 from impl.http.requests import MAX_BODY
 from impl.monitoring.metrics import NodeMetrics
 from impl.services.assembly import NodeConfig
+from impl.services.generic.failover import MAX_REGISTERS
 from impl.services.registry import SERVICES, assemble
-from impl.services.replicas.failover import MAX_REGISTERS
 
 PLACE = NodeConfig("a", ("a", "b", "c"), {}, Timing(), "secret")
 
@@ -131,6 +131,8 @@ def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
     host = SimpleNamespace(
         node=SimpleNamespace(states=dict.fromkeys(map(str, range(MAX_REGISTERS)))),
         submit=submit,
+        halted=False,
+        has_room=lambda: True,
         metrics=NodeMetrics(),
     )
     refused = asked("failover", "PUT", "/v1/kv/another", host, content=b"1")

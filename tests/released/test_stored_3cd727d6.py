@@ -39,8 +39,8 @@ SERVICES = {
 }
 """For each service: the spec of its journals, a command that reads the stored data, and part of its output."""
 
-IN_CI = ("store", "paxos", "auction")
-"""One service of each type: without a schema, with a library spec's, and with a user's."""
+IN_CI = ("store", "paxos", "zab", "timestamp-store", "auction")
+"""One service of each type: without a schema, with a library spec's, with one that has changed, and with a user's."""
 
 
 @pytest.fixture(autouse=True)
@@ -77,6 +77,9 @@ def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.Monk
     try:
         succeed("cluster", "start")
         assert expected in succeed(*command.split())
+        if command.startswith("kv"):
+            succeed("kv", "put", "later", "1")
+            assert "later" in succeed("cluster", "export", "-")
         with Client(Path("cluster"), 60) as client:
             has_all_routes(client, service)
     finally:

@@ -1,1 +1,1 @@
-"""Runs any node protocol: its encoding, storage, timers and HTTP routes follow from its types."""
+"""Runs any node protocol as a service: a user's spec, and the library's stores, counter and failure detector."""

@@ -7,6 +7,7 @@ encoding. Any other step is dropped whole and logged, like a lost message or a t
 from __future__ import annotations
 
 import traceback
+from functools import partial
 from typing import Any
 
 from attrs import frozen
@@ -18,6 +19,7 @@ from impl.monitoring.logs import Log, RepeatFilter
 from impl.node import Batch, Event, Input, Node
 from impl.services.generic.notation import format_value
 from impl.services.generic.types import Types
+from impl.storage.patches import diff
 
 STEP_FAILED = "a step of the protocol failed"
 """The log event for a dropped step."""
@@ -97,10 +99,11 @@ class CheckedNode(Node):
         raise StepError(f"a handler must return the state and a tuple of effects, not {step!r:.200}")
 
     def _check_state(self, state: Any, before: Any = None) -> None:
-        """Raise `StepError` unless every field that differs from `before` can be stored and read back."""
+        """Raise `StepError` unless everything that differs from `before` can be stored and read back."""
         for name, hint in self._fields.items():
-            if before is None or getattr(state, name) is not getattr(before, name):
-                self._check(getattr(state, name), hint, f"the field `{name}`")
+            old, new = ... if before is None else getattr(before, name), getattr(state, name)
+            if self._reads_back and new is not old:
+                diff(self._types.codec, old, new, hint, partial(self._check, what=f"the field `{name}`"))
 
     def _check(self, value: Any, hint: Any, what: str) -> None:
         codec = self._types.codec

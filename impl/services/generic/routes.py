@@ -15,7 +15,7 @@ from checker.lang.hints import members
 from impl.calls import Pending, Refused, submit
 from impl.codec import Malformed
 from impl.host import Host
-from impl.http.application import ExactRoute, Resource
+from impl.http.application import ExactRoute, Resource, value_response
 from impl.http.requests import query_parameters, read_json_object
 from impl.network.messages import INSTANCE
 from impl.node import Instance
@@ -28,7 +28,9 @@ from impl.storage.journal import decode_bytes, encode_bytes
 QUEUE_S = 2.5
 """Seconds that a request waits for its turn. With `REPLY_S`, this stays below the timeout of clients."""
 REPLY_S = 2.0
-"""Seconds that an accepted request waits for its reply."""
+"""Seconds that an accepted request waits for its reply. One that needs no turn gets `QUEUE_S` more."""
+REPLICA = "/v1/replica"
+"""The route that `quorate cluster export` reads."""
 
 
 class Declined(Refused):
@@ -49,6 +51,7 @@ class Gateway:
         self.routes = [
             ExactRoute("/v1/requests", Resource(post=self.post_request)),
             ExactRoute("/v1/state", Resource(get=self.get_state)),
+            ExactRoute(REPLICA, self.get_replica, include_in_schema=False),
         ]
 
     async def call(self, instance: Instance, command: Any) -> Any:
@@ -75,14 +78,14 @@ class Gateway:
         try:
             if self.host.halted or not self.host.has_room():
                 raise Refused(done=False)
-            pending = Pending(lambda: None)
+            pending = Pending(lambda: self.service.redirect(instance))
             caller = submit(self.host, instance, command, pending)
             try:
-                return await asyncio.wait_for(pending.future, REPLY_S)
+                return await asyncio.wait_for(pending.future, REPLY_S + QUEUE_S * self._concurrent)
             except Refused as error:
                 if error.done is None:
                     raise
-                raise Declined(done=False) from None
+                raise Declined(done=False, instead=error.instead) from None
             except TimeoutError:
                 if self.service.give_up(instance, command, caller):
                     return ACCEPTED
@@ -171,6 +174,21 @@ class Gateway:
                 ],
             }
         )
+
+    def read_settled(self) -> dict[Instance, Any]:
+        """Return the states of all instances as of the last write.
+
+        Raises:
+            Refused: if the node has not loaded them yet, or has halted.
+        """
+        if self.host.halted or not self.host.metrics.turns:
+            raise Refused(done=False)
+        return dict(self.service.settled)
+
+    async def get_replica(self, request: Request) -> Response:
+        """Serve the states of all instances as MessagePack."""
+        hint = dict[str, self._types.state]  # type: ignore[name-defined]  # a computed type
+        return value_response(await asyncio.to_thread(self._types.codec.pack, self.read_settled(), hint))
 
     def _instance(self, request: Request) -> Instance:
         instance = query_parameters(request, "instance").get("instance", "")

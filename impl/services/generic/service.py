@@ -65,10 +65,16 @@ class ProtocolService(Service):
         self._waiting: dict[Hashable, Waiting] = {}
         self._unanswered: Counter[Instance] = Counter()
         self._after_write: list[Callable[[], None]] = []
+        self._unused: set[Instance] = set()
+
+    def redirect(self, instance: Instance) -> str | None:
+        """Return the URL of the node that a refused client should try, if the service knows one."""
+        return None
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
         """Start every instance."""
         self.settled = dict(node.states)
+        self._node, self._booted = node, node.protocol.boot(node.me)
         for key in records:
             if key.startswith(PREFIX):
                 self._unanswered[key.removeprefix(PREFIX)] = int(records[key])
@@ -88,6 +94,8 @@ class ProtocolService(Service):
     def records(self, batch: Batch) -> Changes:
         """Decide who gets each reply of a batch. Returns the counts of unanswered requests that have changed."""
         before = {step.instance: self._unanswered[step.instance] for step in batch.steps}
+        if self.keyed and before:
+            batch.forgotten, self._unused = self._unused - {*before}, {*filter(self._is_unused, before)}
         for step in batch.steps:
             if self._id_of is not None:
                 self._match_by_id(step)
@@ -100,6 +108,10 @@ class ProtocolService(Service):
             for instance, count in before.items()
             if self._unanswered[instance] != count
         }
+
+    def _is_unused(self, instance: Instance) -> bool:
+        """True if forgetting an instance changes nothing, as after a read of a key that has no value."""
+        return self._node.states[instance] == self._booted and instance not in dict(self._node.timers)
 
     def _wait(self, step: Step, command: Any) -> None:
         """Register the client of an accepted request. Any client that it displaces learns nothing more."""
@@ -137,6 +149,8 @@ class ProtocolService(Service):
         """Send replies and refusals to the waiting clients."""
         for step in batch.steps:
             self.settled[step.instance] = step.after
+        for instance in batch.forgotten:
+            del self.settled[instance]
         for refused in batch.refused:
             refused.caller.refuse(done=False)
         due, self._after_write = self._after_write, []

@@ -12,7 +12,7 @@ from checker.lang import NodeProtocol
 from checker.lang.errors import CallError, suggestion
 from checker.lang.hints import type_arguments
 from checker.lang.protocol import N
-from impl.codec import Conversion
+from impl.codec import Codec, Conversion, Names
 from impl.host import Host
 from impl.http.application import application
 from impl.monitoring.metrics import STARTS, Vitals
@@ -29,6 +29,11 @@ SHORT, LONG = (0.1, 0.2), (0.5, 1.0)
 """Default timeout ranges in seconds. Heartbeats must be much more frequent than the timeouts that await them."""
 PERIODIC = ("beat", "tick", "ping", "gossip", "sync", "alive", "resend", "retransmit")
 """A timer whose name contains one of these words gets the short range."""
+PERIOD = (0.2, 0.3)
+"""Seconds between the retransmissions, heartbeats or rounds of gossip of a library service."""
+UNBOUNDED = 1 << 62
+"""An effectively unlimited bound. Only a model needs a real one."""
+INTEGER: Conversion[int] = Conversion(to_data=int, from_data=int)
 
 
 def assemble_protocol(
@@ -41,7 +46,8 @@ def assemble_protocol(
     concurrent: bool = False,
     routes: Callable[[Gateway], Sequence[Route]] = lambda gateway: (),
     status: Callable[[Gateway], Mapping[str, Any]] = lambda gateway: {},
-    trouble: Callable[[Gateway], str] = lambda gateway: "",
+    vitals: Callable[[Gateway], Vitals] = lambda gateway: Vitals(),
+    service_class: Callable[..., ProtocolService] = ProtocolService,
     delays: Delays | None = None,
     reads_back: bool = True,
     title: str = "",
@@ -52,9 +58,8 @@ def assemble_protocol(
     `conversions` replace model types at run time. With `keyed`, there is one instance of the protocol per name.
     `id_of` returns the unique id that a command and its reply share, by default their `RequestId`;
     `concurrent` then lets requests overlap.
-    `routes` and `status` add to or replace the generic ones, `trouble` says why the node cannot serve, and
-    `delays` replaces default timeouts. `reads_back` decodes
-    each changed field before a step takes effect, which takes time in proportion to the field's size.
+    `routes` and `status` add to or replace the generic ones, `vitals` reports the node's health, and `delays`
+    replaces default timeouts. `reads_back` decodes what a step has changed before the step takes effect.
 
     Raises:
         CallError: if a type cannot be encoded, or `config` names a timer that the protocol lacks.
@@ -66,7 +71,7 @@ def assemble_protocol(
     node = CheckedNode(types, config.member(sort), config.log, reads_back=reads_back)
     if ids := RequestIds(types):
         id_of = ids.id_of
-    service = ProtocolService(types, keyed=keyed, id_of=id_of)
+    service = service_class(types, keyed=keyed, id_of=id_of)
 
     def app(host: Host) -> Any:
         gateway = Gateway(host, service, concurrent=concurrent and id_of is not None)
@@ -78,11 +83,32 @@ def assemble_protocol(
             host,
             lambda: {"role": "node", **status(gateway), "failed steps": node.failures},
             config.token,
-            lambda: Vitals(trouble(gateway) if host.metrics.turns else STARTS),
+            lambda: vitals(gateway) if host.metrics.turns else Vitals(STARTS),
         )
 
     chosen = choose_delays(types, delays or {}, config.timers)
     return Assembly(node, service, types.codec, names, chosen, app, schema=schema)
+
+
+def table_conversion(
+    names: Names,
+    conversions: Mapping[Any, Conversion[Any]],
+    key: Any,
+    value: Any,
+    table: Callable[[Any], Any],
+) -> Conversion[Any]:
+    """Return the conversion for a map that runs as a `table` with any keys. It is encoded as a list of pairs."""
+    codec, pairs = Codec(names, conversions), tuple[tuple[key, value], ...]
+    return Conversion(
+        to_data=lambda items: codec.plain(
+            tuple(sorted(items.items(), key=lambda item: repr(item[0]))), pairs
+        ),
+        from_data=lambda data: table(codec.value(data, pairs)),
+    )
+
+
+def without_ids(value: Any) -> None:
+    """An `id_of` for a protocol that replies to the last request that it has accepted, if to any."""
 
 
 def timer_name(timer: Any) -> str:

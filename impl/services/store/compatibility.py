@@ -1,7 +1,7 @@
 """Compatibility with nodes of earlier versions.
 
-The first release cannot decode transactions, key leases or membership changes (`downgrade_message`). Later ones
-lack only fenced transactions (`withhold_fences`), which leave nothing in a snapshot that they cannot decode.
+The first release cannot decode transactions, key leases or membership changes. Later ones
+lack only fenced transactions, which leave nothing in a snapshot that they cannot decode.
 
 `StoreNode` rejects such requests while an old node is connected. An old node that connects later is sent no
 entry or snapshot that contains them, so it lags until it is upgraded. It still receives heartbeats; otherwise
@@ -15,6 +15,7 @@ from itertools import takewhile
 from typing import Any, get_args
 
 from checker.lang import evolve
+from impl.network.greetings import Level
 from impl.services.store.protocol import decode_command
 from impl.services.store.snapshot import CompactedLog
 from specs.consensus.raft_membership import Configuration
@@ -29,12 +30,15 @@ NEW_OPERATIONS = op.Transact | op.Fenced
 NEW_ANSWERS = op.Committed | op.Unmet | op.TooMuch
 
 
-def downgrade_message(message: Any) -> Any:
+def downgrade_message(message: Any, level: int = Level.FIRST_RELEASE) -> Any:
     """Downgrade a message for a node of an earlier version. Return None if it must be dropped.
 
     Entries are truncated at the first one that the node cannot decode. A snapshot that it cannot decode
     becomes an empty AppendEntries at index 0, which matches every log.
     """
+    if level >= Level.INTRODUCTIONS:
+        lacks_fences = level < Level.FENCES and isinstance(message, AppendEntries)
+        return truncate_entries(message, is_unfenced) if lacks_fences else message
     if isinstance(message, NEW_MESSAGES):
         return None
     if isinstance(message, AppendEntries):
@@ -46,11 +50,6 @@ def downgrade_message(message: Any) -> Any:
         ):
             return AppendEntries(message.term, 0, 0, (), 0)
     return message
-
-
-def withhold_fences(message: Any) -> Any:
-    """Downgrade a message for a node that can decode everything but fenced transactions."""
-    return truncate_entries(message, is_unfenced) if isinstance(message, AppendEntries) else message
 
 
 def truncate_entries(message: AppendEntries, is_supported: Callable[[Entry], bool]) -> AppendEntries:

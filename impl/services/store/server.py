@@ -14,6 +14,7 @@ from starlette.exceptions import HTTPException
 from checker.lang import Timeout
 from impl.calls import Caller, Pending, Refused, submit
 from impl.host import Busy, Host
+from impl.network.greetings import Level
 from impl.node import Input
 from impl.services.store.lease_timer import LeaseTimer, read_clock
 from impl.services.store.protocol import encode_command
@@ -92,9 +93,7 @@ class StoreNode:
         if isinstance(operation, op.Transact):
             require_upgraded(self.service.released, "transactions or key leases")
         if isinstance(operation, op.Fenced):
-            require_upgraded(
-                {*self.service.released, *self.host.outdated}, "transactions that depend on a lock"
-            )
+            require_upgraded(self.host.peers_below(Level.FENCES), "transactions that depend on a lock")
         pending = Pending(self.leader)
         self.write(operation, pending, session, serial)
         answer: op.Answer = await pending.future

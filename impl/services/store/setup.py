@@ -11,7 +11,7 @@ from impl.labels import name_in
 from impl.node import Node
 from impl.services.assembly import Assembly, NodeConfig, select_protocol
 from impl.services.store import http
-from impl.services.store.compatibility import downgrade_message, withhold_fences
+from impl.services.store.compatibility import downgrade_message
 from impl.services.store.digests import DIGEST, OMITTED
 from impl.services.store.export_route import ExportRoute
 from impl.services.store.leadership import Leadership, MonitoredService
@@ -76,7 +76,6 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         heartbeat=Timer.HEARTBEAT,
         application=app,
         downgrade=downgrade_message,
-        for_outdated=withhold_fences,
         leave=prepare_shutdown,
         runs=SnapshotServer,
         roster=roster,

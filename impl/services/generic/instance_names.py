@@ -1,4 +1,4 @@
-"""Maps register names to instance names, which may contain only the characters that frames allow.
+"""Maps the names of keys and counters to instance names, which may contain only the characters that frames allow.
 
 A name made of allowed characters is used as is. Any other name is encoded as `::` plus base64, and so is a
 name that looks like such an encoding. Two names therefore never share a register.

@@ -1,10 +1,11 @@
-"""Recovers a store's state from the folders of stopped nodes, for when no majority is running.
+"""Recovers a cluster's keys and counters from the folders of stopped nodes, for when no majority is running.
 
 Invariant: the folders are never modified. SQLite writes to files that it opens, so it is given copies.
 
-The recovered state comes from applying the whole log of the node that would win an election among those
+A store's state comes from applying the whole log of the node that would win an election among those
 available. If they form a majority, that log has every committed entry. Otherwise it may be missing some, and
-its last entries may never have been committed; only the missing nodes could tell.
+its last entries may never have been committed; only the missing nodes could tell. The states of other services
+are merged, as they are for running nodes.
 """
 
 from __future__ import annotations
@@ -17,9 +18,9 @@ import tempfile
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
-from typing import cast
+from typing import Any, cast
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.lang.errors import CallError
 from impl.cluster.identity import Identities
@@ -27,9 +28,10 @@ from impl.cluster.lineage import BORN
 from impl.cluster.settings import FILE, Timing
 from impl.labels import name_in
 from impl.node import Records
-from impl.services.assembly import NodeConfig
-from impl.services.store.setup import assemble
-from impl.services.store.snapshot import Applied, log_of
+from impl.services.assembly import Assembly, NodeConfig, States
+from impl.services.generic.export import require_export, to_store_state
+from impl.services.registry import BUILDERS, SPEC, assemble
+from impl.services.store.snapshot import log_of
 from impl.storage.archive import Archive
 from impl.storage.disk import checksum_of
 from impl.storage.file_errors import explain_file_error
@@ -41,7 +43,6 @@ from impl.storage.integrity import (
     has_content,
     inspect_database,
 )
-from specs.consensus.raft_server import Node as Server
 from specs.consensus.raft_store import StoreServer, StoreState
 from specs.store.machine import State
 
@@ -52,20 +53,13 @@ UNREADABLE_HINT = "Use the folder of another node, or restore this folder from a
 class StoppedNode:
     """The data read from one stopped node's folder."""
 
-    name: str
-    cluster: str
-    me: Server
-    protocol: StoreServer
-    server: StoreState  # the durable Raft state
-    after: Applied  # the state after applying the whole log
-    is_whole: bool  # True if the database has every write that the node counted
     label: str  # the name by which other nodes know it
+    cluster: str
+    service: str
+    parts: Assembly
+    states: States
+    is_whole: bool  # True if the database has every write that the node counted
     memories: Mapping[str, frozenset[str]]  # the `born` IDs seen for each node (`impl.cluster.identity`)
-
-    @property
-    def rank(self) -> tuple[int, int]:
-        """How up to date the log is, as compared in elections: the term of the last entry, then the length."""
-        return self.after.last.term if self.after.last else 0, len(self.after)
 
 
 def find_node_folders(folder: Path) -> list[Path]:
@@ -88,74 +82,95 @@ def find_node_folders(folder: Path) -> list[Path]:
 
 
 @frozen
-class Survivors:
-    """The nodes that could be read from a stopped cluster.
+class Recovered:
+    """The data of a stopped cluster, metadata for its export, and notes for the operator about what may be missing."""
 
-    `best` has the most up-to-date log. `whole` holds the intact nodes, which never lost a write or a disk.
-    """
-
-    best: StoppedNode
-    whole: frozenset[Server]
-    unreadable: tuple[str, ...]  # errors for the folders that could not be read
-
-    @property
-    def state(self) -> State:
-        """The state after applying the most up-to-date log."""
-        return cast(State, self.best.after.state)
-
-    def is_majority(self) -> bool:
-        """True if the intact nodes form a majority, so no committed entry can be missing."""
-        return self.best.protocol.is_quorum(self.best.server, self.whole)
-
-    def caveats(self) -> list[str]:
-        """Return notes for the operator about which writes may be missing."""
-        voters = self.best.protocol.voters(self.best.server)
-        count = len(self.whole & voters)
-        summary = f"{count} of {len(voters)} nodes {'is' if count == 1 else 'are'} there"
-        if self.is_majority():
-            return [*self.unreadable, f"{summary}, a majority: no acknowledged write is missing"]
-        last, committed = self.state.revision, log_of(self.best.server).snapshot.state.revision
-        lines = [f"{summary}, which is not a majority: writes after revision {last} may be missing"]
-        if committed < last:
-            which = f"those after revision {committed}" if committed else "all of them"
-            lines.append(f"of the writes that {self.best.name} has, {which} may never have been acknowledged")
-        return [*self.unreadable, *lines]
+    state: State
+    about: dict[str, str]
+    caveats: list[str]
 
 
-def read_best(folders: Sequence[Path]) -> Survivors:
-    """Read the folders and select the node with the most up-to-date log.
+def read_stopped(folders: Sequence[Path]) -> Recovered:
+    """Read the folders of one cluster, skipping those that are damaged.
 
     Raises:
         CallError: if no folder is readable, a node is running, or the folders belong to different clusters.
     """
-    best: StoppedNode | None = None
-    intact: list[StoppedNode] = []
-    born_ids: dict[str, frozenset[str]] = {}
+    nodes: list[StoppedNode] = []
     errors: list[CallError] = []
     for folder in folders:
         try:
-            stopped = read(folder)
+            nodes.append(read(folder))
         except CallError as error:
             if error.problem.code == "export/runs":
                 raise
             errors.append(error)
-            continue
-        if best is not None and stopped.cluster != best.cluster:
+        if len({node.cluster for node in nodes}) > 1:
             raise CallError(
                 "export/no-node",
                 f"`{folder}` belongs to another cluster than `{folders[0]}`",
                 instead="Pass only folders from the same cluster.",
             )
-        for label, born in stopped.memories.items():
-            born_ids[label] = born_ids.get(label, frozenset()) | born
-        if stopped.is_whole:
-            intact.append(stopped)
-        if best is None or stopped.rank > best.rank:
-            best = stopped
-    if best is None:
+    if not nodes:
         raise errors[0]
-    trusted = frozenset(node.me for node in intact if len(born_ids.get(node.label, ())) < 2)
-    return Survivors(best, trusted, tuple(f"{e.problem.what}: {e.problem.why}" for e in errors))
+    # A node that was seen with two `born` IDs has lost a disk.
+    intact = frozenset(
+        node.parts.node.me
+        for node in nodes
+        if node.is_whole and len({born for other in nodes for born in other.memories.get(node.label, ())}) < 2
+    )
+    recovered = (_select_best if nodes[0].service == "store" else _merge)(nodes, intact)
+    return evolve(
+        recovered, caveats=[*(f"{e.problem.what}: {e.problem.why}" for e in errors), *recovered.caveats]
+    )
+
+
+def _select_best(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
+    """Apply the log that is the most up to date, as compared in elections: by its last term, then by its length."""
+
+    def server_of(node: StoppedNode) -> StoreState:
+        return cast(StoreState, node.states.get("") or node.parts.node.protocol.boot(node.parts.node.me))
+
+    def rank(node: StoppedNode) -> tuple[int, int]:
+        log = log_of(server_of(node))
+        return log[-1].term if len(log) else 0, len(log)
+
+    best = max(nodes, key=rank)
+    protocol, server, name = cast(StoreServer, best.parts.node.protocol), server_of(best), name_in(best.label)
+    log, voters = log_of(server), protocol.voters(server)
+    state, committed = log.snapshot.after(tuple(log.entries)).state, log.snapshot.state.revision
+    summary = _count_present(len(intact & voters), len(voters))
+    if protocol.is_quorum(server, intact):
+        caveats = [f"{summary}, a majority: no acknowledged write is missing"]
+    else:
+        caveats = [
+            f"{summary}, which is not a majority: writes after revision {state.revision} may be missing"
+        ]
+        if committed < state.revision:
+            which = f"those after revision {committed}" if committed else "all of them"
+            caveats.append(f"of the writes that {name} has, {which} may never have been acknowledged")
+    return Recovered(state, {"cluster": best.cluster, "node": name}, caveats)
+
+
+def _merge(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
+    """Merge the nodes' states. A folder does not record the quorum sizes, so only all nodes are surely enough."""
+    first = nodes[0]
+    state = to_store_state(require_export(first.service, first.parts), [node.states for node in nodes])
+    count, total = len(intact), len(first.parts.names)
+    verdict = (
+        "no acknowledged write is missing"
+        if count == total
+        else "writes that only the others have are missing"
+    )
+    return Recovered(
+        state,
+        {"service": first.service, "cluster": first.cluster},
+        [f"{_count_present(count, total)}: {verdict}"],
+    )
+
+
+def _count_present(count: int, total: int) -> str:
+    return f"{count} of {total} nodes {'is' if count == 1 else 'are'} there"
 
 
 def read(folder: Path) -> StoppedNode:
@@ -212,31 +227,27 @@ def _read(folder: Path, files: Files) -> StoppedNode:
     )  # check first: opening the database empties the WAL
     owner = info.owner or UNKNOWN_OWNER
     service, nodes = _read_origin(folder)
-    if service != "store":
+    if service == SPEC or service not in BUILDERS:
         raise _unreadable_error(
-            folder, f"the files belong to a `{service}`, and only a store can be exported"
+            folder, f"the files belong to a `{service}`, which has no keys or counters to export"
         )
     config = NodeConfig(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
     try:
-        node = assemble(config)
+        parts = assemble(service, config)
     except ValueError as error:  # an earlier version did not write the name
         raise _unreadable_error(
             folder,
             f"the files do not record which node they belong to: rename the folder to one of {', '.join(nodes)}",
         ) from error
     records = _read_records(folder, files)
-    states = Archive(node.node.protocol, node.node.me, node.codec).states(records)
     identities = Identities(config.name, owner.cluster, records).known
-    server: StoreState = states.get("") or node.node.protocol.boot(node.node.me)
     return StoppedNode(
-        name=name_in(config.name),
-        cluster=owner.cluster,
-        me=node.node.me,
-        protocol=cast(StoreServer, node.node.protocol),
-        server=server,
-        after=log_of(server).snapshot.after(tuple(log_of(server).entries)),
-        is_whole=is_whole,
         label=config.name,
+        cluster=owner.cluster,
+        service=service,
+        parts=parts,
+        states=Archive(parts.node.protocol, parts.node.me, parts.codec).states(records),
+        is_whole=is_whole,
         memories={label: frozenset(identity.born) for label, identity in identities.items()},
     )
 

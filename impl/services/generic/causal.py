@@ -1,0 +1,154 @@
+"""A causally consistent store: every replica responds immediately, even when partitioned from the others.
+
+The protocol is `specs.consistency.causal_snapshot_replica`, with unbounded tables. Keys are strings and values are
+bytes.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Self, TypeVar, cast
+
+from attrs import evolve
+
+from checker.lang import Map, frozen
+from checker.lang.values import number_of
+from impl.codec import BYTES, TEXT, Conversion
+from impl.http.requests import MAX_BODY
+from impl.monitoring.metrics import Vitals
+from impl.network.greetings import Level
+from impl.node import Instance
+from impl.services.assembly import Assembly, NodeConfig, States, select_protocol, with_layer
+from impl.services.generic.key_value import Copy, KeyValueApi
+from impl.services.generic.limits import limit_reached
+from impl.services.generic.routes import Gateway
+from impl.services.generic.setup import UNBOUNDED, table_conversion, without_ids
+from specs.consistency import causal_replica as causal
+from specs.consistency.causal_replica import CausalReplica, Update
+from specs.consistency.causal_snapshot_replica import CausalSnapshotReplica, Snapshot
+from specs.consistency.histories import Key, Replica
+from specs.store.tables import Table
+
+BATCH = 1000
+KEEP = 100
+"""The backlog of writes from which a replica discards superseded ones."""
+MAX_SIZE = 128 << 20
+"""Size limit in bytes for each of a replica's two tables.
+
+One table holds the latest write to each key, and the other the writes that peers may be missing. Client
+writes beyond the limit are rejected. Replicated writes are always accepted, since their origin enforced the
+same limit.
+"""
+OVERHEAD = 1000
+"""Memory overhead of a write in bytes, beyond its key and value, rounded up."""
+
+K = TypeVar("K")
+
+
+class Writes(Table[K, Update]):
+    """A table of writes that tracks their total size in bytes."""
+
+    __slots__ = ("size",)
+
+    def __init__(self, content: Iterable[tuple[K, Update]] = ()) -> None:
+        super().__init__(content)
+        self.size = sum(map(size_of, self.content.values()))
+
+    def set(self, key: K, value: Update | None) -> Self:
+        """Return a copy of the table with a new write for `key`."""
+        table = super().set(key, value)
+        table.size = self.size + size_of(value) - size_of(self[key])
+        return table
+
+
+def size_of(update: Update | None) -> int:
+    """Return the approximate size of a write in bytes."""
+    if update is None:
+        return 0
+    key, value = cast(str, update.key), cast(bytes | None, update.value)
+    return OVERHEAD + len(key.encode()) + len(value or b"")
+
+
+def with_unbounded_tables(replica: type[CausalReplica]) -> type[CausalReplica]:
+    """Subclass a replica protocol to use unbounded tables and to rank replicas in configuration order."""
+
+    @frozen
+    class Growing(replica):  # type: ignore[valid-type, misc]  # dynamic base class
+        def rank_of(self, me: Replica) -> int:
+            return number_of(me) - 1
+
+        def empty_copies(self) -> Writes[Key]:
+            return Writes()
+
+        def empty_log(self) -> Writes[tuple[Replica, int]]:
+            return Writes()
+
+    Growing.__name__ = Growing.__qualname__ = f"Growing{replica.__name__}"
+    return Growing
+
+
+def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
+    """Build a replica and its HTTP application."""
+    names = config.members(Replica)
+    cls = with_layer(select_protocol(spec, CausalReplica), CausalSnapshotReplica, config)
+    keep = {"keep": KEEP} if issubclass(cls, CausalSnapshotReplica) else {}
+    protocol = with_unbounded_tables(cls)(replicas=len(names), writes=UNBOUNDED, batch=BATCH, **keep)
+    sorts: dict[Any, Conversion[Any]] = {Key: TEXT, causal.Value: BYTES}
+    tables = {
+        Map[key, Update | None]: table_conversion(names, sorts, key, Update, Writes)  # type: ignore[valid-type]  # computed types
+        for key in (Key, tuple[Replica, causal.Number])
+    }
+    api = CausalApi("causal-store", protocol, config)
+    api.quorum = 1
+    delays = {causal.Timer.GOSSIP: config.timing.heartbeat}
+    parts = api.assemble(
+        CausalReplica, without_ids, concurrent=True, conversions=sorts | tables, delays=delays
+    )
+    return evolve(parts, schema=None, downgrade=withhold_snapshots)  # earlier versions send no schema
+
+
+def withhold_snapshots(message: Any, level: int) -> Any:
+    """Drop the messages that a replica of an earlier version cannot decode. It catches up once it is upgraded."""
+    return None if isinstance(message, Snapshot) and level < Level.CAUSAL_SNAPSHOTS else message
+
+
+class CausalApi(KeyValueApi):
+    """One instance for all keys, limited by their size."""
+
+    max_name = None
+    max_value = MAX_BODY
+    lists = True
+
+    def get(self, key: Any) -> Any:
+        return causal.Read(key)
+
+    def put(self, key: Any, value: Any) -> Any:
+        return causal.Write(key, value)
+
+    def copies(self, instance: Instance, state: Any) -> Iterable[Copy]:
+        return ((key, (sum(u.vector.values()), u.rank), u.value) for key, u in state.copies.items())
+
+    def check_room(self, states: States, key: str, value: bytes | None) -> None:
+        local = states.get("")
+        if value is None or local is None:
+            return
+        if local.copies.size >= MAX_SIZE:
+            raise limit_reached(
+                self.service, f"limits keys and values to {MAX_SIZE} bytes in total. Delete a key first"
+            )
+        if local.log.size >= MAX_SIZE:
+            why = (
+                "accepts no more writes, because another replica is missing too many writes and must catch up"
+            )
+            raise limit_reached(self.service, why)
+
+    def status(self, gateway: Gateway) -> Mapping[str, Any]:
+        local = gateway.host.node.states.get("")
+        if local is None:
+            return {"role": "starts"}
+        return {"role": "replica", "keys": len(local.copies), "writes others may lack": len(local.log)}
+
+    def vitals(self, gateway: Gateway) -> Vitals:
+        """The reported size is that of the larger of the two tables."""
+        local = gateway.host.node.states[""]
+        return Vitals(size=max(local.copies.size, local.log.size), limit=MAX_SIZE)

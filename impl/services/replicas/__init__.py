@@ -1,1 +1,0 @@
-"""Services without a replicated log: a causal store, registers with failover, and a failure detector."""

@@ -1,1 +1,0 @@
-"""Services that only map HTTP requests to the commands of a checked node protocol."""
