@@ -41,7 +41,7 @@ from impl.network.links import Links
 from impl.network.peers import TRUSTING, Guard
 from impl.network.tls import Security
 from impl.services.assembly import Assembly
-from impl.services.registry import assemble
+from impl.services.registry import SPEC, assemble
 from impl.storage.archive import Archive
 from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError, SQLiteDisk
@@ -107,12 +107,14 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     # Write the pid only after locking the disk: another process might be running this node.
     write_atomically(folder / name / PID, f"{os.getpid()}\n")
     lineage.record_lineage(folder / name, cluster)
+    earlier = None
     if parts.schema:
-        check_database(
-            disk,
-            parts.schema,
-            lambda: assemble(cluster.service, evolve(config, journal=COMPACTING - 1)).schema,
+        earlier = (
+            None
+            if cluster.service == SPEC
+            else assemble(cluster.service, evolve(config, journal=COMPACTING - 1)).schema
         )
+        check_database(disk, parts.schema, earlier)
 
     def send(to: str, instance: str, message: Any) -> None:
         if to != label:
@@ -135,7 +137,7 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     )
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
-        guard = SchemaGuard(guard, parts.schema, label)
+        guard = SchemaGuard(guard, parts.schema, label, earlier)
     links = await open_links(cluster, label, parts, host, secure, guard, log)
 
     with explain_bind_errors(name, "clients", own.clients):
@@ -171,6 +173,7 @@ async def open_links(
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
     links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.downgrade)
     links.is_ordered, links.on_disconnect = parts.schema is not None, host.note_peer_lost
+    links.is_redundant = parts.is_redundant
     parts.service.released, host.peers_below = links.released, links.peers_below
     with explain_bind_errors(name, "peers", own):
         await links.open(own)

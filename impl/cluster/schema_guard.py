@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from typing import Any
 
 from impl.codec import Codec, Malformed, unpack_plain
@@ -17,12 +17,10 @@ CODEC = Codec({})
 FACTS = dict[str, str]
 
 
-def check_database(
-    disk: SQLiteDisk, schema: Schema, earlier: Callable[[], Schema | None] = lambda: None
-) -> None:
+def check_database(disk: SQLiteDisk, schema: Schema, earlier: Schema | None = None) -> None:
     """Check that the stored states were written with this schema. A database without states adopts it.
 
-    So does one with the schema that `earlier` returns, whose states this version must be able to read.
+    So does one with the schema `earlier`, whose states this version must be able to read.
 
     Raises:
         DiskError: if not.
@@ -30,7 +28,7 @@ def check_database(
     packed = disk.find(KEY).get(KEY)
     written = {} if packed is None else CODEC.unpack(packed, FACTS)
     if difference := find_difference(schema.stored, written, "in the spec", "in the database"):
-        if disk.find(archive.PREFIX) and not ((old := earlier()) and old.stored == written):
+        if disk.find(archive.PREFIX) and not (earlier and earlier.stored == written):
             raise DiskError(
                 f"{disk.path} was written with other types or constants: {difference}. "
                 "Restore the spec, or create a new cluster."
@@ -41,11 +39,13 @@ def check_database(
 class SchemaGuard:
     """A `Guard` that compares schemas before it passes an introduction to another guard."""
 
-    def __init__(self, inner: Guard, schema: Schema, me: str) -> None:
+    def __init__(self, inner: Guard, schema: Schema, me: str, earlier: Schema | None = None) -> None:
+        """`earlier` is the schema of the same service before an upgrade."""
+        self._earlier = earlier
         self._inner = inner
         self._facts = schema.shared
         self._me = me
-        self._mismatches: dict[str, str] = {}
+        self._mismatches: dict[str, tuple[str, str]] = {}  # the key in the status, and the reason
 
     def introduction(self, nodes: Collection[str]) -> bytes:
         """Return the other guard's introduction, with the schema added."""
@@ -60,16 +60,23 @@ class SchemaGuard:
         data = unpack_plain(introduction)
         facts = CODEC.value(data.get(KEY, {}) if isinstance(data, dict) else {}, FACTS)
         if difference := find_difference(facts, self._facts, f"on {name}", f"on {self._me}"):
-            self._mismatches[name] = f"runs another spec than {self._me}: {difference}"
-            raise Malformed(f"{name} {self._mismatches[name]}")
+            if self._earlier and facts == self._earlier.shared:
+                self._mismatches[name] = (
+                    "outdated",
+                    f"runs an earlier version than {self._me}: upgrade it too",
+                )
+            else:
+                self._mismatches[name] = "mismatched", f"runs another spec than {self._me}: {difference}"
+            raise Malformed(f"{name} {self._mismatches[name][1]}")
         self._mismatches.pop(name, None)
         return await self._inner.meet(name, introduction)
 
     def status(self, nodes: Collection[str]) -> dict[str, Any]:
-        """Return the other guard's status, and under `mismatched` the peers that have another schema."""
-        return self._inner.status(nodes) | (
-            {"mismatched": dict(self._mismatches)} if self._mismatches else {}
-        )
+        """Return the other guard's status, and under `mismatched` or `outdated` the peers that have another schema."""
+        status = dict(self._inner.status(nodes))
+        for name, (key, reason) in self._mismatches.items():
+            status.setdefault(key, {})[name] = reason
+        return status
 
     def check(self, name: str) -> None:
         """Check that a peer's messages may still be accepted."""

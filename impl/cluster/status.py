@@ -10,7 +10,7 @@ from typing import Any
 from impl.cluster import local
 from impl.cluster.client import ABSENT_S, SILENT, Client
 
-PROBLEM_PREFIXES = {"refused": "", "mismatched": "", "unguarded": "unguarded: "}
+PROBLEM_PREFIXES = {"refused": "", "mismatched": "", "outdated": "", "unguarded": "unguarded: "}
 """The status keys that report data loss or a peer with other types, and the prefix of each one's message."""
 
 

@@ -153,13 +153,15 @@ class FrameWriter:
         if self._streamed_at <= heard_since:
             self._cooldown_until = 0.0
 
+    def recent_large_message(self) -> Any:
+        """Return the large message that is in flight or still in its resend cooldown, or None."""
+        is_recent = self._stream_task is not None or time.monotonic() < self._cooldown_until
+        return self._large_message if is_recent else None
+
     def is_duplicate(self, message: Any) -> bool:
         """True if this large message is in flight or still in its resend cooldown."""
-        if self._large_message is None or (
-            self._stream_task is None and time.monotonic() >= self._cooldown_until
-        ):
-            return False
-        return bool(self._large_message == message)
+        recent = self.recent_large_message()
+        return recent is not None and bool(recent == message)
 
 
 class FrameReader:

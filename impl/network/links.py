@@ -104,6 +104,7 @@ class Links:
         self._incoming: dict[str, asyncio.StreamWriter] = {}  # the latest incoming connection from each peer
         self._greeted: dict[str, asyncio.StreamWriter] = {}  # the last connection that each peer has opened
         self.is_ordered = False  # True to drop messages that would otherwise arrive out of order
+        self.is_redundant: Callable[[Any, Any], bool] = lambda message, large: False  # as in `Assembly`
         self.on_disconnect: Callable[[], None] = lambda: None
         self.roster: Roster | None = None
         self.removed = asyncio.Event()  # this node was removed
@@ -182,13 +183,20 @@ class Links:
         """
         if (level := self._level(to)) < LEVEL:
             message = self._downgrade(message, level)
-        frame_writer = None if message is None else self._frame_writers.get(to)
+        frame_writer = (
+            None if message is None or self._is_covered(to, message) else self._frame_writers.get(to)
+        )
         if frame_writer is not None and self.is_ordered and frame_writer.is_streaming():
             frame_writer = None
         if frame_writer is not None and self._outbox.send(frame_writer, to, (instance, message)):
             self.traffic.sent += 1
         else:
             self.traffic.lost += 1
+
+    def _is_covered(self, name: str, message: Any) -> bool:
+        """True if a message to or from a peer is redundant, given the large message that the peer is receiving."""
+        large = self._frame_writers[name].recent_large_message() if name in self._frame_writers else None
+        return large is not None and self.is_redundant(message, large[1])
 
     async def _connect(self, name: str) -> None:
         """Open a connection, and keep it until the other side closes it."""
@@ -331,6 +339,7 @@ class Links:
                 frames,
                 released=introduction is None,
                 is_stale=lambda: self.is_ordered and self._greeted[name] is not writer,
+                is_redundant=partial(self._is_covered, name),
             )
         finally:
             stable_timer.cancel()

@@ -60,7 +60,13 @@ class Inbox:
         self._meet = meet
 
     async def listen(
-        self, name: str, frames: FrameReader, *, released: bool, is_stale: Callable[[], bool] = lambda: False
+        self,
+        name: str,
+        frames: FrameReader,
+        *,
+        released: bool,
+        is_stale: Callable[[], bool] = lambda: False,
+        is_redundant: Callable[[Any], bool] = lambda message: False,
     ) -> None:
         """Deliver a peer's messages until its connection closes or is stale.
 
@@ -82,7 +88,8 @@ class Inbox:
                 return
             self._check(name)
             self._traffic.received += 1
-            self._hearer.deliver(name, instance, message, len(frame))
+            if not is_redundant(message):
+                self._hearer.deliver(name, instance, message, len(frame))
 
     async def _decode(self, frame: bytes) -> tuple[str, Any]:
         """Decode a frame into its instance and message. A large frame is decoded on a thread to keep the node

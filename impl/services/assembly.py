@@ -89,6 +89,8 @@ class Assembly:
     roster: Roster | None = None  # the membership, if it can change
     # What peers and the database must agree on. Links between nodes that have a schema also keep messages in order.
     schema: Schema | None = None
+    # True if a message to or from a peer would only repeat a large one that this peer is still receiving. It is dropped.
+    is_redundant: Callable[[Any, Any], bool] = lambda message, large: False
     idle_slowdown: float = 1  # stretches the timers of instances that no client uses (`impl.timers`)
     export: Export | None = None  # how to merge the states of the nodes, if there is no leader to ask
 
@@ -122,8 +124,15 @@ def select_protocol(spec: type[Any] | None, default: type[P]) -> type[P]:
     return spec
 
 
-def with_layer(cls: type[Any], layer: type[Any], config: NodeConfig) -> type[Any]:
-    """Add a layer to a protocol, except for the journals of versions before `COMPACTING`, which lacked it."""
+def select_layered(
+    spec: type[Any] | None, default: type[Any], layer: type[Any], config: NodeConfig
+) -> type[Any]:
+    """Like `select_protocol`, with a layer on top of `default`. The journals of versions before `COMPACTING` lack it.
+
+    The overrides of `spec` come first, so that the layer cannot hide them.
+    """
+    cls = select_protocol(spec, default)
     if issubclass(cls, layer) or config.journal < COMPACTING:
         return cls
-    return layer if issubclass(layer, cls) else frozen(type(cls.__name__, (layer, cls), {}))
+    layered = layer if issubclass(layer, default) else frozen(type(default.__name__, (layer, default), {}))
+    return layered if cls is default else frozen(type(cls.__name__, (cls, layered), {}))

@@ -29,7 +29,7 @@ from impl.cluster.settings import FILE, Timing
 from impl.labels import name_in
 from impl.node import Records
 from impl.services.assembly import Assembly, NodeConfig, States
-from impl.services.generic.export import require_export, to_store_state
+from impl.services.generic.export import cannot_export, to_store_state
 from impl.services.registry import BUILDERS, SPEC, assemble
 from impl.services.store.snapshot import log_of
 from impl.storage.archive import Archive
@@ -153,19 +153,21 @@ def _select_best(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recove
 
 
 def _merge(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
-    """Merge the nodes' states. A folder does not record the quorum sizes, so only all nodes are surely enough."""
+    """Merge the nodes' states."""
     first = nodes[0]
-    state = to_store_state(require_export(first.service, first.parts), [node.states for node in nodes])
-    count, total = len(intact), len(first.parts.names)
+    if (export := first.parts.export) is None:
+        raise cannot_export(first.service)
+    total = len(first.parts.names)
+    needed = (
+        total if first.service == "quorum-register" else export.quorum
+    )  # a folder does not record its quorums
     verdict = (
-        "no acknowledged write is missing"
-        if count == total
-        else "writes that only the others have are missing"
+        "no acknowledged write is missing" if len(intact) >= needed else "acknowledged writes may be missing"
     )
     return Recovered(
-        state,
+        to_store_state(export, [node.states for node in nodes]),
         {"service": first.service, "cluster": first.cluster},
-        [f"{_count_present(count, total)}: {verdict}"],
+        [f"{_count_present(len(intact), total)}: {verdict}"],
     )
 
 
@@ -228,9 +230,7 @@ def _read(folder: Path, files: Files) -> StoppedNode:
     owner = info.owner or UNKNOWN_OWNER
     service, nodes = _read_origin(folder)
     if service == SPEC or service not in BUILDERS:
-        raise _unreadable_error(
-            folder, f"the files belong to a `{service}`, which has no keys or counters to export"
-        )
+        raise cannot_export(service)
     config = NodeConfig(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
     try:
         parts = assemble(service, config)

@@ -184,8 +184,10 @@ class Archive:
     def _value(self, field: tuple[Instance, str], key: str, old: Any, new: Any) -> Changes:
         """Return a patch for a field, or the whole field if that is small or its patches take as much room."""
         codec, hint = self._codec, self._fields[field[1]]
-        if stored := self._stored.get(field):
-            patch = codec.pack(patches.diff(codec, old, new, hint, codec.plain), Any)
+        if (stored := self._stored.get(field)) and (
+            change := patches.diff(codec, old, new, hint, codec.plain)
+        ):
+            patch = codec.pack(change, Any)
             if stored.patch_size + 2 * len(patch) < stored.size:
                 patch_key = f"{key}/+{len(stored.patch_keys):012}"
                 self._note_patch(field, patch_key, patch)

@@ -26,32 +26,36 @@ Encode = Callable[[Any, Any], Any]
 Items = Sequence[Any]
 
 
-def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch:
-    """Return the patch from `old` to `new`. Only the new parts are passed to `encode`."""
+def diff(codec: Codec, old: Any, new: Any, hint: Any, encode: Encode) -> Patch | None:
+    """Return the patch from `old` to `new`, or None if nothing changed. Only the new parts are passed to `encode`."""
+    if old is new:
+        return None
     shape = _shape_of(codec, new, hint) if type(old) is type(new) else None
     parts = get_args(shape)
     if shape is not None and is_any_record(shape):
-        pairs = {
-            name: (getattr(old, name), getattr(new, name), t) for name, t in codec.field_types(shape).items()
+        fields = {
+            name: patch
+            for name, field in codec.field_types(shape).items()
+            if (patch := diff(codec, getattr(old, name), getattr(new, name), field, encode))
         }
-        return [
-            "fields",
-            {name: diff(codec, a, b, t, encode) for name, (a, b, t) in pairs.items() if _differs(a, b)},
+        return ["fields", fields] if fields else None
+    if parts and type(new) in (dict, Map):
+        if not _keeps_order(old, new):
+            return ["value", encode(new, hint)]
+        entries = [[encode(key, parts[0]), None] for key in old if key not in new] + [
+            [encode(key, parts[0]), patch]
+            for key, value in new.items()
+            if (patch := diff(codec, old.get(key, ...), value, parts[1], encode))
         ]
+        return ["entries", entries] if entries else None
+    if type(old) is type(new) and old == new:
+        return None
     if parts and (type(new) is list or (type(new) is tuple and ... in parts)):
         cut = count_removed_prefix(old, new)
         keep = common_prefix_length(old[cut:], new)
         return ["items", cut, keep, [encode(item, parts[0]) for item in new[keep:]]]
     if parts and type(new) in (set, frozenset):
         return ["members", *([encode(item, parts[0]) for item in group] for group in (old - new, new - old))]
-    if parts and type(new) in (dict, Map) and _keeps_order(old, new):
-        removed = [[encode(key, parts[0]), None] for key in old if key not in new]
-        changed = [
-            [encode(key, parts[0]), diff(codec, old.get(key, ...), value, parts[1], encode)]
-            for key, value in new.items()
-            if _differs(old.get(key, ...), value)
-        ]
-        return ["entries", removed + changed]
     return ["value", encode(new, hint)]
 
 
@@ -119,10 +123,6 @@ def _shape_of(codec: Codec, value: Any, hint: Any) -> Any:
     options = [option for option in members(plain_type(hint)) if class_of(option) is type(value)]
     is_plain = len(options) == 1 and not any(map(codec.is_converted, (hint, *options)))
     return plain_type(options[0]) if is_plain else None
-
-
-def _differs(old: Any, new: Any) -> bool:
-    return old is not new and old != new
 
 
 def _keeps_order(old: Any, new: Any) -> bool:

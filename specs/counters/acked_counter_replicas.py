@@ -47,6 +47,17 @@ class AckedCounterReplicas(
             includes(w.nodes[peer].counts, local.counts) for local in w.nodes.values() for peer in local.acked
         )
 
+    @always
+    def repeated_entries_die_out(self, w: State) -> bool:
+        """Two messages in a row that bring no news cause at most one effect, so an exchange of them ends."""
+        return all(
+            self.count_effects(n, w.nodes[n], peer) <= 1 for n in w.nodes for peer in w.nodes if peer != n
+        )
+
+    def count_effects(self, me: Replica, local: Tracking, peer: Replica) -> int:
+        after, effects = self.receive(me, local, peer, local.counts)
+        return len(effects) + len(self.receive(me, after, peer, local.counts)[1])
+
     @sometimes
     def quiescent(self, w: State) -> bool:
         """After an addition, all replicas are running, and no timer or message is left."""

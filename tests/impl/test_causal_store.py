@@ -20,7 +20,8 @@ from impl.services.registry import assemble
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
-from specs.consistency.causal_replica import Progress
+from specs.consistency.causal_replica import Progress, Update
+from specs.consistency.causal_snapshot_replica import Snapshot
 from specs.consistency.histories import Replica
 
 URL = "http://n1"
@@ -73,7 +74,7 @@ def test_what_a_replica_keeps_for_one_that_is_down_is_limited(
             answers = [await put(client, "a") for _ in range(6)]
             assert [status for status, _ in answers] == [200] * 5 + [413]
             assert "another replica is missing too many writes" in answers[-1][1]
-            assert (await client.delete("/v1/kv/b")).status_code == 200
+            assert (await client.delete("/v1/kv/b")).status_code == 413
         async with replica(tmp_path) as (host, client):
             assert (await client.get("/v1/kv/a")).status_code == 200
             assert (await put(client, "a"))[0] == 413
@@ -104,3 +105,33 @@ def test_what_is_in_the_store_is_limited(tmp_path: Path, monkeypatch: pytest.Mon
             assert (await put(client, "5"))[0] == 200
 
     asyncio.run(talk())
+
+
+def test_deletion_works_at_the_limit_of_the_log(tmp_path, monkeypatch):
+    monkeypatch.setattr(causal, "MAX_SIZE", 20_000)
+
+    async def talk():
+        async with replica(tmp_path) as (_, client):
+            assert [(await put(client, "a"))[0] for _ in range(3)] == [200, 200, 413]
+            assert (await client.delete("/v1/kv/a")).status_code == 200
+
+    asyncio.run(talk())
+
+
+def test_snapshot_in_flight_answers_repeated_requests():
+    def vector(count):
+        return Map({ME: count, OTHER: 0})
+
+    old, new = (frozenset({Update("a", b"", ME, 0, vector(count))}) for count in (5, 6))
+    messages = (
+        Progress(vector(0)),
+        Snapshot(vector(6), old | new),
+        Progress(vector(5)),
+        Snapshot(vector(6), new),
+    )
+    assert [causal.is_redundant(each, Snapshot(vector(5), old)) for each in messages] == [
+        True,
+        True,
+        False,
+        False,
+    ]

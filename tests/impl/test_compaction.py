@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from checker.lang import Receive, Reply, Request, Send, SetTimer, Timeout
+from checker.lang import Receive, Reply, Request, Send, SetTimer, Timeout, frozen
 from impl.cluster.settings import Timing
 from impl.node import Input
 from impl.services.assembly import NodeConfig
@@ -17,6 +17,7 @@ from impl.storage.journal import COMPACTING, VERSION
 from impl.timers import AWAKE_S, Timers
 from specs.consistency import causal_replica
 from specs.consistency.requests import Get, Put
+from specs.consistency.timestamp_replica import TimestampReplica
 from specs.counters import counter_replica
 
 NAMES = ("n1", "n2", "n3")
@@ -191,3 +192,13 @@ def test_idle_timers_are_slow_until_woken():
     timers.apply("a", [SetTimer("t")])
     scheduled[0][1]()  # superseded
     assert (len(fired), [seconds for seconds, _ in scheduled]) == (1, [30, 1, 30])
+
+
+def test_layer_does_not_hide_the_rules_of_a_subclass():
+    @frozen
+    class Wrong(TimestampReplica):
+        def read(self, local, key):
+            return b"wrong"
+
+    node = assemble("timestamp-store", NodeConfig("n1", NAMES, {}, Timing(), ""), Wrong).node
+    assert node.protocol.read(node.protocol.boot(node.me), "a") == b"wrong"

@@ -9,6 +9,7 @@ from checker.lang import Durable, Map, NodeProtocol, Request, Size, Sort, Start,
 from impl.node import Batch, Input, Step
 from impl.services.generic.node import CheckedNode
 from impl.services.generic.types import Types
+from impl.storage import patches
 from impl.storage.archive import Archive
 
 
@@ -125,3 +126,9 @@ def test_node_reads_back_only_the_new_item(monkeypatch):
     monkeypatch.setattr(TYPES.codec, "pack", lambda value, hint: (packed.append(value), pack(value, hint))[1])
     node.handle([Input("", Request("c")), Input("", Request(4))])
     assert (packed, node.failures, node.states[""].nested) == (["c", (), 4], 1, Inner(("a", "b", "c")))
+
+
+def test_patch_keeps_the_order_of_an_equal_dict():
+    old, new = Local(by_name={"a": [], "b": []}), Local(listed=["x"], by_name={"b": [], "a": []})
+    patch = patches.diff(TYPES.codec, old, new, Local, TYPES.codec.plain)
+    assert [*patches.apply(TYPES.codec, old, Local, [patch]).by_name] == ["b", "a"]

@@ -297,7 +297,7 @@ def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
     code, output = run(folder, "cluster", "export", "--force", "--from-folder", str(folder), str(file))
     assert (code, "no acknowledged write is missing" in output, read_export(file)) == (0, True, expected)
     code, output = run(folder, "cluster", "export", "--force", "--from-folder", str(folder / "n1"), str(file))
-    assert (code, "only the others have are missing" in output, read_export(file)) == (0, True, {})
+    assert (code, "writes may be missing" in output, read_export(file)) == (0, True, {})
 
 
 def succeeds(send):

@@ -129,7 +129,7 @@ def test_there_are_as_many_registers_as_heartbeats_can_carry() -> None:
         raise Reached
 
     host = SimpleNamespace(
-        node=SimpleNamespace(states=dict.fromkeys(map(str, range(MAX_REGISTERS)))),
+        node=SimpleNamespace(states=dict.fromkeys(map(str, range(MAX_REGISTERS))), timers=()),
         submit=submit,
         halted=False,
         has_room=lambda: True,

@@ -18,7 +18,7 @@ from impl.http.requests import MAX_BODY
 from impl.monitoring.metrics import Vitals
 from impl.network.greetings import Level
 from impl.node import Instance
-from impl.services.assembly import Assembly, NodeConfig, States, select_protocol, with_layer
+from impl.services.assembly import Assembly, NodeConfig, States, select_layered
 from impl.services.generic.key_value import Copy, KeyValueApi
 from impl.services.generic.limits import limit_reached
 from impl.services.generic.routes import Gateway
@@ -90,7 +90,7 @@ def with_unbounded_tables(replica: type[CausalReplica]) -> type[CausalReplica]:
 def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica and its HTTP application."""
     names = config.members(Replica)
-    cls = with_layer(select_protocol(spec, CausalReplica), CausalSnapshotReplica, config)
+    cls = select_layered(spec, CausalReplica, CausalSnapshotReplica, config)
     keep = {"keep": KEEP} if issubclass(cls, CausalSnapshotReplica) else {}
     protocol = with_unbounded_tables(cls)(replicas=len(names), writes=UNBOUNDED, batch=BATCH, **keep)
     sorts: dict[Any, Conversion[Any]] = {Key: TEXT, causal.Value: BYTES}
@@ -104,12 +104,24 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     parts = api.assemble(
         CausalReplica, without_ids, concurrent=True, conversions=sorts | tables, delays=delays
     )
-    return evolve(parts, schema=None, downgrade=withhold_snapshots)  # earlier versions send no schema
+    # Earlier versions send no schema.
+    return evolve(parts, schema=None, downgrade=withhold_snapshots, is_redundant=is_redundant)
 
 
 def withhold_snapshots(message: Any, level: int) -> Any:
     """Drop the messages that a replica of an earlier version cannot decode. It catches up once it is upgraded."""
     return None if isinstance(message, Snapshot) and level < Level.CAUSAL_SNAPSHOTS else message
+
+
+def is_redundant(message: Any, large: Any) -> bool:
+    """A peer keeps asking while a snapshot is on its way, and building another for each request would stall this node."""
+    if isinstance(large, Snapshot) and isinstance(message, causal.Progress):
+        return any(message.vector[r] < large.vector[r] for r in large.vector)
+    return (
+        isinstance(large, Snapshot)
+        and isinstance(message, Snapshot)
+        and not large.updates.isdisjoint(message.updates)
+    )
 
 
 class CausalApi(KeyValueApi):
@@ -129,18 +141,19 @@ class CausalApi(KeyValueApi):
         return ((key, (sum(u.vector.values()), u.rank), u.value) for key, u in state.copies.items())
 
     def check_room(self, states: States, key: str, value: bytes | None) -> None:
+        """Deleting a value makes room, but deleting a key that has none only adds a tombstone."""
         local = states.get("")
-        if value is None or local is None:
+        if local is None or (value is None and self.protocol.value(local, key) is not None):
             return
-        if local.copies.size >= MAX_SIZE:
-            raise limit_reached(
-                self.service, f"limits keys and values to {MAX_SIZE} bytes in total. Delete a key first"
-            )
         if local.log.size >= MAX_SIZE:
             why = (
                 "accepts no more writes, because another replica is missing too many writes and must catch up"
             )
             raise limit_reached(self.service, why)
+        if value is not None and local.copies.size >= MAX_SIZE:
+            raise limit_reached(
+                self.service, f"limits keys and values to {MAX_SIZE} bytes in total. Delete a key first"
+            )
 
     def status(self, gateway: Gateway) -> Mapping[str, Any]:
         local = gateway.host.node.states.get("")

@@ -14,7 +14,7 @@ from starlette.responses import JSONResponse, Response
 from impl.calls import Refused
 from impl.http.application import ExactRoute, Resource
 from impl.http.requests import parse_json_int, read_fields
-from impl.services.assembly import Assembly, Export, NodeConfig, States, select_protocol, with_layer
+from impl.services.assembly import Assembly, Export, NodeConfig, States, select_layered
 from impl.services.generic.instance_names import instance_of, name_of
 from impl.services.generic.limits import limit_reached, read_name, with_refusals
 from impl.services.generic.request_ids import new_id
@@ -37,7 +37,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica with a PN-Counter for each name."""
     constants = {"replicas": len(config.nodes), "max_amount": UNBOUNDED, "updates": UNBOUNDED}
     parts = assemble_protocol(
-        with_layer(select_protocol(spec, CounterReplica), AckedCounterReplica, config)(**constants),
+        select_layered(spec, CounterReplica, AckedCounterReplica, config)(**constants),
         config,
         conversions=CONVERSIONS,
         keyed=True,

@@ -12,7 +12,7 @@ from checker.lang.errors import CallError
 from impl.cluster import settings
 from impl.cluster.client import Client, Unanswered, error_message, is_unknown_path
 from impl.cluster.node_config import build_node_config
-from impl.services.assembly import Assembly, Export, States
+from impl.services.assembly import Export, States
 from impl.services.generic.routes import REPLICA
 from impl.services.registry import assemble
 from specs.store import machine
@@ -22,17 +22,15 @@ ENCODING_S = 300
 """Seconds that a node may take to encode its state."""
 
 
-def require_export(service: str, parts: Assembly) -> Export:
-    """Return how a service is exported, or raise `CallError`."""
-    if parts.export is None:
-        raise CallError(
-            "cluster/other-service",
-            f"this cluster runs `{service}`, which cannot be exported",
-            why="An export holds keys and counters, and this service has neither.",
-            instead="Stop all nodes (`quorate cluster stop`), and copy the whole folder of the cluster: the copy can be "
-            "started in its place, also on other machines.",
-        )
-    return parts.export
+def cannot_export(service: str) -> CallError:
+    """Build the error for a service without keys or counters."""
+    return CallError(
+        "cluster/other-service",
+        f"this cluster runs `{service}`, which cannot be exported",
+        why="An export holds keys and counters, and this service has neither.",
+        instead="Stop all nodes (`quorate cluster stop`), and copy the whole folder of the cluster: the copy can be "
+        "started in its place, also on other machines.",
+    )
 
 
 def fetch_merged(folder: Path) -> machine.State:
@@ -44,7 +42,9 @@ def fetch_merged(folder: Path) -> machine.State:
     """
     cluster = settings.read(folder)
     parts = assemble(cluster.service, build_node_config(folder, cluster, next(iter(cluster.nodes))))
-    export, nodes, silent = require_export(cluster.service, parts), [], []
+    export, nodes, silent = parts.export, [], []
+    if export is None:
+        raise cannot_export(cluster.service)
     hint = dict[str, type(parts.node.protocol.boot(parts.node.me))]  # type: ignore[misc, valid-type]  # a computed type
     for name in cluster.nodes:
         try:

@@ -75,6 +75,9 @@ class FailoverApi(KeyValueApi):
             raise HTTPException(414, str(error)) from error
 
     def check_room(self, states: States, key: str, value: bytes | None) -> None:
+        self.check_read(states, key)
+
+    def check_read(self, states: States, key: str) -> None:
         if self.instance_of(key) not in states and len(states) >= MAX_REGISTERS:
             why = f"has {MAX_REGISTERS} registers already, each with its own heartbeats; deleted registers still count"
             raise limit_reached(self.service, why)

@@ -51,6 +51,7 @@ class KeyValueApi(ABC):
         self.config = config
         self.quorum = len(config.nodes) // 2 + 1
         """The number of nodes that must be connected to serve every request."""
+        self._counted_copies = self._room = 0
 
     @abstractmethod
     def get(self, key: Any) -> Any:
@@ -82,11 +83,22 @@ class KeyValueApi(ABC):
         """Return the instance that holds a key."""
         return instance_of(key) if self.keyed else ""
 
+    def check_read(self, states: States, key: str) -> None:  # noqa: B027 - most services need no room for a read
+        """Raise `HTTPException` (413) if a read would exceed a limit."""
+
     def check_room(self, states: States, key: str, value: bytes | None) -> None:
-        """Raise `HTTPException` (413) if a request would exceed a limit. `value` is None for a read or a deletion."""
-        if value is None or self.count_copies(states) < MAX_KEYS:
+        """Raise `HTTPException` (413) if a write would exceed a limit. `value` is None for a deletion.
+
+        Keys are counted only if the writes since the last count may have used up the room.
+        """
+        if value is None:
+            return
+        self._room -= 1
+        copies = self.count_copies(states)
+        if copies < MAX_KEYS or max(0, copies - self._counted_copies) <= self._room:
             return
         keys = self.merge([states])
+        self._counted_copies, self._room = copies, MAX_KEYS - len(keys) - 1
         if key not in keys and len(keys) >= MAX_KEYS:
             advice = "Delete a key first" if self.deletes else "Export the cluster, and continue on a `store`"
             raise limit_reached(self.service, f"has reached its limit of {MAX_KEYS:,} keys. {advice}")
@@ -152,7 +164,8 @@ class KeyValueRoutes:
           504:
         """
         key = self._read_key(request)
-        value = (await self._call(key, self._api.get(key), None)).value
+        self._api.check_read(self._gateway.host.node.states, key)
+        value = (await self._gateway.call(self._api.instance_of(key), self._api.get(key))).value
         if value is None:
             return JSONResponse({"error": "key not found"}, 404, self._headers)
         return value_response(value, self._headers)
@@ -217,14 +230,10 @@ class KeyValueRoutes:
         return read_name(self._api.service, request, self._api.max_name)
 
     async def _write(self, key: str, value: bytes | None) -> Response:
-        reply = await self._call(key, self._api.put(key, value), value)
+        self._api.check_room(self._gateway.host.node.states, key, value)
+        reply = await self._gateway.call(self._api.instance_of(key), self._api.put(key, value))
         if reply.value != value:
             raise HTTPException(
                 409, f"not done: the key has another value, and `{self._api.service}` never changes one"
             )
         return JSONResponse(self._api.acknowledge(reply), headers=self._headers)
-
-    async def _call(self, key: str, command: Any, value: bytes | None) -> Any:
-        instance = self._api.instance_of(key)
-        self._api.check_room(self._gateway.host.node.states, key, value)
-        return await self._gateway.call(instance, command)

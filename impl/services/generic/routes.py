@@ -29,6 +29,8 @@ QUEUE_S = 2.5
 """Seconds that a request waits for its turn. With `REPLY_S`, this stays below the timeout of clients."""
 REPLY_S = 2.0
 """Seconds that an accepted request waits for its reply. One that needs no turn gets `QUEUE_S` more."""
+MAX_TIMERS = 1000
+"""Number of running timers at which a node starts no new instance. Without a quorum, each would retry for ever."""
 REPLICA = "/v1/replica"
 """The route that `quorate cluster export` reads."""
 
@@ -76,7 +78,9 @@ class Gateway:
         except TimeoutError:
             raise Refused(done=False) from None
         try:
-            if self.host.halted or not self.host.has_room():
+            node = self.host.node
+            is_backlogged = instance not in node.states and len(node.timers) >= MAX_TIMERS
+            if self.host.halted or not self.host.has_room() or is_backlogged:
                 raise Refused(done=False)
             pending = Pending(lambda: self.service.redirect(instance))
             caller = submit(self.host, instance, command, pending)

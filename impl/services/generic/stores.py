@@ -11,7 +11,7 @@ from checker.lang.errors import CallError
 from impl.codec import BYTES, OPTIONAL_BYTES, TEXT, Conversion
 from impl.monitoring.metrics import Vitals
 from impl.node import Instance
-from impl.services.assembly import Assembly, NodeConfig, States, select_protocol, with_layer
+from impl.services.assembly import Assembly, NodeConfig, States, select_layered, select_protocol
 from impl.services.generic.instance_names import name_of
 from impl.services.generic.key_value import Copy, KeyValueApi
 from impl.services.generic.request_ids import new_id
@@ -135,7 +135,7 @@ def assemble_sequential(config: NodeConfig, spec: type[Any] | None = None) -> As
 def _assemble_on_zab(
     service: str, default: type[Any], config: NodeConfig, spec: type[Any] | None
 ) -> Assembly:
-    cls = with_layer(select_protocol(spec, default), ZabSnapshotServer, config)
+    cls = select_layered(spec, default, ZabSnapshotServer, config)
     keep = {"keep": ZAB_KEEPS} if issubclass(cls, ZabSnapshotServer) else {}
     protocol = cls(nodes=len(config.nodes), max_epoch=UNBOUNDED, max_iteration=UNBOUNDED, **keep)
     return ZabApi(service, protocol, config).assemble(
@@ -178,7 +178,7 @@ def with_unbounded_copies(replica: type[Any]) -> type[Any]:
 
 def assemble_timestamp(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica of the store in which the latest timestamp wins."""
-    cls = with_layer(select_protocol(spec, TimestampReplica), TimestampSnapshotReplica, config)
+    cls = select_layered(spec, TimestampReplica, TimestampSnapshotReplica, config)
     build = with_unbounded_copies(cls) if issubclass(cls, TimestampSnapshotReplica) else cls
     conversions = choose_conversions(config)
     conversions[Map[Key, Update | None]] = table_conversion(
