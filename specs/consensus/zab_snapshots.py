@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, RecordingCluster, World, always, evolve, frozen, sometimes, tolerates
+from checker.lang import Between, RecordingCluster, Size, World, always, evolve, frozen, sometimes, tolerates
 from specs.consensus.zab_messages import History, Node, Value
 from specs.consensus.zab_server import Phase
 from specs.consensus.zab_snapshot_server import Compacted, Message, Positioned, ZabSnapshotServer
@@ -154,3 +154,14 @@ class ZabSnapshotsKeepPending(ZabSnapshots):
 
     def install(self, server: Compacted, m: Positioned) -> Compacted:
         return evolve(super().install(server, m), pending=server.pending)
+
+
+@frozen
+class ZabSnapshotsHistoryOnly(ZabSnapshots):
+    """Broken: a follower that was away adopts what is left of the leader's history, without the snapshot."""
+
+    nodes: Size[Node] = 3
+    max_iteration: Annotated[int, Between(1, 9)] = 1
+
+    def needs_snapshot(self, server: Compacted, m: Positioned) -> bool:
+        return False

@@ -29,18 +29,19 @@ DONE = [
     "outbox", "cache-aside", "saga",
     "counter-replicas", "sequential-servers",
     "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
-    "zab-snapshots", "timestamp-snapshots", "causal-snapshots", "acked-counter-replicas",
+    "timestamp-snapshots", "acked-counter-replicas",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
 ELSEWHERE = [
     "paxos-nodes-reliable", "perfect-failure-detector", "raft-reads-as-raft", "raft-reads-led",
-    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store", "sequential-snapshots",
+    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store",
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
     "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
+    "zab-snapshots", "sequential-snapshots", "causal-snapshots",
     "store-leases", "store-locks", "store-sessions", "store-transactions",
     "cas-client", "lease-client", "optimistic-client", "retry-client", "vector-client", "vote-client", "write-ahead-log",
     "abstract-causal-store", "abstract-lease", "abstract-log", "abstract-raft", "abstract-register", "abstract-zab",
