@@ -98,13 +98,15 @@ class SnapshotClients(
         return copies
 
     @sometimes
-    def snapshot_is_needed(self, w: State) -> bool:
-        """A snapshot is in flight to a server that has executed nothing."""
-        return any(
-            isinstance(p.message, Positioned)
-            and p.message.snapshot is not None
-            and w.nodes[p.to].applied == 0
-            for p in w.in_flight
+    def snapshot_is_installed(self, w: State) -> bool:
+        """A follower is about to adopt a history that starts beyond what it has executed."""
+        return any(self.installs(p.to, w.nodes[p.to], p.sender, p.message) for p in w.in_flight)
+
+    def installs(self, me: Node, server: Compacted, sender: Node, m: Message) -> bool:
+        return (
+            isinstance(m, Positioned)
+            and m.snapshot is not None
+            and self.receive(me, server, sender, m)[0].discarded > server.discarded + server.applied
         )
 
 
@@ -161,7 +163,6 @@ class ZabSnapshotsHistoryOnly(ZabSnapshots):
     """Broken: a follower that was away adopts what is left of the leader's history, without the snapshot."""
 
     nodes: Size[Node] = 3
-    max_iteration: Annotated[int, Between(1, 9)] = 1
 
     def needs_snapshot(self, server: Compacted, m: Positioned) -> bool:
         return False
