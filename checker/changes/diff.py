@@ -174,7 +174,7 @@ class _Comparison:
                 "call/nothing-to-roll",
                 f"`{identify(new.cls)}` is not a node protocol, so it has no rolling upgrade to check",
                 why="With --rolling some nodes run the handlers of the old version, and others those of the new one.",
-                instead="Omit --rolling, or write the protocol as a NodeProtocol: see docs/writing-a-spec.md.",
+                instead="Omit --rolling, or write the protocol as a NodeProtocol: see docs/language.md.",
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:

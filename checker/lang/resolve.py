@@ -556,7 +556,7 @@ class Resolver:
         )
 
 
-_SEE_TYPES = 'See docs/writing-a-spec.md, "Values and types".'
+_SEE_TYPES = 'See docs/language.md, "Values and types".'
 
 _INSTEAD_OF_TYPE: dict[Any, str] = {
     float: "Write int, and count in an integer unit of your choice, such as ticks.",

@@ -290,7 +290,7 @@ def test_a_bound_remembers_how_it_was_written() -> None:
         (type[Exception], "type/unsupported", '"Values and types"'),
         (float, "type/unsupported", "integer"),
         (set[Plain], "type/mutable-record", "frozen=True"),
-        (Any, "type/unsupported", "docs/writing-a-spec.md"),
+        (Any, "type/unsupported", "docs/language.md"),
         (Callable[[], bool], "type/unsupported", "A function cannot be stored"),
         (Rights, "type/unsupported", "Enum"),
         (frozenset, "type/no-arguments", "frozenset[Node]"),
