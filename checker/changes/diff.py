@@ -55,7 +55,7 @@ from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.same_code import SameCode
-from checker.lang.errors import CallError, SpecError
+from checker.lang.errors import MANUAL, CallError, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
@@ -174,7 +174,7 @@ class _Comparison:
                 "call/nothing-to-roll",
                 f"`{identify(new.cls)}` is not a node protocol, so it has no rolling upgrade to check",
                 why="With --rolling some nodes run the handlers of the old version, and others those of the new one.",
-                instead="Omit --rolling, or write the protocol as a NodeProtocol: see docs/language.md.",
+                instead=f"Omit --rolling, or write the protocol as a NodeProtocol: see {MANUAL}/language.md.",
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:

@@ -55,7 +55,7 @@ def command() -> None:
     info   unknown: it may take effect at any time, or never
 
     If events have a "key", each key is a separate object. `quorate history check --help` lists the consistency
-    models and object types. See docs/histories.md for details.
+    models and object types. "Checking histories" in the manual has the details.
     """
 
 

@@ -67,7 +67,7 @@ if TYPE_CHECKING:
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Search for a behaviour of SPEC that explains each LOG, a file of JSON lines that partly describe steps.
 
-    The journals of a cluster's nodes (docs/running.md) are accepted too. Several logs are treated as separate
+    The journals of a cluster's nodes are accepted too. Several logs are treated as separate
     processes, whose lines may interleave in any order, unless --each is given.
 
     Exit codes: 0 such a behaviour exists; 1 none exists, or it violates a property; 3 inconclusive.

@@ -22,7 +22,7 @@ from checker.compiler.errors import Hoist, Skipped, TooLong, Unreachable, subset
 from checker.compiler.hoisting import split_statement
 from checker.compiler.ir.nodes import Expr, Local
 from checker.compiler.scope import UNKNOWN, Scope
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import MANUAL, Location, SpecError
 
 Continuation = Callable[[Scope], Expr]
 
@@ -128,7 +128,9 @@ def _handler(ctx: Context, node: ast.stmt) -> StatementHandler:
 
 def unsupported_statement(node: ast.stmt, at: Location) -> Exception:
     """Return the error for a statement, or a form of it, that the compiler does not support."""
-    noun, instead = _UNSUPPORTED.get(type(node), (type(node).__name__.lower(), "See docs/python-subset.md."))
+    noun, instead = _UNSUPPORTED.get(
+        type(node), (type(node).__name__.lower(), f"See {MANUAL}/python-subset.md.")
+    )
     return subset_error(
         "subset/statement",
         f"{'this ' * isinstance(node, ast.FunctionDef | ast.Delete)}`{noun}` is outside the supported Python subset",

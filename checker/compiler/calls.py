@@ -23,6 +23,7 @@ from checker.compiler.scope import Closure, Function, Keywords, Scope
 from checker.compiler.sequences import check_arguments
 from checker.compiler.sources import MISSING, plain
 from checker.compiler.targets import as_tuple
+from checker.lang.errors import MANUAL
 from checker.lang.hints import Place
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Universe
@@ -218,7 +219,7 @@ def _is_hashable(value: Any) -> bool:
 def _unsupported_call(ctx: Context, callee: Any, node: ast.Call) -> Exception:
     name = ast.unparse(node.func)
     advice = _ADVICE.get(
-        name, "Write your own function, using the constructs listed in docs/python-subset.md."
+        name, f"Write your own function, using the constructs listed in {MANUAL}/python-subset.md."
     )
     return subset_error(
         "subset/call",

@@ -45,7 +45,7 @@ from checker.compiler.scope import SELF, UNKNOWN, Binding, Function, Scope
 from checker.compiler.sources import MISSING, Source
 from checker.compiler.type_table import is_hand_written
 from checker.compiler.unit import Unit
-from checker.lang.errors import InternalError, Location, QuorateError, SpecError
+from checker.lang.errors import MANUAL, InternalError, Location, QuorateError, SpecError
 from checker.lang.hints import Place
 from checker.lang.plain import python_class
 from checker.lang.types import (
@@ -131,7 +131,7 @@ class Context:
                 "subset/expression",
                 f"this {_describe(node)} is outside the supported Python subset",
                 "The compiler only supports expressions that compute values of the spec language.",
-                _ADVICE.get(type(node), "Use the constructs listed in docs/python-subset.md."),
+                _ADVICE.get(type(node), f"Use the constructs listed in {MANUAL}/python-subset.md."),
                 self.at(node),
             )
         self.compiled.pop(node, None)

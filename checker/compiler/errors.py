@@ -12,7 +12,7 @@ from difflib import get_close_matches
 from typing import Any
 
 from checker.compiler.ir.nodes import Expr
-from checker.lang.errors import Location, SpecError, nearest, suggestion
+from checker.lang.errors import MANUAL, Location, SpecError, nearest, suggestion
 from checker.lang.types import FiniteType
 
 FALLBACK_NOTE = "With --engine auto or python the reference engine runs the spec, more slowly."
@@ -66,7 +66,7 @@ def not_understood_error(what: str, at: Location | None) -> SpecError:
         "subset/not-understood",
         f"the compiler does not understand {what}",
         "This is a limitation of Quorate, not a mistake in the spec.",
-        "Rewrite it using the constructs listed in docs/python-subset.md.",
+        f"Rewrite it using the constructs listed in {MANUAL}/python-subset.md.",
         at,
     )
 

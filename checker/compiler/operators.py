@@ -46,6 +46,7 @@ from checker.compiler.ir.nodes import (
 from checker.compiler.ir.typing import is_string, is_subtype
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence, as_tuple
+from checker.lang.errors import MANUAL
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -134,7 +135,7 @@ def _advice(op: ast.operator, left: FiniteType) -> str:
         return "Write `and`, `or`, or `!=` between bools."
     if isinstance(left, UnionType):
         return "Narrow the union first, with `is not None` or isinstance."
-    return "See docs/python-subset.md for the supported operations."
+    return f"See {MANUAL}/python-subset.md for the supported operations."
 
 
 def _arithmetic(ctx: Context, node: ast.BinOp, left: Expr, right: Expr, scope: Scope) -> Expr | None:

@@ -43,6 +43,7 @@ from checker.compiler.iteration import collect, compile_collection, compile_doma
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang import cluster
+from checker.lang.errors import MANUAL
 from checker.lang.types import (
     NOTHING,
     FiniteType,
@@ -66,7 +67,7 @@ def check_arguments(
             "subset/arguments",
             f"`{ast.unparse(node.func)}` does not take {what} in the supported Python subset",
             "The compiler supports only the basic form of each built-in function.",
-            "See docs/python-subset.md for the arguments that it takes.",
+            f"See {MANUAL}/python-subset.md for the arguments that it takes.",
             ctx.at(unknown.value if unknown is not None else node),
         )
     return {keyword.arg: keyword.value for keyword in node.keywords if keyword.arg is not None}

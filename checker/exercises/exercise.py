@@ -27,7 +27,7 @@ from attrs import field, fields, frozen
 
 from checker.files.text import read_text
 from checker.files.toml import MAX_BYTES, parse_toml
-from checker.lang.errors import CallError, Location, suggestion
+from checker.lang.errors import MANUAL, CallError, Location, suggestion
 from checker.library.discovery import SPECS, file_and_name
 
 COURSE = SPECS / "exercises"
@@ -230,7 +230,7 @@ def malformed_error(file: Path, what: str, instead: str = "") -> CallError:
     return CallError(
         "exercise/malformed",
         f"`{file.name}` is not a valid exercise: {what}",
-        why="An exercise is a TOML file; docs/teaching.md has an example.",
+        why=f"An exercise is a TOML file; {MANUAL}/teaching.md has an example.",
         instead=instead or "Compare it with the example.",
         at=Location(str(file), 1),
     )

@@ -49,7 +49,7 @@ from checker.frontend.processes import REQUESTED, is_lowering_obstacle, is_lower
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_condition
 from checker.lang.cluster import Cluster
-from checker.lang.errors import CallError, Errors, Problem, SpecError
+from checker.lang.errors import MANUAL, CallError, Errors, Problem, SpecError
 from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
 from checker.lang.guesses import CAP_LEVELS, Guesses, Observed, at_cap_level, cap_level, guesses_for
 from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
@@ -404,7 +404,7 @@ class _Reader:
             f"the model `{self.cls.__name__}` has no method marked @{kind}, so {why}",
             instead=f"Write @{kind} above `{likely[0]}`, if that is what you meant."
             if likely
-            else "See docs/writing-a-spec.md for the shape of a model.",
+            else f"See {MANUAL}/writing-a-spec.md for the shape of a model.",
             at=source.at_class(self.cls),
         )
 

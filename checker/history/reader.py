@@ -21,7 +21,7 @@ from checker.history.jepsen_logs import COLOURS, edn_error, is_jepsen_log, parse
 from checker.history.json_events import FORMAT, find_events_key, json_events
 from checker.history.no_history import not_a_history_error
 from checker.history.tables import find_header, table_events
-from checker.lang.errors import CallError
+from checker.lang.errors import MANUAL, CallError
 
 MAX_BYTES = 256 << 20
 """Maximum uncompressed size of a history in bytes: about three million events, or 2 GB of memory."""
@@ -47,7 +47,7 @@ def read_history(path: str | PathLike[str]) -> History:
     text = read_text(
         path,
         "history/no-file",
-        "Give a file of events: docs/histories.md describes the format.",
+        f"Give a file of events: {MANUAL}/histories.md describes the format.",
         limit=MAX_BYTES,
     )
     notation, records = _events(text, name)

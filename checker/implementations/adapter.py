@@ -42,7 +42,7 @@ from checker.implementations.interface import (
     thaw,
 )
 from checker.lang import source
-from checker.lang.errors import CallError, Location, suggestion
+from checker.lang.errors import MANUAL, CallError, Location, suggestion
 from checker.lang.introspection import signature
 
 T = TypeVar("T")
@@ -353,7 +353,7 @@ def _explain_malformed(cls: type[Adapter], error: Malformed, at: Location | None
     return CallError(
         "adapter/invalid",
         f"in `{cls.__name__}`, {error}",
-        instead=advice if isinstance(error, NotJson) else "See docs/test-your-implementation.md.",
+        instead=advice if isinstance(error, NotJson) else f"See {MANUAL}/test-your-implementation.md.",
         at=at,
     )
 

@@ -37,7 +37,7 @@ from checker.implementations.interface import (
     Write,
     thaw,
 )
-from checker.lang.errors import CallError
+from checker.lang.errors import MANUAL, CallError
 
 T = TypeVar("T")
 
@@ -166,7 +166,7 @@ class Child:
             "Its stderr ends with": process.stderr_tail,
         }
         notes = [_format_section(title, text) for title, text in sections.items() if text]
-        what, reference = f"`{self._command}` {failure}", "See docs/adapter-protocol.md."
+        what, reference = f"`{self._command}` {failure}", f"See {MANUAL}/adapter-protocol.md."
         match failure:
             case Silent():
                 instead = "End each line with a newline, flush stdout, and check that every handler returns."

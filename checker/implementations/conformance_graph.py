@@ -20,7 +20,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Arguments, OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.implementations.conformance_handlers import Handlers, NodeEvent
-from checker.lang.errors import CallError
+from checker.lang.errors import MANUAL, CallError
 from checker.lang.protocol import CancelTimer, Receive, Request, SetTimer, Start, Timeout
 from checker.lang.world import Asking, Copy, Firing, Packet, Unwritten
 
@@ -201,7 +201,7 @@ class NodeGraph:
             "conformance/unsupported-step",
             f"{self._system.describe(action, arguments)} changes a node in a way that no event explains",
             why="A port only gets messages, timeouts, requests and restarts, so it cannot follow this step.",
-            instead="Use a model in which only the handlers and `recover` change a node. For Raft, that is `raft`: see docs/ports.md.",
+            instead=f"Use a model in which only the handlers and `recover` change a node. For Raft, that is `raft`: see {MANUAL}/ports.md.",
         )
 
     # -- one node --

@@ -10,7 +10,7 @@ from typing import Any, TypeGuard
 from checker.implementations.adapter import Adapter, InProcess
 from checker.implementations.child import Child
 from checker.implementations.interface import Implementation
-from checker.lang.errors import CallError, SpecError, suggestion
+from checker.lang.errors import MANUAL, CallError, SpecError, suggestion
 from checker.library.discovery import file_and_name, load_file, on_command_line
 
 _USAGE = "Name a Python adapter as path/to/file.py[:ClassName], or a program with --command."
@@ -62,7 +62,7 @@ def _find_adapter(reference: str) -> type[Adapter]:
     raise CallError(
         "adapter/not-found",
         f"`{file}` defines no adapter",
-        instead="Define a subclass of `Adapter`. See docs/test-your-implementation.md.",
+        instead=f"Define a subclass of `Adapter`. See {MANUAL}/test-your-implementation.md.",
         at=at,
     )
 

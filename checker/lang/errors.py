@@ -11,8 +11,13 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from difflib import get_close_matches
 from enum import StrEnum
+from pathlib import Path
 
 from attrs import evolve, frozen
+
+_INSTALLED_MANUAL = Path(__file__).parents[2] / "quorate-docs"
+MANUAL = str(_INSTALLED_MANUAL) if _INSTALLED_MANUAL.is_dir() else "docs"
+"""The folder of the manual, as messages name it: the copy that the wheel installs, or that of a checkout."""
 
 
 @frozen

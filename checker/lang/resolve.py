@@ -34,7 +34,7 @@ from attrs import evolve, frozen
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
 from checker.lang.bounds import Between, Capacity, MaxCount, MaxLen
-from checker.lang.errors import Errors, Location, SpecError, plural
+from checker.lang.errors import MANUAL, Errors, Location, SpecError, plural
 from checker.lang.extensions import RecordSubstitutions
 from checker.lang.freezing import describe
 from checker.lang.guesses import ITEM, VALUE, Guesses, Observed, Outgrown
@@ -556,7 +556,7 @@ class Resolver:
         )
 
 
-_SEE_TYPES = 'See docs/language.md, "Values and types".'
+_SEE_TYPES = f'See {MANUAL}/language.md, "Values and types".'
 
 _INSTEAD_OF_TYPE: dict[Any, str] = {
     float: "Write int, and count in an integer unit of your choice, such as ticks.",

@@ -33,7 +33,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import role_of
 from checker.frontend.owners import adopt
 from checker.lang import source
-from checker.lang.errors import CallError, Location, SpecError, suggestion
+from checker.lang.errors import MANUAL, CallError, Location, SpecError, suggestion
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import is_plain_class, signature
 from checker.lang.model import VARIANT_OF, Model, identify
@@ -270,7 +270,7 @@ def model_in(module: ModuleType, spec: str) -> type[Model[Any]]:
         why="A model is a class derived from Model, with @action or @process methods. Classes whose "
         "names begin with _, and generic ones, are ignored.",
         notes=[f"It has these classes: {', '.join(cls.__name__ for cls in models) or 'none'}."],
-        instead="See docs/writing-a-spec.md for the shape of a model.",
+        instead=f"See {MANUAL}/writing-a-spec.md for the shape of a model.",
         at=next((source.at_class(cls) for cls in models if issubclass(cls, Model)), on_command_line(spec)),
     )
 

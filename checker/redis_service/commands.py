@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from itertools import islice, permutations, product
 from typing import Any
 
-from checker.lang.errors import SpecError
+from checker.lang.errors import MANUAL, SpecError
 from checker.redis_service.keyspace import EXPIRY_BASE_MS, sort_keys, to_pairs
 from checker.redis_service.server import Channel, Server
 from checker.redis_service.values import Command, Error, Reply, Text, to_bytes, to_keyword
@@ -292,5 +292,5 @@ def refuse(command: Command, instead: str = "") -> SpecError:
         f"`RedisServer` does not support the command `{' '.join(map(str, command))[:80]}`",
         why="It models the keys of one database, without administration, replication, functions or modules.",
         instead=instead
-        or "Leave the command out of the checked code. docs/redis.md lists what is supported.",
+        or f"Leave the command out of the checked code. {MANUAL}/redis.md lists what is supported.",
     )

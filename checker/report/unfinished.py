@@ -5,6 +5,7 @@ from __future__ import annotations
 import shlex
 
 from checker.diagnostics import NoteCode, StopReason
+from checker.lang.errors import MANUAL
 from checker.report.limits import options_for
 from checker.result.result import Result
 from checker.result.unfinished import Unfinished
@@ -15,7 +16,7 @@ MAX_CONSTANTS = 3
 SMALL = 500
 """The number of states above which the native engine is suggested."""
 
-PAGE = "docs/large-models.md"
+PAGE = f"{MANUAL}/large-models.md"
 
 
 def outlook(result: Result) -> list[tuple[str, str]]:

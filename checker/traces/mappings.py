@@ -11,7 +11,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from checker.lang.errors import CallError, SpecError, suggestion
+from checker.lang.errors import MANUAL, CallError, SpecError, suggestion
 from checker.lang.logged_node import LoggedNode
 from checker.lang.model import Model, identify
 from checker.library.discovery import is_path, load_file, on_command_line
@@ -30,7 +30,7 @@ def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
             f"`{file}` holds {f'{len(mappings)} mappings' if mappings and not name else f'no mapping {name}'.rstrip()}",
             why="A mapping is a class derived from LoggedNode, which says what the lines of a log mean.",
             instead=" or ".join(f"--from {file}:{candidate}" for candidate in mappings)
-            or "docs/validating-logs.md shows one.",
+            or f"{MANUAL}/validating-logs.md shows one.",
             at=on_command_line(source),
         )
     mapping: Mapping = mappings[name] if name else next(iter(mappings.values()))

@@ -20,7 +20,7 @@ from attrs import frozen
 from checker.files.decimals import parse_decimal
 from checker.files.kinds import describe_json
 from checker.files.strict_json import LimitedDecoder
-from checker.lang.errors import CallError, suggestion
+from checker.lang.errors import MANUAL, CallError, suggestion
 from checker.result.codec import parse_number
 
 RESULT_SCHEMA = "quorate.result/1"
@@ -202,5 +202,5 @@ def _no_trace_error(why: str) -> CallError:
         "replay/no-trace",
         f"the file contains no trace to replay: {why}",
         why="A trace is what `quorate check --save-trace FILE.json` or `--format json` writes, or one in ITF.",
-        instead="Pass a file in one of these formats; see docs/results.md.",
+        instead=f"Pass a file in one of these formats; see {MANUAL}/results.md.",
     )

@@ -23,12 +23,12 @@ import tomli_w
 from attrs import Factory, fields, frozen
 
 from checker.files.text import read_text
-from checker.lang.errors import CallError, nearest
+from checker.lang.errors import MANUAL, CallError, nearest
 from impl.cluster.toml_locations import locate_setting
 from impl.network.addresses import Address
 
 FILE = "cluster.toml"
-DOCS_HINT = "docs/running.md lists the valid settings."
+DOCS_HINT = f"{MANUAL}/running.md lists the valid settings."
 
 
 @frozen

@@ -23,7 +23,7 @@ from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import STEPS, declare
 from checker.frontend.marks import marked_methods
 from checker.frontend.network_lemmas import proof_fields_in
-from checker.lang.errors import SpecError
+from checker.lang.errors import MANUAL, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_capped
 from checker.network.conditions import Unsupported
@@ -178,7 +178,7 @@ class _ClusterProver:
                 CODE,
                 f"`{self._request.declaration.name}` cannot be proved for any number of messages: {reason}",
                 why="The proof replaces the network by a set of messages, which needs the environment of `Cluster`.",
-                instead="See the conditions in docs/clusters.md, or prove it without --any-size.",
+                instead=f"See the conditions in {MANUAL}/clusters.md, or prove it without --any-size.",
             ) from None
         counters = [set(), {"requests"}, {"crashes"}, COUNTERS] if self._any_size else [set(), COUNTERS]
         precisions = list(
