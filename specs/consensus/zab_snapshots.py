@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, RecordingCluster, Size, World, always, evolve, frozen, sometimes, tolerates
+from checker.lang import Between, RecordingCluster, World, always, evolve, frozen, sometimes, tolerates
 from specs.consensus.zab_messages import History, Node, Value
 from specs.consensus.zab_server import Phase
 from specs.consensus.zab_snapshot_server import Compacted, Message, Positioned, ZabSnapshotServer
@@ -111,6 +111,7 @@ class SnapshotClients(
 
 
 @tolerates(crashes=1)
+@tolerates(nodes=3, crashes=1, max_iteration=1, max_in_flight=2, lossy=False)
 @tolerates(nodes=3, crashes=1, max_iteration=1)
 @frozen
 class ZabSnapshots(ZabSnapshotServer, SnapshotClients, ZabStore):
@@ -120,6 +121,7 @@ class ZabSnapshots(ZabSnapshotServer, SnapshotClients, ZabStore):
 
 
 @tolerates(crashes=1)
+@tolerates(nodes=3, crashes=1, max_iteration=1, max_in_flight=2, lossy=False)
 @tolerates(nodes=3, crashes=1, max_iteration=1)
 @frozen
 class SequentialSnapshots(ZabSnapshotServer, SnapshotClients, SequentialServers):  # type: ignore[misc]
@@ -162,7 +164,5 @@ class ZabSnapshotsKeepPending(ZabSnapshots):
 class ZabSnapshotsHistoryOnly(ZabSnapshots):
     """Broken: a follower that was away adopts what is left of the leader's history, without the snapshot."""
 
-    nodes: Size[Node] = 3
-
-    def needs_snapshot(self, server: Compacted, m: Positioned) -> bool:
-        return False
+    def install(self, server: Compacted, m: Positioned) -> Compacted:
+        return evolve(super().install(server, m), copies=server.copies)
