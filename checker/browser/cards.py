@@ -1,4 +1,4 @@
-"""Lays out a state as cards: one per node, client or other sort member, plus the shared fields.
+"""Lays out a state as cards: one per node, client or other sort member, process and service, plus the shared fields.
 
 Any map whose keys are a sort, such as `phase: Map[RM, Phase]`, is distributed over the cards of its keys. A
 set of members, such as `down`, becomes a badge on their cards. In a cluster, each card lists the node's own
@@ -12,6 +12,7 @@ from typing import Any, cast
 import attrs
 
 from checker.browser.drawing import draw_value
+from checker.checking.process_lanes import Path, find_service_lanes
 from checker.display.drawing import draw_lane_state
 from checker.display.process_view import Instance, ProcessView
 from checker.display.show import entries_of, show
@@ -19,6 +20,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.hints import durability
 from checker.lang.model import Model
 from checker.lang.types import MapType, SetType, SortType
+from checker.lang.values import Map
 from checker.lang.world import World
 from checker.result.trace import Lane
 
@@ -37,7 +39,9 @@ class Cards:
 
     def build(self, state: Any, before: Any) -> dict[str, Any]:
         """Return the cards and the shared fields of a state as JSON. `before` is the previous state, or None."""
-        members = self._members(state)
+        services = self._find_services(state)
+        service_fields = {path[0] for path in services if path}
+        members = self._members(state, service_fields)
         cards = {member: self._card(member, state) for member in members}
         all_cards = self._add_processes(list(cards.values()), state, before)
         state, before = (
@@ -49,6 +53,8 @@ class Cards:
             value, old = getattr(state, name), None if before is None else getattr(before, name)
             if self.cluster and name in HIDDEN:
                 continue
+            if () in services or (name in service_fields and _has_only_services(value, (name,), services)):
+                continue
             if isinstance(kind, MapType) and self._has_cards(kind.key, members):
                 for member, item in entries_of(value):
                     previous = None if old is None else old[member]
@@ -58,7 +64,23 @@ class Cards:
                     cards[member]["marks"].append(name.replace("_", " "))
             elif value is not None or not self.cluster:
                 shared.append(self._field(name, value, old, known=before is not None))
+        all_cards += [self._build_service(lane, path, state, before) for path, lane in services.items()]
         return {"cards": all_cards, "shared": shared}
+
+    def _find_services(self, state: Any) -> dict[Path, Lane]:
+        if not self.processes.instances:
+            return {}
+        return dict(find_service_lanes(self.processes.visible(state), (), ""))
+
+    def _build_service(self, lane: Lane, path: Path, state: Any, before: Any) -> dict[str, Any]:
+        """Return the card of a service, with its fields. `state` and `before` are visible states."""
+        service, old = _follow(state, path), _follow(before, path)
+        fields = [
+            self._field(name, value, getattr(old, name, None), known=old is not None)
+            for name, value in _list_children(service).items()
+        ]
+        card = {"name": str(lane), "kind": type(service).__name__, "down": False, "marks": [], "hint": []}
+        return {**card, "fields": fields, "service": True}
 
     def _add_processes(self, cards: list[dict[str, Any]], state: Any, before: Any) -> list[dict[str, Any]]:
         """Show where each process is, on the card of its identity if that has the same name, or else on a new one."""
@@ -69,7 +91,10 @@ class Cards:
                     card := {**self._card(Lane(instance.name), state), "kind": instance.process.name}
                 )
             now, old = (self._describe_process(instance, one) for one in (state, before or state))
-            card["fields"] += [self._field(name, now[name], old.get(name), known=True) for name in now]
+            card["fields"] += [
+                self._field(name, value, old.get(name), known=True) | {"position": isinstance(value, Lane)}
+                for name, value in now.items()
+            ]
             card["progress"] = self._describe_progress(instance, state)
         return cards
 
@@ -99,11 +124,11 @@ class Cards:
         places = {name: Lane(self.processes.status(frame)) for name, frame in (("process", main), *tasks)}
         return places | dict(self.processes.locals_of(main))
 
-    def _members(self, state: Any) -> list[Any]:
+    def _members(self, state: Any, service_fields: set[str]) -> list[Any]:
         """Return the sort members that get a card: the model's lanes first, then the keys of its maps."""
         members = dict.fromkeys(self.model.lanes(state))
         for name, kind in self.kind.fields:
-            if isinstance(kind, MapType) and isinstance(kind.key, SortType):
+            if isinstance(kind, MapType) and isinstance(kind.key, SortType) and name not in service_fields:
                 members.update(dict.fromkeys(getattr(state, name)))
         return list(members)
 
@@ -145,3 +170,28 @@ class Cards:
         changed = known and value != old
         field = {"name": name.replace("_", " "), "value": draw_value(value, self.model), "changed": changed}
         return {**field, "was": show(old)} if changed else field
+
+
+def _list_children(value: Any) -> dict[str, Any]:
+    """Return the fields or items of a value, under the names that they have in the path of a service."""
+    if isinstance(value, Map):
+        return {show(key): item for key, item in entries_of(value)}
+    if isinstance(value, tuple):
+        return {show(index): item for index, item in enumerate(value)}
+    fields = attrs.fields(type(value)) if attrs.has(type(value)) else ()
+    return {field.name: getattr(value, field.name) for field in fields}
+
+
+def _follow(value: Any, path: Path) -> Any:
+    """Return the part of a value at a path; None if it has none."""
+    for key in path:
+        value = _list_children(value).get(key)
+    return value
+
+
+def _has_only_services(value: Any, path: Path, services: dict[Path, Lane]) -> bool:
+    """True if the cards of the services show all of a value."""
+    children = _list_children(value).items()
+    return path in services or (
+        bool(children) and all(_has_only_services(item, (*path, key), services) for key, item in children)
+    )

@@ -7,11 +7,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+from checker.browser.calls import list_arrows
 from checker.browser.captions import build_caption, build_step, format_text, label_message
 from checker.browser.network import list_messages
 from checker.browser.packets import extract_packet, iter_in_flight
 from checker.browser.pictures import narrate
-from checker.browser.simulator import Simulator, TraceState
+from checker.browser.simulator import Arrow, Simulator, TraceState
 from checker.display.process_view import strip_locations
 from checker.display.show import show
 from checker.lang.cluster import Cluster
@@ -26,12 +27,18 @@ MAX_DOC_LENGTH = 160
 
 def build_scene(simulator: Simulator, states: Sequence[TraceState], spec: str) -> dict[str, Any]:
     """Return the scene of the last step of a trace."""
-    event = states[-1].event
+    event, arrows = states[-1].event, list_arrows(simulator, states)[-1]
+    caption = describe_step(simulator, states[-2], states[-1], arrows) if states[1:] else "The initial state."
     return {
-        "caption": describe_step(simulator, *states[-2:]) if len(states) > 1 else "The initial state.",
+        "caption": caption,
         "narration": narrate(spec, simulator.drawing, states),
         "actor": None if event.at is None else show(event.at),
         "messages": _list_traffic(simulator, states),
+        "calls": [
+            {"from": arrow.sender, "to": arrow.receiver, "text": arrow.text, "fate": arrow.fate}
+            | {"reply": arrow.is_reply}
+            for arrow in arrows
+        ],
     }
 
 
@@ -44,16 +51,22 @@ def first_sentence(doc: str) -> str:
 # -- captions --
 
 
-def describe_step(simulator: Simulator, before: TraceState, after: TraceState) -> str:
+def describe_step(
+    simulator: Simulator, before: TraceState, after: TraceState, arrows: Sequence[Arrow]
+) -> str:
     """Return the caption of a step: the model's own, or else one made of its names and its docstring."""
     assert after.action is not None
     model, action = simulator.drawing, simulator.system.declaration.actions[after.action]
     arguments, event = _name_arguments(after), after.event
     caption = build_caption(model, action.name, arguments, before.state, after.state)
     if caption is None and action.name in simulator.system.processes.steps:
+        actor = re.sub(r"\('([^']*)'\)", r" \1", str(event.at))
+        # A call is worded with its values. The label of any other step names its await and its fault.
+        match arrows:
+            case [Arrow(is_reply=False) as request, Arrow(is_reply=True) as reply] if reply.fate != "lost":
+                return f"{actor} calls {request.text}, and {request.receiver} {reply.text}."
         label = strip_locations(event.label)
         verb = "runs " if label.startswith("`") else "gets " if label.startswith("the reply") else ""
-        actor = re.sub(r"\('([^']*)'\)", r" \1", str(event.at))
         return f"{actor}{' ' if verb or label.startswith('starts') else ': '}{verb}{label}."
     if caption is not None:
         # A cluster's caption names the losses of `begun` steps. Real nodes lose messages in any step.

@@ -9,7 +9,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
-from typing import Any
+from typing import Any, Literal
 
 from attrs import define, field, frozen
 
@@ -43,13 +43,24 @@ MAX_CACHED_STATES = 4_000
 UNKNOWN = object()
 
 
+@frozen
+class Arrow:
+    """A request from a process to a service, or its reply. A reply that is only "sent" arrives in a later step."""
+
+    sender: str
+    receiver: str
+    text: str
+    fate: Literal["received", "sent", "lost"]
+    is_reply: bool = False
+
+
 @define(eq=False)
 class TraceState:
     """A state of a trace, with the step that led to it. `action` is None for an initial state.
 
     `truth` gives the value of each state property in this state, and of each step property on that step.
     `successors` caches the following states, keyed by the JSON of their step. `decisive` caches the decisive
-    step of the trace that ends here.
+    step of the trace that ends here, and `arrows` the calls of the step.
     """
 
     state: State
@@ -60,6 +71,7 @@ class TraceState:
     truth: dict[str, bool]
     successors: dict[str, TraceState] = field(factory=dict)
     decisive: object = UNKNOWN
+    arrows: tuple[Arrow, ...] | None = None
 
     @property
     def move(self) -> Move:

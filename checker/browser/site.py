@@ -105,9 +105,9 @@ class Site:
 
     def write(self) -> None:
         """Add the library and the pages, and write everything, replacing an earlier site."""
-        featured = {name: trace.spec for name, trace in load_featured().items()}
+        featured = load_featured()
         for entry in library()[0]:
-            if entry.variant_of is None or entry.id in featured.values():
+            if entry.variant_of is None or any(trace.spec == entry.id for trace in featured.values()):
                 self.add_spec(entry.id, entry.cls)
             else:  # recording hundreds of variants would multiply the time of a build
                 self._specs[entry.id] = {}

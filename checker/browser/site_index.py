@@ -11,6 +11,7 @@ from urllib.parse import quote
 from attrs import frozen
 
 from checker.library.discovery import Entry, library
+from checker.traces.recorded import RecordedTrace
 
 POLICY = (
     "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; worker-src 'self'; style-src 'self'; "
@@ -35,8 +36,8 @@ def list_families() -> Iterator[Family]:
         yield Family(family, doc, tuple(entry for entry in entries if entry.family == family))
 
 
-def start_page(featured: Mapping[str, str], own: Sequence[Entry]) -> str:
-    """Return the start page. `featured` has the spec of each featured trace, and `own` a lecturer's models."""
+def start_page(featured: Mapping[str, RecordedTrace], own: Sequence[Entry]) -> str:
+    """Return the start page. `featured` has the featured traces by name, and `own` a lecturer's models."""
     families = [Family("this_course", "", tuple(own))] if own else []
     sections = [
         *map(_render_family, families),
@@ -44,8 +45,10 @@ def start_page(featured: Mapping[str, str], own: Sequence[Entry]) -> str:
         *map(_render_family, list_families()),
     ]
     body = f"""<header>
-<h1>Protocols to try</h1>
-<p>Choose a protocol, take its steps yourself, and see what can go wrong. Then change it, and check it again.</p>
+<h1>Quorate</h1>
+<p>Quorate is a model checker for distributed protocols written in Python. It explores every order of messages, timeouts
+and crashes within a model's bounds, and shows the steps that violate a property. Here it runs in your browser.</p>
+<p>Watch a featured trace. Or choose a protocol, take its steps yourself, and see what can go wrong. Then change it, and check it again.</p>
 <p><a href="exercises.html">Exercises of the course</a></p>
 </header>
 <p><label>Search <input id="search" type="search" autocomplete="off"></label></p>
@@ -78,10 +81,12 @@ def html_page(title: str, body: str) -> str:
 """
 
 
-def _render_featured(featured: Mapping[str, str]) -> str:
+def _render_featured(featured: Mapping[str, RecordedTrace]) -> str:
+    """List the featured traces. The narration of a trace's first state introduces it."""
     items = "".join(
-        f'<li class="spec"><a href="explore.html?spec={spec}&amp;trace={name}">{name.replace("-", " ")}</a></li>\n'
-        for name, spec in sorted(featured.items())
+        f'<li class="spec"><h3><a href="explore.html?spec={trace.spec}&amp;trace={name}">{name.replace("-", " ")}</a></h3>\n'
+        f"<p>{render_prose(trace.steps[0].get('caption', ''))}</p></li>\n"
+        for name, trace in sorted(featured.items())
     )
     return f'<section class="family" id="runs">\n<h2>Featured traces</h2>\n<ul>\n{items}</ul>\n</section>\n'
 

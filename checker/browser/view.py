@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, cast
 
+from checker.browser.calls import list_arrows
 from checker.browser.cards import Cards
 from checker.browser.indicators import build_indicators
+from checker.browser.listing import build_listing
 from checker.browser.pictures import build_picture
 from checker.browser.scene import build_scene
 from checker.browser.simulator import UNKNOWN, RefusedStep, Simulator, TraceState
@@ -27,9 +29,10 @@ def build_view(
     spec: str = "",
 ) -> dict[str, Any]:
     """Return the view at index `at`: its frame, and the sequence chart of the whole trace."""
+    chart = build_chart(simulator, states)  # first, so that one replay finds the calls of all steps
     return {
         **build_frame(simulator, states[: at + 1], spec),
-        "chart": build_chart(simulator, states),
+        "chart": chart,
         "parted": None
         if refused is None
         else {"step": refused.step, "what": refused.what, "why": refused.why},
@@ -55,6 +58,7 @@ def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = 
         "lights": indicators,
         "scene": scene,
         "picture": picture,
+        "listing": build_listing(simulator, state),
         "verdict": build_verdict(simulator, state, indicators, [*buttons, *deliveries]),
     }
 
@@ -76,10 +80,12 @@ def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any
     last = max(violations, default=0)
     decisive = _find_decisive_step(game, moments[: last + 1], violations[last][0]) if violations else None
     rows = []
-    for index, moment in enumerate(moments):
+    for index, (moment, arrows) in enumerate(zip(moments, list_arrows(game, moments), strict=True)):
         event = moment.event
         at = None if event.at is None else show(event.at)
         sender = None if event.sender is None else show(event.sender)
+        if arrows and arrows[0].fate == "received":
+            sender, at = arrows[0].sender, arrows[0].receiver
         sent = journeys.after(index, moment.arguments, moment.state) if index else None
         fault = moment.action is not None and game.system.declaration.actions[moment.action].fault
         is_decisive = decisive is not None and decisive.step == index

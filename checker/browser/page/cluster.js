@@ -1,6 +1,6 @@
 // Draws the nodes in two rows, and the messages in the network between them.
 // Everything is laid out by the browser, so nothing overlaps. What does not fit is left to the drawer, and counted.
-import { h, svg, words } from "./dom.js";
+import { h, prose, svg, words } from "./dom.js";
 import { value } from "./values.js";
 
 const MAX_WAITING = 2; // older messages that are shown beside those of the current step
@@ -11,9 +11,10 @@ export function drawCluster(frame, motion, controls) {
   const resolve = (name) => frame.state.cards.find((card) => `'${card.name}'` === name)?.name ?? name; // a picture may write "n1" for n1
   const roles = new Map(frame.picture.filter((view) => view.view === "role").map((view) => [resolve(view.node), view]));
   const added = [...roles.keys()].filter((name) => !frame.state.cards.some((card) => card.name === name));
-  const cards = [...added.map((name) => ({ name, marks: [], hint: [] })), ...frame.state.cards];
+  const cards = [...added.map((name) => ({ name, marks: [], hint: [], fields: [] })), ...frame.state.cards];
   // Beside a picture, a process shows only how far it is. Its line and its locals are in the drawer.
   if (frame.picture.length) for (const card of cards) if (card.progress && !roles.has(card.name)) roles.set(card.name, { status: card.progress });
+  const services = cards.filter((card) => card.service).length;
   const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, controls)]));
   const all = frame.scene.messages.map((message) => ({ ...message, from: resolve(message.from), to: resolve(message.to) }));
   const recent = all.filter((message) => message.fate === "waiting" && message.age <= MAX_AGE).slice(0, MAX_WAITING);
@@ -22,7 +23,8 @@ export function drawCluster(frame, motion, controls) {
   const network = h("div", { class: "traffic" });
   const wires = svg("svg", { class: "wires", "aria-hidden": "true" });
   const elements = [...nodes.values()];
-  const half = (frame.state.cards.length && added.length) || Math.max(1, Math.floor(elements.length / 2));
+  // Calls go from the processes above to the services below.
+  const half = (services && cards.length - services) || (frame.state.cards.length && added.length) || Math.max(1, Math.floor(elements.length / 2));
   const cluster = h("div", { class: "cluster" }, wires, h("div", { class: "nodes" }, elements.slice(0, half)), network, h("div", { class: "nodes" }, elements.slice(half)), count);
 
   let speed = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : motion;
@@ -31,7 +33,8 @@ export function drawCluster(frame, motion, controls) {
     // Messages between the same two nodes share a column, so that no label lies on the wire of another pair.
     const links = new Map();
     for (const message of messages.toSorted((a, b) => middle(a) - middle(b))) {
-      const pair = JSON.stringify([message.from, message.to].sort());
+      // A request and its reply get a column each, or their wires would lie on each other.
+      const pair = JSON.stringify([[message.from, message.to].sort(), message.reply]);
       if (!links.has(pair)) links.set(pair, h("div", { class: "link" }));
       links.get(pair).append(message.element);
     }
@@ -70,13 +73,18 @@ function drawNode(card, role, isActor, controls) {
   const marks = card.marks.filter((mark) => mark !== "down");
   const isDownShown = role && /\b(down|crashed)\b/.test(`${role.role} ${role.status}`);
   const hint = card.hint.filter((part) => part !== "" && part.row?.length !== 0);
+  const fields = card.fields.filter((field) => !field.position); // the listing shows where a process is
   const details = role
     ? [role.role && h("span", { class: "role" }, role.role), role.status && h("span", {}, role.status)]
-    : h("span", { class: "fields" }, marks.length > 0 && h("span", { class: "field role" }, marks.join(", ")), hint.length ? hint.map((part) => h("span", { class: "field" }, value(typeof part === "string" ? words(part) : part))) : card.fields.map(drawField), h("span", { class: "more" }));
-  const options = { class: `node tone-${card.down ? "muted" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (isActor ? " actor" : ""), "data-node": card.name };
+    : h("span", { class: "fields" }, card.progress && h("span", { class: "field faint" }, card.progress), marks.length > 0 && h("span", { class: "field role" }, marks.join(", ")), hint.length ? hint.map((part) => h("span", { class: "field" }, value(typeof part === "string" ? words(part) : part))) : fields.map(drawField), h("span", { class: "more" }));
+  const options = { class: `node tone-${card.down ? "muted" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (isActor ? " actor" : "") + (card.service ? " service" : ""), "data-node": card.name };
+  const nameParts = nodeName(card.name).split(/(?=\[)/).map((part) => [part, h("wbr")]); // `replicas[n1]` may wrap at its key
   const button = controls.select && { type: "button", "data-key": "node " + card.name, title: "Show its steps and fields", onclick: () => controls.select(card.name) };
-  const name = /^[A-Z_]{2,}$/.test(card.name) ? card.name.toLowerCase().replaceAll("_", " ") : card.name.replace(/^(\w*)\(?'([^']*)'\)?$/, "$1 $2").trim();
-  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), name), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details);
+  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), nameParts), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details);
+}
+
+export function nodeName(name) {
+  return /^[A-Z_]{2,}$/.test(name) ? name.toLowerCase().replaceAll("_", " ") : name.replace(/^(\w*)\(?'([^']*)'\)?$/, "$1 $2").trim();
 }
 
 function drawField(field) {
@@ -88,12 +96,12 @@ function drawMessage(message, nodes, controls) {
   const button = controls.deliver && "index" in message && { type: "button", title: "Deliver this message", onclick: () => controls.deliver(message.index) };
   const needsRoute = "index" in message || !nodes.has(message.from) || !nodes.has(message.to);
   const route = isLost ? `✖ lost, to ${message.to}` : needsRoute && `${message.from} → ${message.to}` + (message.copies > 1 ? ` ×${message.copies}` : "");
-  return h(button ? "button" : "div", { class: "packet " + message.fate, ...button }, h("b", {}, words(message.text)), route && h("span", {}, route));
+  return h(button ? "button" : "div", { class: "packet " + message.fate, ...button }, h("b", {}, prose(words(message.text))), route && h("span", {}, route));
 }
 
 // -- fitting --
 
-function whenLaidOut(element, layOut) {
+export function whenLaidOut(element, layOut) {
   const observer = new ResizeObserver(() => (element.isConnected ? layOut() : observer.disconnect()));
   observer.observe(element);
 }
@@ -143,7 +151,8 @@ function drawWire(message, nodes) {
     const node = center(nodes.get(name));
     const side = node.y < packet.y ? 1 : -1;
     const reach = node.width * 0.35;
-    const shift = (gap ? 1 : -1) * node.width * 0.08;
+    const isRight = message.reply ?? gap > 0; // a reply keeps to the right of its request at both ends
+    const shift = (isRight ? 1 : -1) * node.width * 0.08;
     return { x: node.x + Math.max(-reach, Math.min(reach, (packet.x - node.x) / 3 + shift)), y: node.y + side * (node.height / 2 + gap), side };
   };
   const curve = (end) => `M${point(packet.x, packet.y)} C${point((packet.x + end.x) / 2, packet.y)} ${point(end.x, (packet.y + end.y) / 2)} ${point(end.x, end.y)}`;

@@ -1,6 +1,7 @@
 // Draws the stage: one protocol with its nodes and its picture, or two protocols side by side.
 import { drawCluster, drawFields } from "./cluster.js";
 import { h, prose } from "./dom.js";
+import { drawListing } from "./listing.js";
 import { drawPicture } from "./pictures.js";
 
 const SIGNS = { violated: "✖", blocked: "■", bounded: "▲" };
@@ -9,10 +10,16 @@ const hasPicture = (frame) => frame.picture.some((view) => !["role", "message"].
 
 // `motion` is the speed at which messages travel, or 0. With `pictureOnly`, a picture replaces the nodes.
 export function drawScene(frame, motion, controls, pictureOnly = false) {
-  const { cards, shared } = frame.state;
   const isDrawn = frame.picture.some((view) => !["role", "message", "banner"].includes(view.view));
-  const nodes = (cards.length > 0 || frame.picture.some((view) => view.view === "role")) && !(pictureOnly && isDrawn) && drawCluster(frame, motion, controls);
+  // A spec's own picture shows its services, and takes the room of the source.
+  const cards = frame.state.cards.filter((card) => !(isDrawn && card.service));
+  const { shared } = frame.state;
+  const hasListing = !isDrawn && !pictureOnly && frame.listing.length > 0;
+  const messages = isDrawn || frame.scene.messages.length ? frame.scene.messages : frame.scene.calls;
+  const shown = { ...frame, state: { cards, shared }, scene: { ...frame.scene, messages } };
+  const nodes = (cards.length > 0 || frame.picture.some((view) => view.view === "role")) && !(pictureOnly && isDrawn) && drawCluster(shown, motion, controls);
   const panels = [
+    hasListing && drawListing(frame.listing, frame.scene.actor),
     !isDrawn && shared.length > 0 && drawFields(shared),
     hasPicture(frame) && h("div", { class: "picture" }, drawPicture(frame.picture)),
   ].filter(Boolean);
