@@ -223,7 +223,7 @@ def test_the_explorer_shows_where_each_process_is() -> None:
     explorer = Explorer("spec", specs.LostUpdate)
     link = explorer.link_of_property("none_is_lost")
     view = explorer.look({"run": link, "at": 0})
-    assert view["chart"]["lanes"] == ["client1", "client2"]
+    assert view["chart"]["lanes"] == ["client1", "client2", "store"]
     assert "waits at `await s.store.get()`" in view["state"]["cards"][0]["fields"][0]["value"]
     assert "await s.store.get()" in view["steps"]["cards"]["client1"][0]["label"]
     assert not GENERATED.search(json.dumps([view["state"], view["chart"]]))
