@@ -103,11 +103,10 @@ class SnapshotClients(
         return any(self.installs(p.to, w.nodes[p.to], p.sender, p.message) for p in w.in_flight)
 
     def installs(self, me: Node, server: Compacted, sender: Node, m: Message) -> bool:
-        return (
-            isinstance(m, Positioned)
-            and m.snapshot is not None
-            and self.receive(me, server, sender, m)[0].discarded > server.discarded + server.applied
-        )
+        if not isinstance(m, Positioned) or m.snapshot is None:
+            return False
+        after: Compacted = self.receive(me, server, sender, m)[0]
+        return after.discarded > server.discarded + server.applied
 
 
 @tolerates(crashes=1)
