@@ -43,7 +43,7 @@ APPENDS = {
 
 
 @frozen
-class Keeper(NodeProtocol[Node, Local, None, None, str, str]):
+class Appender(NodeProtocol[Node, Local, None, None, str, str]):
     nodes: Size[Node] = 1
 
     def boot(self, me):
@@ -53,7 +53,7 @@ class Keeper(NodeProtocol[Node, Local, None, None, str, str]):
         return replace(local, nested=Inner((*(local.nested.log if local.nested else ()), command))), ()
 
 
-TYPES = Types(Keeper(), {Node(1): "n1"}, {})
+TYPES = Types(Appender(), {Node(1): "n1"}, {})
 
 
 class Disk:
