@@ -20,6 +20,11 @@ class Schema:
         return self.stored | self.sent
 
 
+def name_constant(name: str) -> str:
+    """Return the fact that holds the value of a constant."""
+    return f"the constant `{name}`"
+
+
 def find_difference(own: Mapping[str, str], other: Mapping[str, str], here: str, there: str) -> str | None:
     """Describe the first difference between two sets of facts, or return None. `here` and `there` name their
     owners, with a preposition.

@@ -179,26 +179,23 @@ class Client:
         return self._fetch_status(self.urls[name])
 
     def _fetch_status(self, url: str) -> dict[str, Any]:
-        try:
-            response = self._http.get(f"{url}/v1/status", timeout=2)
-        except httpx.TransportError as error:
-            tls_error = certificate_error(error)
-            if tls_error is not None:
-                return {"role": SILENT, "why": tls_error}
-            return (
-                {"role": SILENT, "proxy": str(error)} if isinstance(error, ProxyFailure) else {"role": SILENT}
-            )
-        body: dict[str, Any] = (
-            response.json() if response.is_success else {"role": SILENT}
-        )  # the node is about to stop
-        return body
+        response, failure = self._probe(f"{url}/v1/status")
+        # A node that is about to stop responds with an error.
+        return response.json() if response and response.is_success else {"role": SILENT, **failure}
 
     def health(self, name: str, path: str) -> str:
         """Run a health check on a node. Returns `ok` or a description of the problem."""
+        response, failure = self._probe(f"{self.urls[name]}{path}")
+        return response.text.strip() if response else next(iter(failure.values()), SILENT)
+
+    def _probe(self, url: str) -> tuple[httpx.Response | None, dict[str, str]]:
+        """Send one GET. Returns the response, or else None and the `why` or `proxy` that `status` reports."""
         try:
-            return self._http.get(f"{self.urls[name]}{path}", timeout=2).text.strip()
+            return self._http.get(url, timeout=2), {}
         except httpx.TransportError as error:
-            return certificate_error(error) or (str(error) if isinstance(error, ProxyFailure) else SILENT)
+            if tls_error := certificate_error(error):
+                return None, {"why": tls_error}
+            return None, {"proxy": str(error)} if isinstance(error, ProxyFailure) else {}
 
     def persist(
         self,

@@ -41,13 +41,13 @@ from impl.network.links import Links
 from impl.network.peers import TRUSTING, Guard
 from impl.network.tls import Security
 from impl.services.assembly import Assembly
-from impl.services.registry import SPEC, assemble
+from impl.services.registry import assemble
 from impl.storage.archive import Archive
 from impl.storage.atomic_files import write_atomically
 from impl.storage.disk import DiskError, SQLiteDisk
 from impl.storage.file_errors import REASONS, explain_file_error
 from impl.storage.integrity import Owner
-from impl.storage.journal import COMPACTING, Journal, NullJournal
+from impl.storage.journal import Journal, NullJournal
 from impl.system import die_with_parent, raise_file_limit
 
 PEER_WAIT_S = 2.0
@@ -107,14 +107,8 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     # Write the pid only after locking the disk: another process might be running this node.
     write_atomically(folder / name / PID, f"{os.getpid()}\n")
     lineage.record_lineage(folder / name, cluster)
-    earlier = None
     if parts.schema:
-        earlier = (
-            None
-            if cluster.service == SPEC
-            else assemble(cluster.service, evolve(config, journal=COMPACTING - 1)).schema
-        )
-        check_database(disk, parts.schema, earlier)
+        check_database(disk, parts.schema, parts.earlier_schema)
 
     def send(to: str, instance: str, message: Any) -> None:
         if to != label:
@@ -137,7 +131,7 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     )
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
-        guard = SchemaGuard(guard, parts.schema, label, earlier)
+        guard = SchemaGuard(guard, parts.schema, label, parts.earlier_schema)
     links = await open_links(cluster, label, parts, host, secure, guard, log)
 
     with explain_bind_errors(name, "clients", own.clients):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from impl.codec import Codec, Malformed, unpack_plain
@@ -17,6 +17,11 @@ CODEC = Codec({})
 FACTS = dict[str, str]
 
 
+def read_facts(records: Mapping[str, bytes]) -> dict[str, str]:
+    """Return the schema's `stored` facts among the records of a database; none if it has no schema."""
+    return CODEC.unpack(records[KEY], FACTS) if KEY in records else {}
+
+
 def check_database(disk: SQLiteDisk, schema: Schema, earlier: Schema | None = None) -> None:
     """Check that the stored states were written with this schema. A database without states adopts it.
 
@@ -25,8 +30,7 @@ def check_database(disk: SQLiteDisk, schema: Schema, earlier: Schema | None = No
     Raises:
         DiskError: if not.
     """
-    packed = disk.find(KEY).get(KEY)
-    written = {} if packed is None else CODEC.unpack(packed, FACTS)
+    written = read_facts(disk.find(KEY))
     if difference := find_difference(schema.stored, written, "in the spec", "in the database"):
         if disk.find(archive.PREFIX) and not (earlier and earlier.stored == written):
             raise DiskError(

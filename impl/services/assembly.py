@@ -89,6 +89,8 @@ class Assembly:
     roster: Roster | None = None  # the membership, if it can change
     # What peers and the database must agree on. Links between nodes that have a schema also keep messages in order.
     schema: Schema | None = None
+    # The schema before journal version `COMPACTING`, if it differed. A database that has it is still readable.
+    earlier_schema: Schema | None = None
     # True if a message to or from a peer would only repeat a large one that this peer is still receiving. It is dropped.
     is_redundant: Callable[[Any, Any], bool] = lambda message, large: False
     idle_slowdown: float = 1  # stretches the timers of instances that no client uses (`impl.timers`)
@@ -136,3 +138,8 @@ def select_layered(
         return cls
     layered = layer if issubclass(layer, default) else frozen(type(default.__name__, (layer, default), {}))
     return layered if cls is default else frozen(type(cls.__name__, (cls, layered), {}))
+
+
+def with_growing_tables(protocol: type[Any], **hooks: Callable[..., Any]) -> type[Any]:
+    """Subclass a protocol to replace the representation hooks that tie its tables to the sorts of a model."""
+    return frozen(type(f"Growing{protocol.__name__}", (protocol,), hooks))

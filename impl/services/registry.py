@@ -36,6 +36,8 @@ ON_ZAB = ("zab", "sequential-store")
 """The services that elect a primary with Zab."""
 NODE_BOUND = ("sequential-store", "timestamp-store")
 """The services whose guarantees hold only while a client stays on one node."""
+QUORUMS = ("read_quorum", "write_quorum")
+"""The only constants of a built-in service that a cluster can set."""
 SPEC = "spec"
 """The service that runs the protocol named under `[spec]` in `cluster.toml`."""
 BUILDERS = {**SERVICES, SPEC: "impl.services.generic.from_spec:assemble"}

@@ -25,12 +25,14 @@ from attrs import evolve, frozen
 from checker.lang.errors import CallError
 from impl.cluster.identity import Identities
 from impl.cluster.lineage import BORN
-from impl.cluster.settings import FILE, Timing
+from impl.cluster.schema_guard import read_facts
+from impl.cluster.settings import FILE, SpecSettings, Timing
 from impl.labels import name_in
 from impl.node import Records
+from impl.schema import name_constant
 from impl.services.assembly import Assembly, NodeConfig, States
 from impl.services.generic.export import cannot_export, to_store_state
-from impl.services.registry import BUILDERS, SPEC, assemble
+from impl.services.registry import BUILDERS, QUORUMS, SPEC, assemble
 from impl.services.store.snapshot import log_of
 from impl.storage.archive import Archive
 from impl.storage.disk import checksum_of
@@ -58,7 +60,7 @@ class StoppedNode:
     service: str
     parts: Assembly
     states: States
-    is_whole: bool  # True if the database has every write that the node counted
+    is_whole: bool  # True if the database has its schema, and every write that the node counted
     memories: Mapping[str, frozenset[str]]  # the `born` IDs seen for each node (`impl.cluster.identity`)
 
 
@@ -158,9 +160,8 @@ def _merge(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
     if (export := first.parts.export) is None:
         raise cannot_export(first.service)
     total = len(first.parts.names)
-    needed = (
-        total if first.service == "quorum-register" else export.quorum
-    )  # a folder does not record its quorums
+    # A node that has no data yet accepts other quorums than its peers have.
+    needed = max(node.parts.export.quorum for node in nodes if node.parts.export)
     verdict = (
         "no acknowledged write is missing" if len(intact) >= needed else "acknowledged writes may be missing"
     )
@@ -231,7 +232,13 @@ def _read(folder: Path, files: Files) -> StoppedNode:
     service, nodes = _read_origin(folder)
     if service == SPEC or service not in BUILDERS:
         raise cannot_export(service)
-    config = NodeConfig(owner.node or folder.resolve().name, nodes, dict.fromkeys(nodes, ""), Timing(), "")
+    records = _read_records(folder, files)
+    facts = read_facts(records)
+    constants = tuple(
+        f"{name}={facts[name_constant(name)]}" for name in QUORUMS if name_constant(name) in facts
+    )
+    label, urls = owner.node or folder.resolve().name, dict.fromkeys(nodes, "")
+    config = NodeConfig(label, nodes, urls, Timing(), "", spec=SpecSettings(constants=constants))
     try:
         parts = assemble(service, config)
     except ValueError as error:  # an earlier version did not write the name
@@ -239,7 +246,6 @@ def _read(folder: Path, files: Files) -> StoppedNode:
             folder,
             f"the files do not record which node they belong to: rename the folder to one of {', '.join(nodes)}",
         ) from error
-    records = _read_records(folder, files)
     identities = Identities(config.name, owner.cluster, records).known
     return StoppedNode(
         label=config.name,
@@ -247,7 +253,7 @@ def _read(folder: Path, files: Files) -> StoppedNode:
         service=service,
         parts=parts,
         states=Archive(parts.node.protocol, parts.node.me, parts.codec).states(records),
-        is_whole=is_whole,
+        is_whole=is_whole and (parts.schema is None or bool(facts)),
         memories={label: frozenset(identity.born) for label, identity in identities.items()},
     )
 

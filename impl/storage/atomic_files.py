@@ -18,9 +18,12 @@ def write_atomically(file: Path, content: bytes | str, mode: int = 0o600) -> Non
 
 
 @contextmanager
-def atomic_writer(file: Path, mode: int = 0o600) -> Iterator[IO[bytes]]:
-    """Yield a temporary file that is synced and renamed to `file` on success. On error, `file` is left unchanged."""
-    temporary = file.with_name(f".{file.name}.{os.getpid()}")
+def atomic_writer(file: Path, mode: int = 0o600, temporary: Path | None = None) -> Iterator[IO[bytes]]:
+    """Yield a temporary file that is synced and renamed to `file` on success. On error, `file` is left unchanged.
+
+    A file's only writer can give a fixed name in `temporary`, so that crashes leave at most one such file behind.
+    """
+    temporary = temporary or file.with_name(f".{file.name}.{os.getpid()}")
     try:
         temporary.unlink(missing_ok=True)
         with open(os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode), "wb") as opened:

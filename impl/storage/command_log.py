@@ -23,7 +23,7 @@ from typing import Any, Self, TypeVar
 
 from impl import system
 from impl.coroutines import run_blocking
-from impl.storage.atomic_files import sync_path
+from impl.storage.atomic_files import atomic_writer, sync_path
 from specs.fault_tolerance.write_ahead_log import Checkpoint, CorruptLog, Log, Record
 
 T = TypeVar("T")
@@ -155,17 +155,11 @@ class _Files:
             data = data[self.log.write(data) :]
 
     async def truncate_log(self, length: int) -> None:
-        file, copy = self._folder / "log", self._folder / "log.new"
+        file, temporary = self._folder / "log", self._folder / "log.new"
         kept, self._contents = self._contents[: self._ends[length]], b""
-        try:
-            copy.touch(mode=0o600)
-            copy.write_bytes(kept)
-            shutil.copymode(file, copy)
-            sync_path(copy)
-            copy.replace(file)
-        finally:
-            copy.unlink(missing_ok=True)
-        sync_path(self._folder)
+        with atomic_writer(file, temporary=temporary) as copy:
+            copy.write(kept)
+            shutil.copymode(file, temporary)
         with self.log:
             self.log = file.open("a+b", buffering=0)
 

@@ -10,7 +10,7 @@ from impl.cluster.settings import Timing
 from impl.node import Input
 from impl.services.assembly import NodeConfig
 from impl.services.generic.request_ids import new_id
-from impl.services.registry import assemble
+from impl.services.registry import SIMPLE, assemble
 from impl.simulation.protocols import NullCaller
 from impl.storage.archive import Archive
 from impl.storage.journal import COMPACTING, VERSION
@@ -202,3 +202,12 @@ def test_layer_does_not_hide_the_rules_of_a_subclass():
 
     node = assemble("timestamp-store", NodeConfig("n1", NAMES, {}, Timing(), ""), Wrong).node
     assert node.protocol.read(node.protocol.boot(node.me), "a") == b"wrong"
+
+
+@pytest.mark.parametrize("service", SIMPLE)
+def test_a_service_knows_the_schema_of_the_previous_version(service):
+    now, before = (
+        assemble(service, NodeConfig("n1", NAMES, {}, Timing(), "", version))
+        for version in (VERSION, COMPACTING - 1)
+    )
+    assert (now.earlier_schema or now.schema) == before.schema

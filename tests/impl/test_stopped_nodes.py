@@ -6,13 +6,20 @@ import asyncio
 import fcntl
 import os
 import shutil
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from checker.lang.errors import CallError
 from impl.cluster.lineage import BORN
+from impl.cluster.schema_guard import check_database
+from impl.cluster.settings import SpecSettings, Timing
+from impl.services.assembly import NodeConfig
+from impl.services.registry import assemble
 from impl.services.stopped_nodes import find_node_folders, read, read_stopped
+from impl.storage.disk import SQLiteDisk
+from impl.storage.integrity import Owner
 from specs.consensus.raft_server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_upgrades import unpacked
@@ -140,3 +147,22 @@ def test_the_data_of_an_earlier_version_are_read(name: str, tmp_path: Path) -> N
 def test_the_data_of_another_service_are_refused(tmp_path: Path) -> None:
     with pytest.raises(CallError, match="cannot be exported"):
         read_stopped([unpacked("bank-two-phase", tmp_path) / "n1"])
+
+
+@pytest.mark.parametrize(
+    ("write_quorum", "present", "has_schema", "is_complete"),
+    [(3, 1, True, True), (2, 1, True, False), (2, 2, True, True), (1, 2, True, False), (1, 2, False, False)],
+)
+def test_the_stored_write_quorum_decides_how_many_nodes_suffice(
+    write_quorum: int, present: int, has_schema: bool, is_complete: bool, tmp_path: Path
+) -> None:
+    spec = SpecSettings(constants=("read_quorum=3", f"write_quorum={write_quorum}"))
+    schema = assemble("quorum-register", NodeConfig("n1", NODES, {}, Timing(), "", spec=spec)).schema
+    assert schema is not None
+    for name in NODES[:present]:
+        with closing(SQLiteDisk(tmp_path / name, Owner(name, "cluster"))) as disk:
+            if has_schema:
+                check_database(disk, schema)
+        (tmp_path / name / BORN).write_text("\n".join(["quorum-register", *NODES]))
+    [caveat] = read_stopped(find_node_folders(tmp_path)).caveats
+    assert ("no acknowledged write is missing" in caveat) == is_complete

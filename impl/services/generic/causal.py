@@ -11,14 +11,14 @@ from typing import Any, Self, TypeVar, cast
 
 from attrs import evolve
 
-from checker.lang import Map, frozen
+from checker.lang import Map
 from checker.lang.values import number_of
 from impl.codec import BYTES, TEXT, Conversion
 from impl.http.requests import MAX_BODY
 from impl.monitoring.metrics import Vitals
 from impl.network.greetings import Level
 from impl.node import Instance
-from impl.services.assembly import Assembly, NodeConfig, States, select_layered
+from impl.services.assembly import Assembly, NodeConfig, States, select_layered, with_growing_tables
 from impl.services.generic.key_value import Copy, KeyValueApi
 from impl.services.generic.limits import limit_reached
 from impl.services.generic.routes import Gateway
@@ -69,37 +69,24 @@ def size_of(update: Update | None) -> int:
     return OVERHEAD + len(key.encode()) + len(value or b"")
 
 
-def with_unbounded_tables(replica: type[CausalReplica]) -> type[CausalReplica]:
-    """Subclass a replica protocol to use unbounded tables and to rank replicas in configuration order."""
-
-    @frozen
-    class Growing(replica):  # type: ignore[valid-type, misc]  # dynamic base class
-        def rank_of(self, me: Replica) -> int:
-            return number_of(me) - 1
-
-        def empty_copies(self) -> Writes[Key]:
-            return Writes()
-
-        def empty_log(self) -> Writes[tuple[Replica, int]]:
-            return Writes()
-
-    Growing.__name__ = Growing.__qualname__ = f"Growing{replica.__name__}"
-    return Growing
-
-
 def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica and its HTTP application."""
     names = config.members(Replica)
     cls = select_layered(spec, CausalReplica, CausalSnapshotReplica, config)
     keep = {"keep": KEEP} if issubclass(cls, CausalSnapshotReplica) else {}
-    protocol = with_unbounded_tables(cls)(replicas=len(names), writes=UNBOUNDED, batch=BATCH, **keep)
+    growing = with_growing_tables(
+        cls,
+        rank_of=lambda self, me: number_of(me) - 1,
+        empty_copies=lambda self: Writes(),
+        empty_log=lambda self: Writes(),
+    )
+    protocol = growing(replicas=len(names), writes=UNBOUNDED, batch=BATCH, **keep)
     sorts: dict[Any, Conversion[Any]] = {Key: TEXT, causal.Value: BYTES}
     tables = {
         Map[key, Update | None]: table_conversion(names, sorts, key, Update, Writes)  # type: ignore[valid-type]  # computed types
         for key in (Key, tuple[Replica, causal.Number])
     }
-    api = CausalApi("causal-store", protocol, config)
-    api.quorum = 1
+    api = CausalApi("causal-store", protocol, config, quorum=1)
     delays = {causal.Timer.GOSSIP: config.timing.heartbeat}
     parts = api.assemble(
         CausalReplica, without_ids, concurrent=True, conversions=sorts | tables, delays=delays

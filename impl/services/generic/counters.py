@@ -11,7 +11,6 @@ from starlette.exceptions import HTTPException
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
-from impl.calls import Refused
 from impl.http.application import ExactRoute, Resource
 from impl.http.requests import parse_json_int, read_fields
 from impl.services.assembly import Assembly, Export, NodeConfig, States, select_layered
@@ -19,8 +18,7 @@ from impl.services.generic.instance_names import instance_of, name_of
 from impl.services.generic.limits import limit_reached, read_name, with_refusals
 from impl.services.generic.request_ids import new_id
 from impl.services.generic.routes import Gateway
-from impl.services.generic.setup import INTEGER, PERIOD, UNBOUNDED, assemble_protocol
-from impl.services.generic.types import Types
+from impl.services.generic.setup import INTEGER, PERIOD, UNBOUNDED, assemble_protocol, build_types
 from specs.counters import counter_replica
 from specs.counters.acked_counter_replica import AckedCounterReplica, Retry
 from specs.counters.counter_replica import CounterReplica
@@ -49,7 +47,7 @@ def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
         title="Quorate crdt-counter",
     )
     # The layer adds no durable field and no message, so it works with the data and the peers of earlier versions.
-    schema = Types(CounterReplica(**constants), parts.names, CONVERSIONS).schema()
+    schema = build_types(CounterReplica(**constants), config, CONVERSIONS).schema()
     return evolve(parts, schema=schema, runs=CounterReplica, export=Export(len(config.nodes), merge))
 
 
@@ -97,9 +95,8 @@ class CounterRoutes:
         return await self._add(name, parse_json_int(amount, "amount"))
 
     async def _add(self, name: str, amount: int) -> Response:
+        self._gateway.require_states()
         host, instance = self._gateway.host, instance_of(name)
-        if not host.metrics.turns:  # the counters are not loaded yet
-            raise Refused(done=False)
         if not amount and instance not in host.node.states:  # a read must not use up a counter
             return JSONResponse({"value": 0})
         self._check_capacity(instance, amount)

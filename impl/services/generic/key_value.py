@@ -45,12 +45,12 @@ class KeyValueApi(ABC):
     deletes = True
     lists = False
 
-    def __init__(self, service: str, protocol: Any, config: NodeConfig) -> None:
+    def __init__(self, service: str, protocol: Any, config: NodeConfig, quorum: int | None = None) -> None:
         self.service = service
         self.protocol = protocol
         self.config = config
-        self.quorum = len(config.nodes) // 2 + 1
-        """The number of nodes that must be connected to serve every request."""
+        self.quorum = len(config.nodes) // 2 + 1 if quorum is None else quorum
+        """The number of nodes that must be connected to serve every request: by default, a majority."""
         self._counted_copies = self._room = 0
 
     @abstractmethod

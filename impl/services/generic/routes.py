@@ -42,13 +42,15 @@ class Declined(Refused):
 class Gateway:
     """Passes the requests of HTTP clients to a protocol."""
 
-    def __init__(self, host: Host, service: ProtocolService, *, concurrent: bool = False) -> None:
+    def __init__(
+        self, host: Host, service: ProtocolService, ids: RequestIds, *, concurrent: bool = False
+    ) -> None:
         """Unless `concurrent`, each instance serves one client at a time."""
         self._concurrent = concurrent
         self.host = host
         self.service = service
         self._types = service.types
-        self._ids = RequestIds(service.types)
+        self._ids = ids
         self._turns: WeakValueDictionary[Instance, asyncio.Lock] = WeakValueDictionary()
         self.routes = [
             ExactRoute("/v1/requests", Resource(post=self.post_request)),
@@ -179,14 +181,14 @@ class Gateway:
             }
         )
 
-    def read_settled(self) -> dict[Instance, Any]:
-        """Return the states of all instances as of the last write.
-
-        Raises:
-            Refused: if the node has not loaded them yet, or has halted.
-        """
+    def require_states(self) -> None:
+        """Raise `Refused` if the node has not loaded its states yet, or has halted."""
         if self.host.halted or not self.host.metrics.turns:
             raise Refused(done=False)
+
+    def read_settled(self) -> dict[Instance, Any]:
+        """Return the states of all instances as of the last write. Raises `Refused` like `require_states`."""
+        self.require_states()
         return dict(self.service.settled)
 
     async def get_replica(self, request: Request) -> Response:

@@ -64,17 +64,15 @@ def assemble_protocol(
     Raises:
         CallError: if a type cannot be encoded, or `config` names a timer that the protocol lacks.
     """
-    sort = type_arguments(type(protocol), NodeProtocol)[N]
-    names = config.members(sort)
-    types = Types(protocol, names, conversions or {})
+    types = build_types(protocol, config, conversions or {})
     schema = types.schema()
-    node = CheckedNode(types, config.member(sort), config.log, reads_back=reads_back)
+    node = CheckedNode(types, config.member(_find_node_sort(protocol)), config.log, reads_back=reads_back)
     if ids := RequestIds(types):
         id_of = ids.id_of
     service = service_class(types, keyed=keyed, id_of=id_of)
 
     def app(host: Host) -> Any:
-        gateway = Gateway(host, service, concurrent=concurrent and id_of is not None)
+        gateway = Gateway(host, service, ids, concurrent=concurrent and id_of is not None)
         by_path = {route.path: route for route in (*gateway.routes, *routes(gateway))}
         return application(
             title or f"Quorate {type(protocol).__name__}",
@@ -87,7 +85,16 @@ def assemble_protocol(
         )
 
     chosen = choose_delays(types, delays or {}, config.timers)
-    return Assembly(node, service, types.codec, names, chosen, app, schema=schema)
+    return Assembly(node, service, types.codec, types.nodes, chosen, app, schema=schema)
+
+
+def build_types(protocol: Any, config: NodeConfig, conversions: Mapping[Any, Conversion[Any]]) -> Types:
+    """Return the types of a protocol that runs on the nodes of `config`."""
+    return Types(protocol, config.members(_find_node_sort(protocol)), conversions)
+
+
+def _find_node_sort(protocol: Any) -> Any:
+    return type_arguments(type(protocol), NodeProtocol)[N]
 
 
 def table_conversion(

@@ -6,17 +6,27 @@ from collections.abc import Iterable, Mapping, Sequence
 from operator import attrgetter
 from typing import Any
 
-from checker.lang import Map, frozen
+from attrs import evolve
+
+from checker.lang import Map
 from checker.lang.errors import CallError
 from impl.codec import BYTES, OPTIONAL_BYTES, TEXT, Conversion
 from impl.monitoring.metrics import Vitals
 from impl.node import Instance
-from impl.services.assembly import Assembly, NodeConfig, States, select_layered, select_protocol
+from impl.services.assembly import (
+    Assembly,
+    NodeConfig,
+    States,
+    select_layered,
+    select_protocol,
+    with_growing_tables,
+)
 from impl.services.generic.instance_names import name_of
 from impl.services.generic.key_value import Copy, KeyValueApi
 from impl.services.generic.request_ids import new_id
 from impl.services.generic.routes import Gateway
-from impl.services.generic.setup import INTEGER, PERIOD, UNBOUNDED, table_conversion
+from impl.services.generic.setup import INTEGER, PERIOD, UNBOUNDED, build_types, table_conversion
+from impl.services.registry import QUORUMS
 from impl.storage.journal import COMPACTING
 from specs.consensus import consensus, paxos_node, paxos_register_node, zab_messages, zab_store_server
 from specs.consensus.paxos_register_node import PaxosRegisterNode
@@ -38,10 +48,16 @@ ZAB_KEEPS = 200
 """The number of executed transactions that a Zab server retains, so that a short lag needs no snapshot."""
 
 
-def choose_conversions(config: NodeConfig) -> dict[Any, Conversion[Any]]:
-    """Return the types that replace the sorts. Earlier versions had no deletions."""
-    data: Conversion[Any] = OPTIONAL_BYTES if config.journal >= COMPACTING else BYTES
+def choose_conversions(journal: int) -> dict[Any, Conversion[Any]]:
+    """Return the types that replace the sorts in a journal version. Earlier versions had no deletions."""
+    data: Conversion[Any] = OPTIONAL_BYTES if journal >= COMPACTING else BYTES
     return {Key: TEXT, Data: data, zab_messages.Value: INTEGER}  # Zab orders request ids
+
+
+def with_earlier_schema(parts: Assembly, unlayered: Any, config: NodeConfig) -> Assembly:
+    """Add the schema of the versions that ran the protocol `unlayered`, without deletions."""
+    earlier = build_types(unlayered, config, choose_conversions(COMPACTING - 1))
+    return evolve(parts, earlier_schema=earlier.schema())
 
 
 class RequestsApi(KeyValueApi):
@@ -137,14 +153,15 @@ def _assemble_on_zab(
 ) -> Assembly:
     cls = select_layered(spec, default, ZabSnapshotServer, config)
     keep = {"keep": ZAB_KEEPS} if issubclass(cls, ZabSnapshotServer) else {}
-    protocol = cls(nodes=len(config.nodes), max_epoch=UNBOUNDED, max_iteration=UNBOUNDED, **keep)
-    return ZabApi(service, protocol, config).assemble(
+    constants = {"nodes": len(config.nodes), "max_epoch": UNBOUNDED, "max_iteration": UNBOUNDED}
+    parts = ZabApi(service, cls(**constants, **keep), config).assemble(
         default,
         ID,
         concurrent=True,
-        conversions=choose_conversions(config),
+        conversions=choose_conversions(config.journal),
         delays={zab_store_server.Timer.HEARTBEAT: PERIOD, zab_store_server.Timer.ELECTION: (1.0, 2.0)},
     )
+    return with_earlier_schema(parts, default(**constants), config)
 
 
 # -- timestamps --
@@ -164,37 +181,24 @@ class TimestampApi(RequestsApi):
         return sum(len(local.copies) for local in states.values())
 
 
-def with_unbounded_copies(replica: type[Any]) -> type[Any]:
-    """Subclass a replica protocol to accept any key."""
-
-    @frozen
-    class Growing(replica):  # type: ignore[misc]  # dynamic base class
-        def empty_copies(self) -> Table[Key, Update]:
-            return Table()
-
-    Growing.__name__ = Growing.__qualname__ = f"Growing{replica.__name__}"
-    return Growing
-
-
 def assemble_timestamp(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:
     """Build a replica of the store in which the latest timestamp wins."""
     cls = select_layered(spec, TimestampReplica, TimestampSnapshotReplica, config)
-    build = with_unbounded_copies(cls) if issubclass(cls, TimestampSnapshotReplica) else cls
-    conversions = choose_conversions(config)
+    if issubclass(cls, TimestampSnapshotReplica):
+        cls = with_growing_tables(cls, empty_copies=lambda self: Table())
+    conversions = choose_conversions(config.journal)
     conversions[Map[Key, Update | None]] = table_conversion(
         config.members(Replica), conversions, Key, Update, Table
     )
-    api = TimestampApi(
-        "timestamp-store", build(replicas=len(config.nodes), max_id=UNBOUNDED, batch=100), config
-    )
-    api.quorum = 1
-    return api.assemble(
+    constants = {"replicas": len(config.nodes), "max_id": UNBOUNDED, "batch": 100}
+    parts = TimestampApi("timestamp-store", cls(**constants), config, quorum=1).assemble(
         TimestampReplica,
         ID,
         concurrent=True,
         conversions=conversions,
         delays={timestamp_replica.Timer.GOSSIP: PERIOD},
     )
+    return with_earlier_schema(parts, TimestampReplica(**constants), config)
 
 
 # -- quorums --
@@ -220,11 +224,13 @@ def assemble_quorum(config: NodeConfig, spec: type[Any] | None = None) -> Assemb
     """Build a replica with a quorum register for each key."""
     quorums = read_quorums(config)
     protocol = select_protocol(spec, QuorumReplica)(replicas=len(config.nodes), max_id=UNBOUNDED, **quorums)
-    api = QuorumApi("quorum-register", protocol, config)
-    api.quorum = max(quorums.values())
-    return api.assemble(
-        QuorumReplica, ID, conversions=choose_conversions(config), delays={quorum_replica.Timer.RETRY: PERIOD}
+    parts = QuorumApi("quorum-register", protocol, config, quorum=max(quorums.values())).assemble(
+        QuorumReplica,
+        ID,
+        conversions=choose_conversions(config.journal),
+        delays={quorum_replica.Timer.RETRY: PERIOD},
     )
+    return with_earlier_schema(parts, protocol, config)
 
 
 def read_quorums(config: NodeConfig) -> dict[str, int]:
@@ -234,7 +240,7 @@ def read_quorums(config: NodeConfig) -> dict[str, int]:
         CallError: if a constant is invalid, or a read quorum could miss a write quorum.
     """
     nodes = len(config.nodes)
-    quorums = dict.fromkeys(("read_quorum", "write_quorum"), nodes // 2 + 1)
+    quorums = dict.fromkeys(QUORUMS, nodes // 2 + 1)
     for constant in config.spec.constants:
         name, _, size = (part.strip() for part in constant.partition("="))
         if name not in quorums or size not in map(str, range(1, nodes + 1)):

@@ -32,7 +32,7 @@ from checker.lang.plain import build, field_names
 from checker.lang.protocol import C, M, R, S, T
 from checker.lang.values import order
 from impl.codec import BYTES, TEXT, Codec, Conversion, Names, is_any_record, is_sort, plain_type
-from impl.schema import Schema
+from impl.schema import Schema, name_constant
 from impl.storage.journal import ProtocolTypes
 
 MAX_DRAWN = 3
@@ -120,7 +120,7 @@ class Types:
             raise _unsupported_error("the state of a node", self.state)
         environment = field_hints(Cluster) if isinstance(self.protocol, Cluster) else {}
         stored = {
-            f"the constant `{name}`": self._summarise(value)
+            name_constant(name): self._summarise(value)
             for name, value in self._constants.items()
             if name not in environment
         }
