@@ -14,6 +14,7 @@ from checker.history.findings import Finding
 from checker.history.judgement import Anomaly, Violation
 from checker.history.lost_values import find_lost_values
 from checker.history.objects import SequentialObject
+from checker.history.objects.counters import Counter
 from checker.history.objects.registers import READS
 from checker.history.objects.sets import Set, as_returned
 from checker.history.operations import Operation, same
@@ -33,7 +34,7 @@ def check_convergence(
         spec, final = make(operations), find_final_reads(operations)
         if isinstance(spec, Set):
             finding = find_lost_values(spec, operations, final) or _find_unadded(spec, operations)
-        elif spec.name == "counter":
+        elif isinstance(spec, Counter):
             finding = _find_wrong_sum(spec.start, operations, final, meter)
         else:
             finding = _find_wrong_value(spec.start, operations, final)

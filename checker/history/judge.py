@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.explore.budget import Meter, OutOfBudget
-from checker.history.anomalies import CELLS, explain_with_object
+from checker.history.anomalies import explain_with_object
 from checker.history.budget import Budget
 from checker.history.causal import find_causal_violation, is_read_write_only
 from checker.history.convergence import check_convergence, note_final_reads
@@ -36,7 +36,8 @@ from checker.history.linearizability import (
 from checker.history.lost_values import classify_values, find_lost_values
 from checker.history.object_selection import is_supported, select_object
 from checker.history.objects import SequentialObject
-from checker.history.objects.catalogue import COUPLED, make, validate_keys
+from checker.history.objects.catalogue import COUPLED, OBJECTS, make, validate_keys
+from checker.history.objects.registers import Cell
 from checker.history.objects.sets import Set
 from checker.history.objects.transactions import Transactions
 from checker.history.operation_forms import normalise
@@ -395,7 +396,7 @@ class _Case:
         if (anomaly := self._objection(product, self.operations)) is not None:
             quick = self.name in ("set", "unique-ids")
             return self._shrink(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
-        if self.model == "sequential" and self.name in CELLS:
+        if self.model == "sequential" and issubclass(OBJECTS[self.name], Cell):
             with suppress(OutOfBudget), meter.share(2):
                 if (
                     causal := find_causal_violation(self.operations, self._initial_values(), meter)

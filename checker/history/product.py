@@ -32,7 +32,6 @@ class ProductObject(SequentialObject):
         self.deferral = first.deferral
         if any(spec.deferral is Deferral.ORDERED for spec in objects.values()):
             self.deferral = Deferral.ORDERED
-        self.name = first.name  # type: ignore[misc]
         self._only = first if len(objects) == 1 else None
         self._single = next(iter(objects)) if len(objects) == 1 else None
         self._indices = {key: index for index, key in enumerate(objects)}

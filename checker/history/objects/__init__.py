@@ -245,6 +245,15 @@ class SequentialObject(ABC):
         """Return an anomaly that rules out every order, as a message and the operations involved, or None."""
         return None
 
+    def describe_core(
+        self, core: Sequence[Operation], operations: Sequence[Operation]
+    ) -> tuple[str, ...] | None:
+        """Say why the operations in `core` violate real-time order, or return None if they match no simple anomaly.
+
+        `operations` is the whole history of their key.
+        """
+        return None
+
 
 def require_integer(operation: Operation, value: Any, what: str) -> int:
     """Return `value`, or raise CallError if it is not an integer."""

@@ -15,7 +15,7 @@ from checker.history.objects import (
     require_none,
     require_unversioned,
 )
-from checker.history.operations import Operation
+from checker.history.operations import Operation, Outcome
 from checker.history.versions import UnknownVersion, lowest_next, may_be
 
 
@@ -88,3 +88,48 @@ class Lock(SequentialObject):
             if op.process in (takes if op.f == "acquire" else holders)
             or (op.f == "release" and op.value is not None)
         ]
+
+    def describe_core(
+        self, core: Sequence[Operation], operations: Sequence[Operation]
+    ) -> tuple[str, ...] | None:
+        """Describe a fencing token that did not increase, or two holders at once."""
+        return _describe_token_regression(core) or _describe_double_acquire(core, operations)
+
+
+def _describe_token_regression(core: Sequence[Operation]) -> tuple[str, ...] | None:
+    """Describe a fencing token that is not greater than one issued or released earlier."""
+    tokens = [(op, op.result if op.f == "acquire" else op.value) for op in core if op.known]
+    for first, token in tokens:
+        for second, next_token in tokens:
+            if (
+                first.until < second.called
+                and second.f == "acquire"
+                and type(token) is type(next_token) is int
+                and next_token <= token
+            ):
+                return (
+                    f"fencing tokens must increase: {next_token} was issued after {token}, "
+                    "so a resource would refuse the new holder",
+                )
+    return None
+
+
+def _describe_double_acquire(
+    core: Sequence[Operation], operations: Sequence[Operation]
+) -> tuple[str, ...] | None:
+    """Describe a lock that was acquired while another process held it."""
+    held = [op for op in core if op.f == "acquire" and op.known and op.result is not False]
+    for first in held:
+        for second in held:
+            if first.until < second.called and not any(
+                op.f == "release"
+                and op.outcome is not Outcome.FAIL
+                and op.called < second.until
+                and op.until > first.called
+                and (op.value is not None or op.process == first.process)
+                for op in operations
+            ):
+                return (
+                    f"process {first.process} held the lock, and had not released it when process {second.process} acquired it",
+                )
+    return None

@@ -120,6 +120,14 @@ class Queue(SequentialObject):
                     return _too_often(op, history, self.start.count(value))
         return None
 
+    def describe_core(
+        self, core: Sequence[Operation], operations: Sequence[Operation]
+    ) -> tuple[str, ...] | None:
+        """Describe a dequeue that missed a value, or that took one out of order."""
+        return _describe_false_empty(core, operations) or (
+            None if self.start else _describe_reordering(core, operations)
+        )
+
 
 def _too_often(
     last: Operation, history: list[Operation], initial_count: int
@@ -137,3 +145,44 @@ def _too_often(
         return f"{format_value(last.result)} was never enqueued", (last,)
     times = "once" if enqueued == 1 else f"{enqueued} times"
     return f"{format_value(last.result)} was enqueued {times}, but dequeued more often", tuple(involved)
+
+
+def _describe_reordering(
+    core: Sequence[Operation], operations: Sequence[Operation]
+) -> tuple[str, ...] | None:
+    """Describe a value that was dequeued while another was ahead of it."""
+    for out in core:
+        if out.f != "dequeue" or not out.known or out.result is None:
+            continue
+        into = [op for op in operations if op.f == "enqueue" and same(op.value) == same(out.result)]
+        for ahead in core:
+            if ahead.f != "enqueue" or not into or any(op.called < ahead.until for op in into):
+                continue
+            if not any(_may_have_taken(op, ahead, out) for op in operations):
+                first, last = format_value(ahead.value), format_value(out.result)
+                return (f"{first} was in front of {last}, and had not been dequeued",)
+    return None
+
+
+def _describe_false_empty(
+    core: Sequence[Operation], operations: Sequence[Operation]
+) -> tuple[str, ...] | None:
+    """Describe a dequeue that found the queue empty although it must have held a value."""
+    for out in core:
+        if out.f != "dequeue" or not out.known or out.result is not None:
+            continue
+        for into in core:
+            if (
+                into.f == "enqueue"
+                and into.until < out.called
+                and not any(_may_have_taken(op, into, out) for op in operations)
+            ):
+                return (f"{format_value(into.value)} was in the queue, and had not been dequeued",)
+    return None
+
+
+def _may_have_taken(dequeue: Operation, ahead: Operation, out: Operation) -> bool:
+    """True if `dequeue` may have removed the value of the enqueue `ahead`, and done so before `out` returned."""
+    if dequeue.f != "dequeue" or dequeue.outcome is Outcome.FAIL or dequeue.called > out.until:
+        return False
+    return not dequeue.known or same(dequeue.result) == same(ahead.value)

@@ -27,7 +27,7 @@ from checker.history.objects import (
 )
 from checker.history.operations import Operation, refused, same
 from checker.history.versions import UnknownVersion, Version, lowest, lowest_next, may_be
-from checker.history.wording import format_value
+from checker.history.wording import describe_operation, format_value
 from checker.history.zones import linearize_by_zones
 
 READS, WRITES = ("read", "get"), ("write", "put", "delete")
@@ -39,6 +39,7 @@ OTHER = ("other",)
 class Cell(SequentialObject):
     """A single value that each write replaces entirely."""
 
+    accepts_versions = False
     versioned = False
 
     def __init__(self, initial: Any = None) -> None:
@@ -47,7 +48,7 @@ class Cell(SequentialObject):
 
     def step(self, operation: Operation) -> Step | None:
         """Return the step of a read, a write or a compare-and-swap."""
-        if self.name != "kv":
+        if not self.accepts_versions:
             require_unversioned(operation)
         if operation.f in READS:
             require_none(operation, operation.value)
@@ -114,6 +115,19 @@ class Cell(SequentialObject):
                 return why, (op,)
         return None
 
+    def describe_core(
+        self, core: Sequence[Operation], operations: Sequence[Operation]
+    ) -> tuple[str, ...] | None:
+        """Describe the first stale or premature read."""
+        for op in core:
+            if (
+                op.known
+                and not is_rejected(op)
+                and (explanation := _describe_stale_read(self, op, core, operations))
+            ):
+                return explanation
+        return None
+
 
 class Register(Cell):
     """A read/write register."""
@@ -134,6 +148,7 @@ class KeyValue(Cell):
 
     name: ClassVar[str] = "kv"
     operations: ClassVar[tuple[str, ...]] = ("get", "put", "cas", "delete")
+    accepts_versions = True
 
 
 class VersionedKeyValue(KeyValue):
@@ -324,3 +339,34 @@ def _version_mismatch(expected: int, answer: _VersionConstraint) -> Apply:
         return state if resolved is version else (value, resolved)
 
     return apply
+
+
+def _describe_stale_read(
+    spec: Cell, read: Operation, core: Sequence[Operation], operations: Sequence[Operation]
+) -> tuple[str, ...] | None:
+    """Describe a value that was read before it was written, or after it was overwritten."""
+    wanted = values_read(read)
+    if not wanted:
+        return None
+    value = format_value(read.result if read.f in READS else read.value[0])
+    sources = [op for op in operations if values_written(op) == wanted and op is not read]
+    is_initial = {same(spec.initial)} == wanted
+    if not is_initial and sources and all(op.called > read.until for op in sources):
+        return (f"{describe_operation(read)} returned before {value} was written",)
+    for other in core:
+        if (
+            values_written(other)
+            and values_written(other) != wanted
+            and other.until < read.called
+            and all(op.until < other.called for op in sources)
+        ):
+            if not sources:
+                first = f"the initial value {value} was read after it had been overwritten"
+                return (
+                    f"{first}: {describe_operation(other)} returned before {describe_operation(read)} was called",
+                )
+            return (
+                f"{value} had been overwritten: {describe_operation(other)} was called after {value} was written, "
+                f"and returned before {describe_operation(read)} was called",
+            )
+    return None
