@@ -23,7 +23,7 @@ from checker.diagnostics import Diagnostic, NoteCode, StopReason, stop_reason_of
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.exploration import Move, Violation
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.search import Search
+from checker.explore.search import ExhaustiveSearch
 from checker.explore.system import NO_MEMORY, OutOfBudget, State
 from checker.lang.errors import CallError, SpecError
 from checker.lang.guesses import Outgrown
@@ -146,7 +146,7 @@ def _trial(task: Task, empty: Explored) -> tuple[Explored, bool]:
     return explored, reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
 
 
-def _is_worth_compiling(task: Task, search: Search) -> bool:
+def _is_worth_compiling(task: Task, search: ExhaustiveSearch) -> bool:
     """True if a search in CPython is expected to take longer than starting the native engine."""
     states, transitions = search.estimate_size()
     is_early = len(search.states) < TRIAL_STATES

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from checker.explore.behaviour import format_steps
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.search import Checks, Search
+from checker.explore.search import Checks, ExhaustiveSearch
 from checker.explore.system import OutOfBudget, Predicate
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError
@@ -42,7 +42,7 @@ def format_trace_to(declaration: Declaration, state: object, seconds: float = SE
     system = ReferenceSystem(declaration, poll=meter.poll)
     elsewhere = Predicate("elsewhere", lambda reached: bool(reached != state))
     try:
-        exploration = Search(system, Checks((elsewhere,), deadlock=False), meter).run()
+        exploration = ExhaustiveSearch(system, Checks((elsewhere,), deadlock=False), meter).run()
     except (SpecError, OutOfBudget):  # another error comes first, or time ran out
         return ""
     if not exploration.violations:

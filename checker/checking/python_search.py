@@ -1,6 +1,6 @@
 """A search by the reference engine: CPython runs the spec's own functions.
 
-Task ──► Search, or Simulation ──► lassos in the graph of the states ──► Explored
+Task ──► ExhaustiveSearch, or Simulation ──► lassos in the graph of the states ──► Explored
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from checker.explore.exploration import Exploration
 from checker.explore.reference.recording import RecordingSystem
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.vacuity import untested_properties
-from checker.explore.search import Checks, Search
+from checker.explore.search import Checks, ExhaustiveSearch
 from checker.explore.simulate import Simulation
 from checker.explore.system import State, Transition
 from checker.temporal.check import check_liveness
@@ -24,7 +24,7 @@ from checker.temporal.refinement.stuttering_only import find_stuttering_refineme
 
 
 def search_by_python(
-    task: Task, trial: Meter | None = None, gives_up: Callable[[Search], bool] | None = None
+    task: Task, trial: Meter | None = None, gives_up: Callable[[ExhaustiveSearch], bool] | None = None
 ) -> Explored:
     """Search by running the spec's functions in CPython.
 
@@ -40,7 +40,7 @@ def search_by_python(
         system = RecordingSystem(task.declaration, meter.poll, recorded)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
-    search = Search(
+    search = ExhaustiveSearch(
         system,
         checks,
         meter,
@@ -71,7 +71,7 @@ def _walk(task: Task) -> Explored:
 
 
 def _vacuity_warnings(
-    system: ReferenceSystem, checks: Checks, exploration: Exploration, search: Search
+    system: ReferenceSystem, checks: Checks, exploration: Exploration, search: ExhaustiveSearch
 ) -> tuple[Diagnostic, ...]:
     """Return warnings about properties that hold vacuously. This requires a complete search that reached no bound."""
     if not exploration.complete or exploration.bounds:

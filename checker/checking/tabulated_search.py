@@ -15,7 +15,7 @@ from checker.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
 from checker.explore.exploration import Exploration, TemporalOutcome
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.vacuity import untested_properties
-from checker.explore.search import Search
+from checker.explore.search import ExhaustiveSearch
 from checker.explore.simulate import Simulation
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import SpecError
@@ -39,7 +39,9 @@ def search_tables(task: Task) -> Explored:
             seed = options.seed or 0
             exploration = Simulation(system, checks, task.meter, walks.behaviours, walks.depth, seed).run()
         else:
-            search = Search(system, checks, task.meter, options.search, keep_going=options.keep_going)
+            search = ExhaustiveSearch(
+                system, checks, task.meter, options.search, keep_going=options.keep_going
+            )
             exploration = search.run()
             if exploration.complete and (options.keep_going or not exploration.violations):
                 exploration = _find_hangs(HangFinder(tabulation, system, checks, search.states), exploration)

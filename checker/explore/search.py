@@ -64,7 +64,7 @@ class Checks:
     deadlock: bool = True
 
 
-class Search:
+class ExhaustiveSearch:
     """An exhaustive search of one transition system. If `gives_up` returns true, it stops as at a state limit."""
 
     def __init__(
@@ -76,7 +76,7 @@ class Search:
         *,
         keep_going: bool = False,
         symmetry: Symmetry | None = None,
-        gives_up: Callable[[Search], bool] | None = None,
+        gives_up: Callable[[ExhaustiveSearch], bool] | None = None,
     ) -> None:
         self.system = system
         self.checks = checks

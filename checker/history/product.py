@@ -11,7 +11,16 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from checker.history.objects import NO, UNDECIDED, Apply, Deferral, SequentialObject, State, Step, Undecided
+from checker.history.objects import (
+    NO,
+    UNDECIDED,
+    Apply,
+    Deferral,
+    OperationStep,
+    SequentialObject,
+    State,
+    Undecided,
+)
 from checker.history.operations import Operation, same
 
 if TYPE_CHECKING:
@@ -36,11 +45,11 @@ class ProductObject(SequentialObject):
         self._single = next(iter(objects)) if len(objects) == 1 else None
         self._indices = {key: index for index, key in enumerate(objects)}
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Lift the step of the operation's key to the product state."""
         key = self._key(operation)
         inner = self.objects[key].step(operation)
-        return None if inner is None else Step(_lift(self._indices[key], inner.apply), inner.pure)
+        return None if inner is None else OperationStep(_lift(self._indices[key], inner.apply), inner.pure)
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Return a key that is equal for operations with the same key and effect."""

@@ -11,7 +11,7 @@ from checker.explore.budget import Budget, Meter
 from checker.history import Operation, Outcome
 from checker.history.linearizability import find_linearization
 from checker.history.object_selection import is_supported, require_object
-from checker.history.objects import NO, Deferral, SequentialObject, Step
+from checker.history.objects import NO, Deferral, OperationStep, SequentialObject
 from checker.history.objects.catalogue import OBJECTS, make
 from checker.history.operation_forms import SYNONYMS
 from checker.implementations.bounds import READ
@@ -66,7 +66,7 @@ class _OwnObject(SequentialObject):
         self._object = cls()
         self.start = self._object.initial
 
-    def step(self, operation: Operation) -> Step:
+    def step(self, operation: Operation) -> OperationStep:
         """Return a step that must give the operation's result, if that is known."""
 
         def apply(state: Any) -> Any:
@@ -81,7 +81,7 @@ class _OwnObject(SequentialObject):
                     instead="Return a hashable next state, and the result as JSON data.",
                 ) from error
 
-        return Step(apply)
+        return OperationStep(apply)
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Pending operations with one name and value have the same effect."""

@@ -41,7 +41,7 @@ def _as_pairs(pairs: Iterable[Sequence[int]]) -> tuple[tuple[int, int], ...]:
 
 
 @frozen
-class Step:
+class SavedStep:
     """One step at `node`.
 
     `peer` is the sender of a delivery, or the other end of a reset. `position` counts the older messages on the
@@ -73,7 +73,7 @@ class Step:
         }.get(self.action, f"{node} {self.action}s")
 
 
-def take_step(player: Player, step: Step) -> bool:
+def take_step(player: Player, step: SavedStep) -> bool:
     """Take a saved step. Returns False, and changes nothing, if it is not possible."""
     node, manifest = step.node, player.system.manifest
     match step.action:
@@ -99,11 +99,11 @@ def take_step(player: Player, step: Step) -> bool:
     return player.give(node, Start(), step.lost)
 
 
-def list_steps(system: System, moves: Iterable[Move | Reset]) -> Iterator[Step]:
+def list_steps(system: System, moves: Iterable[Move | Reset]) -> Iterator[SavedStep]:
     """Yield the saved form of each step of a trace."""
     player = Player(system)
     for move in moves:
-        step = Step(Action.RESET, *move) if isinstance(move, Reset) else _describe(player, move)
+        step = SavedStep(Action.RESET, *move) if isinstance(move, Reset) else _describe(player, move)
         if not take_step(player, step):
             raise InternalError(f"a trace has a step that cannot be taken again: {step}")
         yield step
@@ -120,7 +120,7 @@ def name_action(move: Move | Reset) -> Action:
     return Action.RESET if isinstance(move, Reset) else actions.get(type(move.event), Action.START)
 
 
-def _describe(player: Player, move: Move) -> Step:
+def _describe(player: Player, move: Move) -> SavedStep:
     fields: dict[str, Any] = {}
     match move.event:
         case Receive(sender):
@@ -136,7 +136,7 @@ def _describe(player: Player, move: Move) -> Step:
             fields = {
                 "position": player.system.table.list_restarts(player.locals[move.node]).index(move.event)
             }
-    return Step(name_action(move), move.node, lost=sorted(move.lost), **fields)
+    return SavedStep(name_action(move), move.node, lost=sorted(move.lost), **fields)
 
 
 # -- files --
@@ -154,11 +154,11 @@ class SavedTrace:
     nodes: int = field(validator=[validators.instance_of(int), validators.ge(1)])
     network: Network = field(converter=Network)
     options: dict[str, Any] = field(validator=validators.instance_of(dict))
-    steps: tuple[Step, ...] = field()
+    steps: tuple[SavedStep, ...] = field()
     connected: tuple[int, ...] = field(default=(), validator=validators.deep_iterable(_NUMBER))
 
     @steps.validator
-    def _require_known_nodes(self, _: object, steps: tuple[Step, ...]) -> None:
+    def _require_known_nodes(self, _: object, steps: tuple[SavedStep, ...]) -> None:
         named = [*self.connected, *(node for step in steps for node in (step.node, step.peer or 0))]
         if any(node not in range(self.nodes) for node in named):
             raise ValueError(f"a step names a node beyond the {self.nodes} of the trace")
@@ -187,7 +187,7 @@ def read_saved_trace(file: str) -> SavedTrace:
         if not isinstance(data, dict) or data.get("schema") not in SCHEMAS:
             raise ValueError(f'its "schema" is not "{SCHEMAS[-1]}" or an earlier version')
         head = {key: data[key] for key in ("implementation", "property", "nodes", "network", "options")}
-        steps = tuple(Step(**step) for step in data["steps"])
+        steps = tuple(SavedStep(**step) for step in data["steps"])
         return SavedTrace(**head, steps=steps, connected=tuple(data.get("connected", ())))
     except (KeyError, TypeError, ValueError, RecursionError) as error:
         reason = f"the key {error} is missing" if isinstance(error, KeyError) else str(error.args[0])

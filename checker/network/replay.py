@@ -13,11 +13,11 @@ from checker.explore.exploration import Move
 from checker.explore.reference.system import ReferenceSystem
 from checker.lang.values import Bag
 from checker.lang.world import Asking, Copy, Firing, Packet, Starting
-from checker.network.traces import Step
+from checker.network.traces import ScheduleStep
 from checker.network.transitions import Cause, ClusterTransitions, Event
 
 
-def replay(tables: ClusterTransitions, schedule: Sequence[Step]) -> Iterator[Move]:
+def replay(tables: ClusterTransitions, schedule: Sequence[ScheduleStep]) -> Iterator[Move]:
     """Yield a move for each step, up to the first that the model does not allow. Raises SpecError if an action fails.
 
     A lossy network loses each message that the schedule does not deliver, so that few are in flight.

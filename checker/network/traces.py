@@ -62,7 +62,7 @@ class Copy:
 
 
 @define
-class Step:
+class ScheduleStep:
     """A step of a schedule. The first one has no event, and sends the initial messages."""
 
     event: int
@@ -71,12 +71,12 @@ class Step:
     sends: list[Copy] = Factory(list)
 
 
-def count_duplicates(schedule: Sequence[Step]) -> int:
+def count_duplicates(schedule: Sequence[ScheduleStep]) -> int:
     """Return the number of deliveries that need a network that duplicates."""
     return sum(max(0, copy.deliveries - 1) for step in schedule for copy in step.sends)
 
 
-def _count_overlaps(schedule: Sequence[Step]) -> int:
+def _count_overlaps(schedule: Sequence[ScheduleStep]) -> int:
     """Return how often a message is sent while an equal one that will be delivered is in flight."""
     in_flight, count = Counter[int](), 0
     for step in schedule:
@@ -254,7 +254,7 @@ class Scheduler:
 
     # -- inserting the steps that only send --
 
-    def schedule(self, trace: Trace) -> list[Step]:
+    def schedule(self, trace: Trace) -> list[ScheduleStep]:
         """Return all steps of a trace. A copy is delivered twice only if its sender cannot send another."""
         supply = _Supply(
             trace,
@@ -290,12 +290,14 @@ class _Supply:
         is_message: Callable[[int], bool],
     ) -> None:
         self._trace, self._list_sending_steps, self._is_message = trace, list_sending_steps, is_message
-        self.steps: list[list[Step]] = [[] for _ in trace]
+        self.steps: list[list[ScheduleStep]] = [[] for _ in trace]
         self._copies: defaultdict[int, list[Copy]] = defaultdict(list)
 
     def add(self, time: int, event: int, delivered: Copy | None, messages: Sequence[int]) -> None:
         """Append a step at a point."""
-        step = Step(event, self._trace[time].state, delivered, [Copy(message, time) for message in messages])
+        step = ScheduleStep(
+            event, self._trace[time].state, delivered, [Copy(message, time) for message in messages]
+        )
         self.steps[time].append(step)
         for copy in step.sends:
             self._copies[copy.message].append(copy)

@@ -25,7 +25,7 @@ from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.session import Session, VerificationCondition
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
-from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
+from checker.proofs.symbolic.transition_formulas import SymbolicModel, SymbolicStep
 from checker.proofs.theory import INITIAL
 from checker.proofs.unrolling import Frame, Unrolling
 from checker.result.proof import WELL_DEFINED, Obligation, Outcome
@@ -33,7 +33,7 @@ from checker.result.proof import WELL_DEFINED, Obligation, Outcome
 AT_DEPTH = "depth "
 """Prefix of the label that replaces the action name in a bounded model checking query."""
 
-LastSteps = Mapping[str, Sequence[tuple[Step, Lit]]]
+LastSteps = Mapping[str, Sequence[tuple[SymbolicStep, Lit]]]
 """The possible last steps of a trace that ends outside the type bounds, by target name.
 
 Each step comes with the condition under which it violates the target.

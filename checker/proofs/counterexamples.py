@@ -30,7 +30,7 @@ from checker.proofs.lemmas.awaits import describe_for_lemmas, step_titles
 from checker.proofs.session import Session
 from checker.proofs.state_distance import count_differences, encode_differences
 from checker.proofs.symbolic.circuit import Lit
-from checker.proofs.symbolic.transition_formulas import Step
+from checker.proofs.symbolic.transition_formulas import SymbolicStep
 from checker.proofs.theory import INITIAL, Claim, Theory
 from checker.result.proof import TO_INDUCTION, WELL_DEFINED, InductionFailure
 from checker.result.why.explain import explain_deadlock, explain_false, explain_step
@@ -169,7 +169,7 @@ class CounterexampleBuilder:
         return (Move(self.initial_state),)
 
     def _find_arguments(
-        self, step: Step, index: int, before: Any, after: Any, assignment: Mapping[int, bool]
+        self, step: SymbolicStep, index: int, before: Any, after: Any, assignment: Mapping[int, bool]
     ) -> tuple[Any, ...] | None:
         """Return the arguments with which CPython takes the step, or None if it cannot.
 

@@ -20,7 +20,7 @@ from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.proofs.session import VerificationCondition
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit
-from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
+from checker.proofs.symbolic.transition_formulas import SymbolicModel, SymbolicStep
 from checker.proofs.symbolic.values import Value
 from checker.proofs.unrolling import Unrolling
 from checker.result.proof import WELL_DEFINED
@@ -47,7 +47,7 @@ class Claim:
     action: str
     context: tuple[Lit, ...]
     violation: Lit
-    step: Step | None
+    step: SymbolicStep | None
     inexact: str = ""
 
 
@@ -100,7 +100,7 @@ class Theory:
         self.initial_predicates = {p.name: p for p in begins}
         self._out_of_bounds = checked_out_of_bounds(program, goals, self.initial_predicates)
         self._holds: dict[tuple[str, Value], Lit] = {}
-        self._initial: list[Step] | None = None
+        self._initial: list[SymbolicStep] | None = None
         self._deadlock: Claim | None = None
 
     def holds(self, name: str, state: Value) -> Lit:
@@ -117,7 +117,7 @@ class Theory:
         """
         return self.circuit.all(self.holds(name, frame.value) for frame in self.path.frames)
 
-    def step(self, action: str) -> Step:
+    def step(self, action: str) -> SymbolicStep:
         """Return the symbolic step that an action takes from `s`."""
         return self.path.frames[-1].steps[self.actions.index(action)]
 
@@ -127,7 +127,7 @@ class Theory:
         return tuple(action.name for action in self.program.actions)
 
     @property
-    def initial(self) -> list[Step]:
+    def initial(self) -> list[SymbolicStep]:
         """The symbolic steps that produce the initial states."""
         if self._initial is None:
             self._initial = list(self.model.initial("initial "))
@@ -180,7 +180,7 @@ class Theory:
             return Claim(name, action, self.path_constraints, violation, step)
         return Claim(name, action, taken, -self.holds(name, step.successor), step)
 
-    def _boundary_raises(self, step: Step, taken: Sequence[Lit]) -> Lit:
+    def _boundary_raises(self, step: SymbolicStep, taken: Sequence[Lit]) -> Lit:
         """Return the condition that the step is taken and the boundary raises in its successor."""
         if FALSE in taken:
             return FALSE

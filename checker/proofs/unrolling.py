@@ -11,7 +11,7 @@ from attrs import frozen
 from checker.proofs.symbolic.circuit import FALSE, Lit
 from checker.proofs.symbolic.fresh import one_of
 from checker.proofs.symbolic.selection import select
-from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
+from checker.proofs.symbolic.transition_formulas import SymbolicModel, SymbolicStep
 from checker.proofs.symbolic.values import Undefined, Value
 
 
@@ -24,7 +24,7 @@ class Frame:
 
     value: Value
     reached: Lit
-    steps: tuple[Step, ...]
+    steps: tuple[SymbolicStep, ...]
 
 
 class Unrolling:
@@ -44,7 +44,7 @@ class Unrolling:
             reached.append(self._encode_transition(sources, state.value))
         return self._make_frame(state.value, self.circuit.all(reached))
 
-    def _encode_transition(self, steps: list[Step] | tuple[Step, ...], value: Value) -> Lit:
+    def _encode_transition(self, steps: list[SymbolicStep] | tuple[SymbolicStep, ...], value: Value) -> Lit:
         """Return the condition that one of the steps leads to `value`. Fresh selector variables choose the step."""
         depth = len(self.frames)
         selector, valid = one_of(self.circuit, [step.name for step in steps], f"into s{depth}")

@@ -28,7 +28,7 @@ from checker.temporal.automaton import Automaton, Edge, automaton_of
 from checker.temporal.claims import Claim
 from checker.temporal.graph import Source, StateGraph
 from checker.temporal.normal_form import Bit
-from checker.temporal.steps import Step
+from checker.temporal.steps import NonStutteringStep
 from checker.temporal.unrolling import Unrolling
 
 MAX_STATES = 5_000
@@ -110,7 +110,7 @@ class CutLoops:
         max_steps = MAX_CLUSTER_STEPS if is_cluster else MAX_STEPS
         return Unrolling(self.source, states, max_steps, self.fair, lookahead=lookahead)
 
-    def _describe(self, position: int, state: State, step: Step) -> str:
+    def _describe(self, position: int, state: State, step: NonStutteringStep) -> str:
         system = self.source.system
         fault = system.fault(step.after, state)
         bound = BOUNDARY if fault is None else f"`{fault.path}: {fault.bound}`"

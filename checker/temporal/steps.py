@@ -18,7 +18,7 @@ from checker.temporal.alphabet import Letters
 
 
 @frozen
-class Step:
+class NonStutteringStep:
     """A non-stuttering step, with one action and argument tuple that produces it."""
 
     after: State
@@ -28,7 +28,7 @@ class Step:
     arguments: Arguments
 
 
-def steps_from(system: System, letters: Letters, state: State) -> Iterator[Step]:
+def steps_from(system: System, letters: Letters, state: State) -> Iterator[NonStutteringStep]:
     """Yield the steps from a state, once for each action and argument tuple that produces them."""
     marks_by_target: dict[State, int] = {}
     transitions: list[tuple[int, Arguments, State]] = []
@@ -37,9 +37,9 @@ def steps_from(system: System, letters: Letters, state: State) -> Iterator[Step]
             continue
         if system.fault(after, state) is not None or not system.inside(after):
             marks = letters.step(state, action, arguments, after, inside=False)
-            yield Step(after, False, marks | 1 << letters.beyond, action, arguments)
+            yield NonStutteringStep(after, False, marks | 1 << letters.beyond, action, arguments)
             continue
         transitions.append((action, arguments, after))
         marks_by_target[after] = marks_by_target.get(after, 0) | letters.step(state, action, arguments, after)
     for action, arguments, after in transitions:
-        yield Step(after, True, marks_by_target[after], action, arguments)
+        yield NonStutteringStep(after, True, marks_by_target[after], action, arguments)

@@ -24,7 +24,7 @@ from checker.temporal.counters import differ_only_in_counters
 from checker.temporal.explicit_graph import ExplicitGraph
 from checker.temporal.graph import Path, Source
 from checker.temporal.growth import has_grown, magnitude
-from checker.temporal.steps import Step
+from checker.temporal.steps import NonStutteringStep
 
 COMPARISONS_PER_STEP = 20
 """Number of state comparisons that count as one step of the budget."""
@@ -51,7 +51,7 @@ class _Node:
     inside: bool
     atoms: int
     enabled: int
-    steps: tuple[Step, ...]
+    steps: tuple[NonStutteringStep, ...]
 
 
 class Unrolling:
@@ -94,7 +94,7 @@ class Unrolling:
         states = (node.state for node in self._nodes)
         return self.is_complete and differ_only_in_counters(self._source, self._folds, states)
 
-    def exit_of(self, path: Path) -> tuple[int, State, Step] | None:
+    def exit_of(self, path: Path) -> tuple[int, State, NonStutteringStep] | None:
         """Return the lasso's last step out of the bounds, as (position, source state, step); None if it has none."""
         nodes = [self._nodes[number] for number in path.states]
         exits = [
@@ -108,7 +108,7 @@ class Unrolling:
         taken = [candidate for candidate in exits if self._takes(path, candidate[0], candidate[2])] or exits
         return taken[-1] if taken else None
 
-    def _takes(self, path: Path, position: int, step: Step) -> bool:
+    def _takes(self, path: Path, position: int, step: NonStutteringStep) -> bool:
         if position >= len(path.marks):
             return False
         return (self._numbers.get(step.after), step.marks) == (
@@ -176,7 +176,7 @@ class Unrolling:
                     continue
                 within = system.fault(after, state if inside else None) is None and system.inside(after)
                 target = self._source.stored(after) if within else after
-                steps.append(Step(target, within, marks[after], action, arguments))
+                steps.append(NonStutteringStep(target, within, marks[after], action, arguments))
             return _Node(state, inside, letters.atoms_of(state), reduce(or_, marks.values(), 0), tuple(steps))
         except (SpecError, TypeError) as error:  # TypeError: a successor is not hashable
             raise _Incomplete from error

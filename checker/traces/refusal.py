@@ -18,7 +18,7 @@ from checker.traces.events import Event, KnownArguments
 from checker.traces.log_values import Line
 from checker.traces.outcome import Refusal
 from checker.traces.partial_values import PartialValue, fits
-from checker.traces.search import Node, Search, describe_move
+from checker.traces.search import LogSearch, Node, describe_move
 
 MAX_OTHERS = 3
 """Maximum number of alternative steps listed that would reach the logged state."""
@@ -109,7 +109,7 @@ def explain_no_initial_state(
     return tuple(refusals)
 
 
-def add_missing_steps(search: Search, node: Node, refusals: Sequence[Refusal]) -> list[Refusal]:
+def add_missing_steps(search: LogSearch, node: Node, refusals: Sequence[Refusal]) -> list[Refusal]:
     """Look for unlogged steps that would explain a rejected line, and add the fewest to that line's refusal.
 
     Return all the refusals. `search` must allow more unlogged steps than the search that failed.

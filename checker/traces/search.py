@@ -82,7 +82,7 @@ No type bound is reached in that case, so the search has to record it separately
 """
 
 
-class Search:
+class LogSearch:
     """A single search. `furthest` lists the nodes that explain the most lines, in order of discovery.
 
     With `final`, the behaviour must end in a final state. Only implicit steps may follow the last line, since

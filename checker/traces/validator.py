@@ -40,7 +40,7 @@ from checker.traces.refusal import (
 )
 from checker.traces.safety import SafetyChecker
 from checker.traces.search import (
-    Search,
+    LogSearch,
     SearchPath,
     StepFilter,
     allow_all,
@@ -184,8 +184,8 @@ class _Validator:
         sure = not (other.stopped or other.bounds)
         return evolve(self._report(path), verdict="violated", broken=evolve(violation, sure=sure))
 
-    def _search(self, *, skip: int | None = None, allows: StepFilter = allow_all) -> Search:
-        return Search(
+    def _search(self, *, skip: int | None = None, allows: StepFilter = allow_all) -> LogSearch:
+        return LogSearch(
             self.system,
             [known for _, known in self.beginnings],
             self.events,
@@ -228,7 +228,7 @@ class _Validator:
             elif taken.move is not None and taken.move.action not in implicit:
                 pending.append((number, describe_move(self.system, taken.move)))
 
-    def _report_failure(self, search: Search) -> Validation:
+    def _report_failure(self, search: LogSearch) -> Validation:
         """Build the result for logs that are only partly explained, or that end in no final state."""
         result = evolve(
             self._report(search.path_to(search.furthest[0]) if search.furthest else ()),
@@ -249,7 +249,7 @@ class _Validator:
                 result, notes=(*result.notes, f"the reason for the mismatch was not computed: {error.reason}")
             )
 
-    def _add_refusals(self, search: Search, result: Validation) -> Validation:
+    def _add_refusals(self, search: LogSearch, result: Validation) -> Validation:
         """Add to a result the reasons why the next line of each log is not explained."""
         node = search.furthest[0]
         heads = [event for _, event in search.next_lines(node)]

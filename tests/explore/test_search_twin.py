@@ -18,7 +18,7 @@ from checker import check
 from checker.api import checks_of
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.search import DEADLOCK, Order, Search
+from checker.explore.search import DEADLOCK, ExhaustiveSearch, Order
 from checker.frontend.declarations import declare
 from checker.result.result import Evidence
 from tests.explore.models import At, Graph
@@ -69,13 +69,13 @@ class Explored:
         return (v for v in reached if v not in graph.walls)
 
 
-def search(graph: Graph, order: Order, *properties: str) -> Search:
+def search(graph: Graph, order: Order, *properties: str) -> ExhaustiveSearch:
     """A search to the end, with the named properties."""
     declaration = declare(graph)
     system = ReferenceSystem(declaration)
     selected = [prop for prop in declaration.properties if prop.name in properties]
     checks = checks_of(system, selected, DEADLOCK in properties)
-    return Search(system, checks, Meter(Budget()), order, keep_going=True)
+    return ExhaustiveSearch(system, checks, Meter(Budget()), order, keep_going=True)
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ from checker import check
 from checker.api import checks_of
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.search import Order, Search
+from checker.explore.search import ExhaustiveSearch, Order
 from checker.frontend.declarations import declare
 from checker.lang.model import Model
 from checker.result.result import ActionResult, Counts, Evidence
@@ -23,7 +23,7 @@ def visited(model: Model[Any], order: Order) -> list[Any]:
     """The states of a model in the order in which the search stores them."""
     declaration = declare(model)
     system = ReferenceSystem(declaration)
-    search = Search(system, checks_of(system, declaration.properties, True), Meter(Budget()), order)
+    search = ExhaustiveSearch(system, checks_of(system, declaration.properties, True), Meter(Budget()), order)
     search.run()
     return search.states
 

@@ -19,7 +19,7 @@ from checker.changes.versions import two_versions
 from checker.compiler.compile_model import compile_model
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.search import Checks, Search
+from checker.explore.search import Checks, ExhaustiveSearch
 from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.lint import lint
@@ -91,7 +91,7 @@ def test_compiled_program(spec: Spec, style: Style, tmp_path: Path) -> None:
     """The IR, which the native engine and the prover start from, has the states that CPython finds."""
     declaration = declare(style.load(tmp_path, spec.text)())
     systems = ReferenceSystem(declaration), InterpretedSystem(compile_model(declaration))
-    python, compiled = (Search(system, Checks(), Meter(Budget())).run() for system in systems)
+    python, compiled = (ExhaustiveSearch(system, Checks(), Meter(Budget())).run() for system in systems)
     assert (compiled.distinct, compiled.generated) == (spec.counts.represented, python.generated)
 
 
@@ -116,7 +116,9 @@ def test_mutants(spec: Spec, style: Style, tmp_path: Path) -> None:
     assert len(mutants) == {"generics": 4, "protocol": 6}[spec.name]
     declaration = declare(mutated(cls, mutants[:1])())
     systems = ReferenceSystem(declaration), InterpretedSystem(compile_model(declaration))
-    python, compiled = (Search(system, Checks(), Meter(Budget(max_states=40))).run() for system in systems)
+    python, compiled = (
+        ExhaustiveSearch(system, Checks(), Meter(Budget(max_states=40))).run() for system in systems
+    )
     assert python.generated == compiled.generated
 
 

@@ -13,7 +13,7 @@ from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import Choose, End, Operation, Point, Thread, Wait
 from checker.frontend.lowering.lowered import Await, Local, Outcome, Process
 from checker.frontend.lowering.names import Globals, unique
-from checker.frontend.lowering.steps import Line, Step, indent, lines
+from checker.frontend.lowering.steps import Line, LoweredStep, indent, lines
 from checker.lang.errors import Location
 from checker.lang.model import Role, action, fairness, one_of
 from checker.lang.processes import snapshot
@@ -192,7 +192,7 @@ class ProcessWriter:
         return [Line(text, point.at) for text in (*stored, *aliases, *places)]
 
     def _write_beginning(self, point: Point) -> None:
-        step = Step(
+        step = LoweredStep(
             self.analysis,
             point,
             (Outcome.NORMAL, 0),
@@ -222,7 +222,7 @@ class ProcessWriter:
             removal = lines(self._remove_late_call(), at) if kind is Outcome.LATE else []
             return [*lines(code, at), *self._restore(point), *removal]
 
-        step = Step(self.analysis, point, outcome, lambda op: self._leave(op, place), self.first_frame)
+        step = LoweredStep(self.analysis, point, outcome, lambda op: self._leave(op, place), self.first_frame)
         choices = []
         for index in step.choices:
             choice = self.analysis.operations[index]
@@ -369,7 +369,7 @@ class ProcessWriter:
         code = "".join(f"if {table}:\n    return False\n" for table in tables)
         body = lines(f"{code}frame = {self.setting.own()}", self.at)
         for point, frame in self.frames.items():
-            step = Step(self.analysis, point, (Outcome.NORMAL, 0), str, self.first_frame)
+            step = LoweredStep(self.analysis, point, (Outcome.NORMAL, 0), str, self.first_frame)
             if (
                 self.role.daemon
                 and point.thread.gather is None

@@ -68,7 +68,7 @@ class _Loop:
     exits: dict[int, str]
 
 
-class Step:
+class LoweredStep:
     """The code that runs from one await, with one outcome, to the next awaits.
 
     `leave` gives the code for a `Wait` or `Stop` that ends the step, and `first_frame` the code for the first

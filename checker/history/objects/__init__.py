@@ -1,6 +1,6 @@
 """Sequential specifications: how an object behaves when operations run one at a time.
 
-A specification turns an operation into a `Step`, a function that maps a state to the next state, or to `NO`
+A specification turns an operation into an `OperationStep`, a function that maps a state to the next state, or to `NO`
 if the object could not have given that response. States are hashable. Specifications know nothing about
 concurrency.
 """
@@ -53,7 +53,7 @@ Apply = Callable[[State], State]
 
 
 @frozen
-class Step:
+class OperationStep:
     """The effect of an operation on a state.
 
     A `pure` step is read-only. It may still return a new state, when a read reveals a value that was unknown
@@ -148,7 +148,7 @@ class SequentialObject(ABC):
     """The initial state."""
 
     @abstractmethod
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the operation's step, or None if it constrains nothing. Raise CallError if it is invalid for
         this object.
         """

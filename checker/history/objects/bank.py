@@ -15,9 +15,9 @@ from checker.history.objects import (
     NO,
     Apply,
     Deferral,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     require_acknowledgement,
     require_integer,
     require_none,
@@ -63,7 +63,7 @@ class Bank(SequentialObject):
         self.start: State = tuple(known.get(name, _Unknown()) for name in self.accounts)
         self._indices = {name: index for index, name in enumerate(self.accounts)}
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of a transfer or a read."""
         require_unversioned(operation)
         if operation.f == "read":
@@ -71,10 +71,10 @@ class Bank(SequentialObject):
             if not operation.known:
                 return None
             shown = [(self._indices[name], amount) for name, amount in parse_balances(operation).items()]
-            return Step(self._read(shown), pure=True)
+            return OperationStep(self._read(shown), pure=True)
         require_acknowledgement(operation)
         source, target, amount = parse_transfer(operation)
-        return Step(self._transfer(self._indices[source], self._indices[target], amount))
+        return OperationStep(self._transfer(self._indices[source], self._indices[target], amount))
 
     def _read(self, shown: Sequence[tuple[int, int]]) -> Apply:
         def apply(state: State) -> State:

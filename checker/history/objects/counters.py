@@ -8,9 +8,9 @@ from typing import Any, ClassVar
 from checker.history.objects import (
     NO,
     Deferral,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     require_acknowledgement,
     require_integer,
     require_none,
@@ -29,7 +29,7 @@ class Counter(SequentialObject):
     def __init__(self, initial: int = 0) -> None:
         self.start: State = initial
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of a `read`, `add` or `add-and-get`."""
         require_unversioned(operation)
         if operation.f == "read":
@@ -37,14 +37,14 @@ class Counter(SequentialObject):
             if not operation.known:
                 return None
             number = require_integer(operation, operation.result, "its answer")
-            return Step(lambda state: state if state == number else NO, pure=True)
+            return OperationStep(lambda state: state if state == number else NO, pure=True)
         delta = require_integer(operation, operation.value, "the amount to add")
         if operation.f == "add" or not operation.known:
             if operation.f == "add":
                 require_acknowledgement(operation)
-            return Step(lambda state: state + delta)
+            return OperationStep(lambda state: state + delta)
         total = require_integer(operation, operation.result, "its answer")
-        return Step(lambda state: total if state + delta == total else NO)
+        return OperationStep(lambda state: total if state + delta == total else NO)
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Treat additions of the same amount as equivalent."""

@@ -12,9 +12,9 @@ from checker.history.objects import (
     NO,
     Contradiction,
     Deferral,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     Undecided,
     require_none,
     require_unversioned,
@@ -38,7 +38,7 @@ class Identifiers(SequentialObject):
         self.start: State = frozenset(map(same, initial))
         self.initial = initial
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step that issues the operation's identifier."""
         require_unversioned(operation)
         require_none(operation, operation.value)
@@ -47,7 +47,7 @@ class Identifiers(SequentialObject):
         if operation.result is None:
             raise refused(operation, "gives nothing", "Its answer must be an identifier.", '"value": 17')
         identifier = same(operation.result)
-        return Step(lambda state: NO if identifier in state else state | {identifier})
+        return OperationStep(lambda state: NO if identifier in state else state | {identifier})
 
     def related(self, one: Operation, other: Operation) -> bool:
         """True if both operations returned the same identifier."""

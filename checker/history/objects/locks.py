@@ -7,9 +7,9 @@ from typing import Any, ClassVar
 
 from checker.history.objects import (
     NO,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     require_acknowledgement,
     require_integer,
     require_none,
@@ -33,7 +33,7 @@ class Lock(SequentialObject):
     def __init__(self) -> None:
         self.start: State = (None, UnknownVersion(-1))
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of an `acquire` or `release`."""
         require_unversioned(operation)
         if operation.f == "release":
@@ -41,21 +41,23 @@ class Lock(SequentialObject):
         require_none(operation, operation.value)
         me, token = ("held", operation.process), operation.result
         if operation.known and token is False:
-            return Step(lambda state: NO if state[0] is None else state, pure=True)
+            return OperationStep(lambda state: NO if state[0] is None else state, pure=True)
         if token is None or token is True or not operation.known:
-            return Step(lambda state: (me, UnknownVersion(lowest_next(state[1]))) if state[0] is None else NO)
+            return OperationStep(
+                lambda state: (me, UnknownVersion(lowest_next(state[1]))) if state[0] is None else NO
+            )
         number = require_integer(operation, token, "its fencing token")
-        return Step(
+        return OperationStep(
             lambda state: (me, number) if state[0] is None and number >= lowest_next(state[1]) else NO
         )
 
-    def _release(self, operation: Operation) -> Step:
+    def _release(self, operation: Operation) -> OperationStep:
         require_acknowledgement(operation)
         if operation.value is None:
             me = ("held", operation.process)
-            return Step(lambda state: (None, state[1]) if state[0] == me else NO)
+            return OperationStep(lambda state: (None, state[1]) if state[0] == me else NO)
         token = require_integer(operation, operation.value, "its fencing token")
-        return Step(lambda state: (None, token) if state[0] and may_be(state[1], token) else NO)
+        return OperationStep(lambda state: (None, token) if state[0] and may_be(state[1], token) else NO)
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
         """Return one state for each possible holder: none, each process in `operations`, and some other process."""

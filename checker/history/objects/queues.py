@@ -12,9 +12,9 @@ from checker.history.objects import (
     NO,
     Contradiction,
     Deferral,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     Undecided,
     require_acknowledgement,
     require_none,
@@ -39,7 +39,7 @@ class Queue(SequentialObject):
     def __init__(self, initial: Sequence[Any] = ()) -> None:
         self.start: State = tuple(map(same, initial))
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of an `enqueue` or `dequeue`."""
         require_unversioned(operation)
         if operation.f == "enqueue":
@@ -52,14 +52,14 @@ class Queue(SequentialObject):
                 )
             require_acknowledgement(operation)
             last = (same(operation.value),)
-            return Step(lambda state: state + last)
+            return OperationStep(lambda state: state + last)
         require_none(operation, operation.value)
         if not operation.known and operation.result is None:
-            return Step(lambda state: state[1:] if state else NO)
+            return OperationStep(lambda state: state[1:] if state else NO)
         if operation.result is None:
-            return Step(lambda state: NO if state else state, pure=True)
+            return OperationStep(lambda state: NO if state else state, pure=True)
         first = same(operation.result)
-        return Step(lambda state: state[1:] if state and state[0] == first else NO)
+        return OperationStep(lambda state: state[1:] if state and state[0] == first else NO)
 
     def linearize(
         self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter

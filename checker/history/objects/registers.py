@@ -17,9 +17,9 @@ from checker.history.objects import (
     UNDECIDED,
     Apply,
     Contradiction,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     Undecided,
     require_acknowledgement,
     require_none,
@@ -46,7 +46,7 @@ class Cell(SequentialObject):
         self.initial = initial
         self.start: State = same(initial)
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of a read, a write or a compare-and-swap."""
         if not self.accepts_versions:
             require_unversioned(operation)
@@ -160,12 +160,12 @@ class VersionedKeyValue(KeyValue):
         super().__init__(initial)
         self.start = (same(initial), 0 if initial is None else UnknownVersion(1))
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of an operation, which checks and updates both the value and its version."""
         plain = super().step(operation)
         if plain is None:
             return None
-        return Step(_with_versions(operation, plain), plain.pure)
+        return OperationStep(_with_versions(operation, plain), plain.pure)
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
         """Return the possible values, each with an unknown version."""
@@ -211,12 +211,12 @@ def values_attempted(operation: Operation) -> set[Any]:
     return {same(operation.value[1] if operation.f == "cas" else operation.value)}
 
 
-def _read(operation: Operation) -> Step:
+def _read(operation: Operation) -> OperationStep:
     value = same(operation.result)
-    return Step(lambda state: state if state == value else NO, pure=True)
+    return OperationStep(lambda state: state if state == value else NO, pure=True)
 
 
-def _write(operation: Operation) -> Step:
+def _write(operation: Operation) -> OperationStep:
     if operation.f == "delete":
         require_none(operation, operation.value)
     value = same(operation.value)
@@ -228,12 +228,12 @@ def _write(operation: Operation) -> Step:
                 "It is unclear whether that is the value written or a failed condition.",
                 "Return `true` if it took effect, or write a value other than `false`.",
             )
-        return Step(lambda state: state, pure=True)  # version mismatch
+        return OperationStep(lambda state: state, pure=True)  # version mismatch
     require_acknowledgement(operation)
-    return Step(lambda state: value)
+    return OperationStep(lambda state: value)
 
 
-def _swap(operation: Operation) -> Step:
+def _swap(operation: Operation) -> OperationStep:
     pair = operation.value
     if not isinstance(pair, list | tuple) or len(pair) != 2:
         raise refused(
@@ -251,15 +251,15 @@ def _swap(operation: Operation) -> Step:
         )
     old, new = same(pair[0]), same(pair[1])
     if is_rejected(operation):
-        return Step(lambda state: state if state != old else NO, pure=True)
+        return OperationStep(lambda state: state if state != old else NO, pure=True)
     require_acknowledgement(operation)
-    return Step(lambda state: new if state == old else NO)
+    return OperationStep(lambda state: new if state == old else NO)
 
 
 # -- versions --
 
 
-def _with_versions(operation: Operation, plain: Step) -> Apply:
+def _with_versions(operation: Operation, plain: OperationStep) -> Apply:
     """Lift a step on values to a step on (value, version) pairs."""
     change = _VersionConstraint(operation.version, operation.expects)
     if plain.pure and operation.f in WRITES:

@@ -22,9 +22,9 @@ from checker.history.objects import (
     UNDECIDED,
     Contradiction,
     Deferral,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     Undecided,
     require_acknowledgement,
     require_none,
@@ -61,7 +61,7 @@ class Set(SequentialObject):
             cached = self._known[id(result)] = (result, _members(read))
         return cached[1]
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of an `add`, `remove` or `read`."""
         require_unversioned(operation)
         if operation.f == "read":
@@ -69,12 +69,12 @@ class Set(SequentialObject):
             if not operation.known:
                 return None
             observed = self.members(operation)
-            return Step(lambda state: state if state == observed else NO, pure=True)
+            return OperationStep(lambda state: state if state == observed else NO, pure=True)
         require_acknowledgement(operation)
         value = same(operation.value)
         if operation.f == "add":
-            return Step(lambda state: state if value in state else state | {value})
-        return Step(lambda state: state - {value} if value in state else state)
+            return OperationStep(lambda state: state if value in state else state | {value})
+        return OperationStep(lambda state: state - {value} if value in state else state)
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Treat adds, or removes, of the same value as equivalent."""

@@ -18,7 +18,7 @@ from typing import Any, ClassVar
 
 from attrs import evolve, frozen
 
-from checker.history.objects import NO, Apply, Deferral, SequentialObject, State, Step
+from checker.history.objects import NO, Apply, Deferral, OperationStep, SequentialObject, State
 from checker.history.objects.registers import READS, VersionedKeyValue, is_rejected
 from checker.history.operations import Operation, Outcome, at_first, refused, same
 from checker.history.versions import UnknownVersion, Version, lowest, may_be
@@ -65,7 +65,7 @@ class Store(SequentialObject):
         self.start: State = tuple(op.start for op in objects)
         self._one = VersionedKeyValue()
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return one atomic step over all of the operation's keys."""
         if operation.f != "txn":
             step = self._one.step(operation)
@@ -74,14 +74,14 @@ class Store(SequentialObject):
             index, guards = self._indices[same(operation.key)], []
             if operation.expects and not step.pure:
                 guards = [Part(index, _has_version(operation.expects), read_only=True)]
-            return Step(_compose([*guards, Part(index, step.apply, step.pure)], None), step.pure)
+            return OperationStep(_compose([*guards, Part(index, step.apply, step.pure)], None), step.pure)
         answer = _parse_response(operation)
         steps = [*self._conditions(operation, answer), *self._reads(operation, answer)]
         writes = [] if answer and answer.failed else [*self._writes(operation)]
         if answer is None and not writes:
             return None
         name = operation.process, operation.called
-        return Step(_compose([*steps, *writes], name), pure=not writes)
+        return OperationStep(_compose([*steps, *writes], name), pure=not writes)
 
     def _at(self, key: Any, operation: Operation, f: str, **fields: Any) -> Part:
         """Build the effect of the single-key operation `f` on `key`, as one component of a transaction."""

@@ -8,9 +8,9 @@ from typing import Any, ClassVar
 from checker.history.objects import (
     NO,
     Deferral,
+    OperationStep,
     SequentialObject,
     State,
-    Step,
     require_acknowledgement,
     require_none,
     require_unversioned,
@@ -30,7 +30,7 @@ class Text(SequentialObject):
     def __init__(self, initial: str = "") -> None:
         self.start: State = initial
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of a `get`, `put` or `append`."""
         require_unversioned(operation)
         if operation.f == "get":
@@ -38,10 +38,10 @@ class Text(SequentialObject):
             if not operation.known:
                 return None
             observed = _text(operation, operation.result or "", "its answer")
-            return Step(lambda state: state if state == observed else NO, pure=True)
+            return OperationStep(lambda state: state if state == observed else NO, pure=True)
         new = _text(operation, operation.value, "its value")
         require_acknowledgement(operation)
-        return Step((lambda state: new) if operation.f == "put" else (lambda state: state + new))
+        return OperationStep((lambda state: new) if operation.f == "put" else (lambda state: state + new))
 
     def real_time_pruning(self, completed: Sequence[Operation], pending: Sequence[Operation]) -> TextPruning:
         """Prune writes that contradict a later read."""

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 from attrs import frozen
 
 from checker.history.dependencies import KeyAccess, arrange, explain
-from checker.history.objects import NO, Deferral, SequentialObject, State, Step, require_unversioned
+from checker.history.objects import NO, Deferral, OperationStep, SequentialObject, State, require_unversioned
 from checker.history.operations import Operation, at_first, refused, same
 from checker.history.wording import format_value
 
@@ -150,7 +150,7 @@ class Transactions(SequentialObject):
             return before if observed == before.found else None
         return KeyAccess(True, observed, before.wrote)
 
-    def step(self, operation: Operation) -> Step | None:
+    def step(self, operation: Operation) -> OperationStep | None:
         """Return one atomic step that applies the micro-operations in order."""
         require_unversioned(operation)
         accesses = self.accesses(operation)
@@ -168,7 +168,7 @@ class Transactions(SequentialObject):
             return state if pure else tuple(after)
 
         pure = all(each.f == "r" for each in accesses)
-        return Step(apply, pure)
+        return OperationStep(apply, pure)
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Treat transactions with the same micro-operations as equivalent."""

@@ -20,7 +20,7 @@ from checker.proofs.first_order.free_constants import free_constants, with_unrea
 from checker.proofs.first_order.logic import FALSE, Formula, conj, disj
 from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.first_order.shapes import within
-from checker.proofs.first_order.transition_formulas import FormulaModel, Step
+from checker.proofs.first_order.transition_formulas import ActionPath, FormulaModel
 from checker.proofs.session import Session
 from checker.result.proof import Proof
 
@@ -48,7 +48,7 @@ def may_prune_lost_outputs(derived: Declaration, proof: Proof, session: Session)
         return any(isinstance(answer, str) for answer in answers)
 
 
-def _exceeds_only_outputs(model: FormulaModel, step: Step) -> Formula:
+def _exceeds_only_outputs(model: FormulaModel, step: ActionPath) -> Formula:
     exceeds = disj(
         condition for name, condition in model.overflows(step.successor).items() if name in OUTPUTS
     )

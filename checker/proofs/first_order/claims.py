@@ -21,7 +21,7 @@ from checker.proofs.first_order.logic import FALSE, TRUE, Formula, conj, disj, n
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.shapes import within
 from checker.proofs.first_order.simplification import split_disjunctions, split_on_equalities
-from checker.proofs.first_order.transition_formulas import EncodedPredicate, FormulaModel, Step, Steps
+from checker.proofs.first_order.transition_formulas import ActionPath, EncodedPredicate, FormulaModel, Steps
 from checker.proofs.first_order.values import Record
 from checker.proofs.theory import EVERY_STATE, INITIAL
 from checker.result.proof import WELL_DEFINED
@@ -208,7 +208,7 @@ class Claims:
                 stuck = self.model.encode(part, step.successor).stuck
                 yield from _split_claim(WELL_DEFINED, transition.name, step.taken, stuck)
 
-    def _changes(self, step: Step) -> Formula:
+    def _changes(self, step: ActionPath) -> Formula:
         """Return the condition that a step is not stuttering, or TRUE if that cannot be encoded."""
         try:
             return neg(self.model.same(self.model.state, step.successor))
@@ -245,7 +245,7 @@ class Claims:
             for step in self.model.steps(source, None).steps:
                 yield from _split_claim(BOUNDS, INITIAL, step.taken, self._beyond_boundary(step))
 
-    def _beyond_boundary(self, step: Step) -> Formula:
+    def _beyond_boundary(self, step: ActionPath) -> Formula:
         return disj(
             neg(self.model.encode(part, step.successor).holds) for part in self.model.program.boundary
         )

@@ -1,6 +1,6 @@
 """Encode a program of any size in first-order logic: an arbitrary state, and the steps of each action from it.
 
-An action gives one `Step` for each path through it that returns a state. Its parameters are free variables.
+An action gives one `ActionPath` for each path through it that returns a state. Its parameters are free variables.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ MAX_PATHS = 24
 
 
 @frozen
-class Step:
+class ActionPath:
     """One path through an action: when `taken` holds, it leads to `successor`."""
 
     taken: Formula
@@ -73,7 +73,7 @@ class Steps:
     """The possible steps of an action from a state, and the condition that evaluating the action raises."""
 
     name: str
-    steps: tuple[Step, ...]
+    steps: tuple[ActionPath, ...]
     stuck: Formula
 
 
@@ -141,7 +141,7 @@ class FormulaModel:
                 taken = conj((path, condition))
                 if taken != FALSE and not isinstance(successor, NoneValue):
                     require_keys(m, self.program.state, successor)
-                    steps.append(Step(taken, expect(Record, successor)))
+                    steps.append(ActionPath(taken, expect(Record, successor)))
         return Steps(transition.name, tuple(steps), m.stuck)
 
     def _outcomes(self, body: Expr, path: Formula, env: Environment) -> list[tuple[Formula, Value | None]]:

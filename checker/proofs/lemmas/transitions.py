@@ -16,7 +16,7 @@ from checker.proofs.symbolic.comparisons import copies_of, member, parts_of
 from checker.proofs.symbolic.iteration import items
 from checker.proofs.symbolic.lifting import lift, lits_of
 from checker.proofs.symbolic.sequences import compact
-from checker.proofs.symbolic.transition_formulas import Step
+from checker.proofs.symbolic.transition_formulas import SymbolicStep
 from checker.proofs.symbolic.values import BagOf, Bits, Cases, Product, Seq, SetOf, Table, Truth, Union, Value
 from checker.proofs.theory import Theory
 
@@ -35,7 +35,7 @@ class Transitions:
         inside = theory.model.within_boundary(theory.state)
         self.actions = {action: self._update(theory.step(action), inside) for action in theory.actions}
 
-    def _update(self, step: Step, context: Lit) -> Update:
+    def _update(self, step: SymbolicStep, context: Lit) -> Update:
         c, theory = self.circuit, self.theory
         wires = dict(_wire(c, theory.program.state, theory.state, step.successor, TRUE))
         taken = c.all((context, step.taken, step.within))

@@ -1,6 +1,6 @@
 """Encode a program's states, actions and predicates as circuit formulas.
 
-A `Step` encodes one action with its parameters as variables: when `taken` holds, it leads to `successor`. All
+A `SymbolicStep` encodes one action with its parameters as variables: when `taken` holds, it leads to `successor`. All
 nondeterminism is in the parameters, so the successor is a function of the state and the parameters, and needs
 no second copy of the state variables.
 """
@@ -44,7 +44,7 @@ class FreshState:
 
 
 @frozen
-class Step:
+class SymbolicStep:
     """An action or an initialiser, with symbolic parameters.
 
     - `stuck` is the condition that evaluation raises.
@@ -102,17 +102,17 @@ class SymbolicModel:
 
     # -- steps --
 
-    def initial(self, name: str = "") -> Iterator[Step]:
+    def initial(self, name: str = "") -> Iterator[SymbolicStep]:
         """Yield a symbolic step for each initialiser."""
         for transition in self.program.initial:
             yield self.step(transition, None, name)
 
-    def steps(self, state: Value, name: str = "") -> Iterator[Step]:
+    def steps(self, state: Value, name: str = "") -> Iterator[SymbolicStep]:
         """Yield a symbolic step from `state` for each action."""
         for action in self.program.actions:
             yield self.step(action, state, name)
 
-    def step(self, transition: ir.Transition, state: Value | None, name: str = "") -> Step:
+    def step(self, transition: ir.Transition, state: Value | None, name: str = "") -> SymbolicStep:
         """Encode one action from a state. `name` prefixes the names of its parameter variables."""
         m, c = self.machine, self.circuit
         saved, m.path, m.stuck = (m.path, m.stuck), TRUE, FALSE
@@ -131,9 +131,11 @@ class SymbolicModel:
         taken, outcome = _unwrap_optional(result, transition.body.type)
         taken = c.all((possible, taken, -stuck))
         if taken == FALSE:
-            return Step(transition.name, tuple(choices), stuck, FALSE, UNDEFINED, UNDEFINED, TRUE)
+            return SymbolicStep(transition.name, tuple(choices), stuck, FALSE, UNDEFINED, UNDEFINED, TRUE)
         successor = normalise(c, self.program.state, outcome)
-        return Step(transition.name, tuple(choices), stuck, taken, outcome, successor, self.within(outcome))
+        return SymbolicStep(
+            transition.name, tuple(choices), stuck, taken, outcome, successor, self.within(outcome)
+        )
 
     def _guards(self, transition: ir.Transition, index: int, env: Environment, path: Lit = TRUE) -> Lit:
         m, passed = self.machine, TRUE
@@ -281,7 +283,7 @@ class SymbolicModel:
             return -self.encode(predicate, after).holds
         return self.circuit.both(-self.same(before, after), -self.encode(predicate, before, after).holds)
 
-    def violates_out_of_bounds(self, predicate: ir.Predicate, before: Value, step: Step) -> Lit:
+    def violates_out_of_bounds(self, predicate: ir.Predicate, before: Value, step: SymbolicStep) -> Lit:
         """Return the condition that a step exceeds the bounds of the state's types and violates the predicate."""
         exceeds = self.circuit.both(step.taken, -step.within)
         if exceeds == FALSE:
@@ -302,7 +304,7 @@ class SymbolicModel:
         """Return the Python state for a symbolic state under an assignment."""
         return self.decode(assignment, self.program.state, value)
 
-    def arguments(self, assignment: Mapping[int, bool], step: Step) -> tuple[Any, ...]:
+    def arguments(self, assignment: Mapping[int, bool], step: SymbolicStep) -> tuple[Any, ...]:
         """Return the Python values of a step's parameters under an assignment."""
         return tuple(self.decode(assignment, choice.type, value) for choice, value in step.choices)
 

@@ -20,7 +20,7 @@ from checker.compiler.ir.printer import format_program
 from checker.compiler.ir.program import Program
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem
-from checker.explore.search import Checks, Search
+from checker.explore.search import Checks, ExhaustiveSearch
 from checker.frontend.declarations import Declaration, declare
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.values import order
@@ -123,10 +123,10 @@ def test_a_search_on_the_interpreter_is_the_one_on_the_reference_engine(
 ) -> None:
     """The same states, counts and depth, with guards that skip choices in the last program."""
     declaration = declared(*instance)
-    expected = Search(ReferenceSystem(declaration), Checks(), Meter(Budget()))
+    expected = ExhaustiveSearch(ReferenceSystem(declaration), Checks(), Meter(Budget()))
     counts = expected.run()
     for _, program in stages(compile_model(declaration)):
-        search = Search(InterpretedSystem(program), Checks(), Meter(Budget()))
+        search = ExhaustiveSearch(InterpretedSystem(program), Checks(), Meter(Budget()))
         found = search.run()
         assert (found.distinct, found.generated, found.depth) == (
             counts.distinct,

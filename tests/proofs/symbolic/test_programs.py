@@ -25,7 +25,7 @@ from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic import bags, casewise, fresh, integers, normal_form, sets
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.symbolic.lifting import lift
-from checker.proofs.symbolic.transition_formulas import Step
+from checker.proofs.symbolic.transition_formulas import SymbolicStep
 from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
 from tests.programs.twins import reachable, sampled
@@ -110,7 +110,7 @@ def test_programs_mean_the_same_in_every_representation(
 # -- all that a solver finds ----------------------------------------------------------------------
 
 
-def solved(twins: Twins, solver: Z3Solver, step: Step, pin: Known) -> set[Any]:
+def solved(twins: Twins, solver: Z3Solver, step: SymbolicStep, pin: Known) -> set[Any]:
     """Every successor of a state by a step: asked for again and again, but for those that were found."""
     circuit, model = twins.model.circuit, twins.model
     here = [variable if value else -variable for variable, value in pin.items()]

@@ -13,7 +13,7 @@ from checker.compiler.ir.program import Program
 from checker.explore.deadlocks import is_excluded_fault
 from checker.proofs.symbolic.circuit import Lit
 from checker.proofs.symbolic.lifting import decode, lift, lits_of
-from checker.proofs.symbolic.transition_formulas import Step, SymbolicModel
+from checker.proofs.symbolic.transition_formulas import SymbolicModel, SymbolicStep
 from checker.proofs.symbolic.values import Value
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.proofs.symbolic.pinned import Known, Simulation, Ways, pinned
@@ -80,7 +80,9 @@ class Twins:
         kind = self.program.state
         return [pinned(self.model.circuit, kind, value, state, self.random) for state in states]
 
-    def outcomes(self, step: Step, variables: Sequence[int], pins: Sequence[Known]) -> list[set[Any] | str]:
+    def outcomes(
+        self, step: SymbolicStep, variables: Sequence[int], pins: Sequence[Known]
+    ) -> list[set[Any] | str]:
         """What each of some states leads to by a step with every choice; or that some choice is stuck.
 
         Sees to it as well that `within` says whether the outcome keeps its bounds, and that the successor
@@ -107,14 +109,14 @@ class Twins:
             found[of[place]] = STUCK
         return found
 
-    def _picture(self, sim: Simulation, step: Step, place: int) -> tuple[bool, ...]:
+    def _picture(self, sim: Simulation, step: SymbolicStep, place: int) -> tuple[bool, ...]:
         """What decides about an outcome under one assignment, so that each is decoded once."""
         at = sim.at(place)
         lits = {abs(lit) for lit in lits_of(step.outcome)} | {abs(lit) for lit in lits_of(step.successor)}
         return tuple(at[lit] for lit in sorted(lits))
 
 
-def built(twins: Twins, make: Any) -> tuple[Step, list[int]]:
+def built(twins: Twins, make: Any) -> tuple[SymbolicStep, list[int]]:
     """A step and the variables of its choices."""
     before = twins.model.circuit.size
     step = make()
