@@ -28,19 +28,19 @@ CONVERTED = "in_other_classes"
 """The name of the function that the mapping calls to convert a state to the other version's classes."""
 
 
-def same_shape(one: Any, other: Any) -> bool:
+def same_shape(left: Any, right: Any) -> bool:
     """True if two types are equal except for the identity of their classes, which have the same names and fields."""
-    if isinstance(one, type) and isinstance(other, type):
-        members = [list(getattr(each, "__members__", ())) for each in (one, other)]
-        return one is other or (one.__name__ == other.__name__ and members[0] == members[1])
-    if type(one) is not type(other):
+    if isinstance(left, type) and isinstance(right, type):
+        members = [list(getattr(each, "__members__", ())) for each in (left, right)]
+        return left is right or (left.__name__ == right.__name__ and members[0] == members[1])
+    if type(left) is not type(right):
         return False
-    if isinstance(one, tuple):
-        return len(one) == len(other) and all(map(same_shape, one, other))
-    if attrs.has(type(one)):
-        names = [field.name for field in attrs.fields(type(one)) if field.eq]
-        return all(same_shape(getattr(one, name), getattr(other, name)) for name in names)
-    return bool(one == other)
+    if isinstance(left, tuple):
+        return len(left) == len(right) and all(map(same_shape, left, right))
+    if attrs.has(type(left)):
+        names = [field.name for field in attrs.fields(type(left)) if field.eq]
+        return all(same_shape(getattr(left, name), getattr(right, name)) for name in names)
+    return bool(left == right)
 
 
 def same_state(model: Any, state: Any) -> Any:

@@ -111,9 +111,9 @@ def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
 def changed_records(old: Declaration, new: Declaration, same: SameCode) -> tuple[ChangedMethod, ...]:
     """Return the changed methods of records, services and enumerations, with names such as `Entry.is_newer`."""
     old_globals, new_globals = (
-        {cls.__name__: cls for cls in python_classes(one) if is_plain(one)}
-        | vars(sys.modules[written_class(one).__module__])
-        for one in (old, new)
+        {cls.__name__: cls for cls in python_classes(version) if is_plain(version)}
+        | vars(sys.modules[written_class(version).__module__])
+        for version in (old, new)
     )
     changes: list[ChangedMethod] = []
     for name, cls in new_globals.items():

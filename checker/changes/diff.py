@@ -184,8 +184,8 @@ class _Comparison:
     def knew_all_classes(self) -> bool:
         """False if a search has found a further class in an inferred field. Properties may call its methods."""
         return self.shared is None or all(
-            {*python_classes(self.searching.declare(one.model))} <= {*python_classes(one)}
-            for one in self.declared
+            {*python_classes(self.searching.declare(declaration.model))} <= {*python_classes(declaration)}
+            for declaration in self.declared
         )
 
     def difference(self) -> Difference:
@@ -539,14 +539,14 @@ class _Comparison:
         verdicts = (
             check_old_properties(names, self.original, self.matcher, self.searching, budget) if names else {}
         )
-        for one in compared:
-            if one.name not in verdicts:
-                yield one
+        for comparison in compared:
+            if comparison.name not in verdicts:
+                yield comparison
                 continue
-            is_weaker = self.matches[one.name] is Match.REWORDED and not all(
-                matcher.implies_old(one.name) for matcher in (self.matcher, *self.larger)
+            is_weaker = self.matches[comparison.name] is Match.REWORDED and not all(
+                matcher.implies_old(comparison.name) for matcher in (self.matcher, *self.larger)
             )
-            yield with_old_definition(one, verdicts[one.name], restated=is_weaker)
+            yield with_old_definition(comparison, verdicts[comparison.name], restated=is_weaker)
 
     def _with_old_definitions_at(self, larger: WithLarger, diff: Difference, new: Result) -> Difference:
         """Repeat the check of the old property definitions with larger bounds.
@@ -579,7 +579,9 @@ class _Comparison:
         budget = max(MAX_STATES, UNREDUCED_FACTOR * states) if finished else states
         scope: Scope = UNBOUNDED if larger.unbounded else new if larger.sample else budget
         verdicts = check_old_properties(names, original, matcher, self.searching, scope)
-        failing = {name: one for name, one in verdicts.items() if one.verdict.evidence is Evidence.VIOLATED}
+        failing = {
+            name: result for name, result in verdicts.items() if result.verdict.evidence is Evidence.VIOLATED
+        }
         is_deep = larger.unbounded or larger.sample is not None
         before = {}
         if larger.unbounded:
@@ -629,7 +631,7 @@ class _Comparison:
 
     def _exposed(self, diff: Difference) -> tuple[str, ...]:
         """Return the properties that the old version was seen to violate only with the new version's bounds."""
-        names = [one.name for one in diff.still_failing]
+        names = [failure.name for failure in diff.still_failing]
         own = self.searching.check_each(self.original.model, names, max_states=MAX_STATES)
         violated = {prop.name for prop in own.violated}
         return tuple(name for name in names if name not in violated)
@@ -689,9 +691,9 @@ class _Comparison:
         with larger bounds, or if the first search of the old version did not finish.
         """
         failing = {
-            one.name: len(one.trace.steps)
-            for one in new.values()
-            if one.verdict.evidence is Evidence.VIOLATED and one.trace is not None
+            result.name: len(result.trace.steps)
+            for result in new.values()
+            if result.verdict.evidence is Evidence.VIOLATED and result.trace is not None
         }
         known = [name for name in failing if name in names_of(self.declared[0])]
         if not known:
@@ -723,9 +725,9 @@ class _Comparison:
         """Check the properties that were left undecided when the first violation ended the search."""
         decided = {prop.name for prop in first.properties if prop.verdict.evidence is not Evidence.UNKNOWN}
         undecided = [
-            one
-            for one in self._select_properties(1) or list_default_properties(self.declared[1])
-            if one not in decided
+            prop
+            for prop in self._select_properties(1) or list_default_properties(self.declared[1])
+            if prop not in decided
         ]
         if not undecided:
             return {}
@@ -750,9 +752,9 @@ class _Comparison:
                 and (prop.new.kind != "sometimes" or only_removes_steps)  # type: ignore[union-attr]
             ]
             same_classes = self.declared[0].state == self.declared[1].state
-            sides = [one for one in (diff.only_new, diff.only_old) if same_classes and one and one.steps]
+            sides = [side for side in (diff.only_new, diff.only_old) if same_classes and side and side.steps]
             if all(prop.old is None or prop.old.holds for prop in holding):
-                shared = [one.trace.steps[-2].state for one in sides]
+                shared = [side.trace.steps[-2].state for side in sides]
                 observing = (
                     observers(*self.declared, names, shared, self.searching.is_over)
                     if self.shared is None
@@ -788,7 +790,7 @@ class _Comparison:
         """Return the reason why the two versions cannot run in one cluster, or None if they can."""
         if diff.same_steps:
             return None
-        if len({type_arguments(one.cls, NodeProtocol)[S] for one in (self.old, self.new)}) > 1:
+        if len({type_arguments(version.cls, NodeProtocol)[S] for version in (self.old, self.new)}) > 1:
             return "the two versions have different node state types"
         if diff.other_constants:
             names = ", ".join(name for name, _, _ in diff.other_constants)

@@ -167,7 +167,9 @@ class _Collector(Walker):
                 return
         if target.name in self.actions and (call is None or call.func is not node):
             operator = None if call is None else _value_of(caller.function, call.func)
-            self.result.incomplete |= not any(operator is one for one in _NAME_ACTIONS)
+            self.result.incomplete |= not any(
+                operator is naming_operator for naming_operator in _NAME_ACTIONS
+            )
             return
         self.call(target)
 
@@ -178,7 +180,9 @@ class _Collector(Walker):
         code, node = function.__code__, definition(function)
         self.result.hidden_inputs |= has_hidden_inputs(function)
         self.result.incomplete |= self.result.hidden_inputs or not _REFLECTION.isdisjoint(names_in(code))
-        self.result.attributes.update(one for one in names_in(code) if node is None or is_mangled(one))
+        self.result.attributes.update(
+            attribute for attribute in names_in(code) if node is None or is_mangled(attribute)
+        )
         for _, child in () if node is None else body_nodes(node):
             match child:
                 case ast.Attribute(value=ast.Name(id=name)) if name == me:
@@ -202,7 +206,7 @@ class _Collector(Walker):
     def is_method(self, value: Any) -> bool:
         """True if a value is a method of the model or a base, such as `Base.helper`. `call` analyses those."""
         return isinstance(value, FunctionType) and any(
-            value is one for owner in self.cls.__mro__ for one in vars(owner).values()
+            value is member for owner in self.cls.__mro__ for member in vars(owner).values()
         )
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
@@ -228,7 +232,7 @@ class _Collector(Walker):
     # -- classes of the state --
 
     def read_of_state(self, cls: type[Any], name: str) -> None:
-        if issubclass(cls, Enum) and any(name in ("value", *vars(one)) for one in cls):
+        if issubclass(cls, Enum) and any(name in ("value", *vars(member)) for member in cls):
             self.enum_values(cls)
         owner = next((base for base in cls.__mro__ if name in vars(base)), None)
         if owner is None or is_trusted_module(owner.__module__):
@@ -254,7 +258,7 @@ class _Collector(Walker):
                     self.read_of_state(cls, name)
         if dataclasses.is_dataclass(cls):
             options: Any = vars(cls).get("__dataclass_params__")
-            compared = [one.name for one in dataclasses.fields(cls) if one.compare]
+            compared = [field.name for field in dataclasses.fields(cls) if field.compare]
             if options and (options.order or not options.eq or len(compared) < len(dataclasses.fields(cls))):
                 self.result.of_state[cls, "=="] = [options.eq, compared]
         elif issubclass(cls, tuple):  # its fields can be read by position
@@ -273,7 +277,9 @@ class _Collector(Walker):
             self.enum_values(cls)
 
     def enum_values(self, cls: type[Enum]) -> None:
-        self.result.of_state[cls, "value"] = [(name, one.value) for name, one in cls.__members__.items()]
+        self.result.of_state[cls, "value"] = [
+            (name, member.value) for name, member in cls.__members__.items()
+        ]
 
 
 def _calls_base(call: ast.Call, argument: ast.Name, me: str, targets: dict[ast.AST, Method]) -> bool:

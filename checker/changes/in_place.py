@@ -50,7 +50,9 @@ def _state_classes(cls: type[Any]) -> list[type[Any]]:
 
 def is_imperative(cls: type[Any]) -> bool:
     """True if the steps of a model can change its state in place."""
-    return any(one in (list, set, dict) or _is_plain(one) for one in _state_classes(cls))
+    return any(
+        state_class in (list, set, dict) or _is_plain(state_class) for state_class in _state_classes(cls)
+    )
 
 
 def _is_plain(cls: type[Any]) -> bool:
@@ -71,7 +73,12 @@ def patchable(
     Whatever `checks` may call is left out, because a mutant must not change what is checked.
     """
     inlined = _inlined(cls)
-    owners = [owner for one in _state_classes(cls) if _is_plain(one) for owner in user_classes(one)]
+    owners = [
+        owner
+        for state_class in _state_classes(cls)
+        if _is_plain(state_class)
+        for owner in user_classes(state_class)
+    ]
     methods = [function for owner in owners for function in methods_in(owner).values()]
     called = reached_functions([*steps, *inlined], methods).intersection(methods)
     observed = reached_functions(
@@ -82,7 +89,10 @@ def patchable(
         for function in {*inlined, *called} - observed
         if is_user_function(function) and not is_ready_made(function)
     }
-    return sorted(functions.values(), key=lambda one: (one.__code__.co_filename, one.__code__.co_firstlineno))
+    return sorted(
+        functions.values(),
+        key=lambda function: (function.__code__.co_filename, function.__code__.co_firstlineno),
+    )
 
 
 def is_ready_made(function: FunctionType) -> bool:
@@ -126,9 +136,11 @@ def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeTyp
         return None
     key = code.co_qualname, code.co_firstlineno, code.co_freevars
     matches = (
-        one for one in nested_code(module) if (one.co_qualname, one.co_firstlineno, one.co_freevars) == key
+        code
+        for code in nested_code(module)
+        if (code.co_qualname, code.co_firstlineno, code.co_freevars) == key
     )
-    return next(((one, text) for one in matches), None)
+    return next(((code, text) for code in matches), None)
 
 
 @contextmanager
@@ -143,11 +155,11 @@ def patched(cls: type[Any], function: FunctionType, place: Position, instead: st
     # The wrappers that one decorator makes share their code.
     functions = {function, *(other for other in _inlined(cls) if other.__code__ is original)}
     try:
-        for one in functions:
-            one.__code__ = code
+        for target in functions:
+            target.__code__ = code
         yield type(
             cls.__name__, (cls,), {"__module__": cls.__module__, "__doc__": cls.__doc__, "__slots__": ()}
         )
     finally:
-        for one in functions:
-            one.__code__ = original
+        for target in functions:
+            target.__code__ = original

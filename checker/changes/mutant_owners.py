@@ -37,8 +37,8 @@ def find_other_owners(
     models = _models(cls)
     for file in dict.fromkeys(mutant.at.file for mutant in changes if mutant.at is not None):
         remaining = {mutant for mutant in changes if mutant.at is not None and mutant.at.file == file}
-        first = [one for one in models if _file(one) == file]
-        for other in takewhile(lambda one: one is not cls, dict.fromkeys([*first, *models])):
+        first = [model for model in models if _file(model) == file]
+        for other in takewhile(lambda model: model is not cls, dict.fromkeys([*first, *models])):
             if any(module.__file__ == file for module in modules_of(other)) and _runs(other, remaining):
                 same = remaining.intersection(changes_of(other))
                 owners |= dict.fromkeys(same, other)

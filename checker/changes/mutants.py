@@ -98,18 +98,18 @@ def mutants_of(
             mutants += _in_method(method, imperative=imperative)
             if method.name == "recover" or (methods is None and method.name == "boot"):
                 mutants += _not_persisted(cls)
-    wanted = [one for one in dict.fromkeys(mutants) if one.operator in (operators or OPERATORS)]
+    wanted = [mutant for mutant in dict.fromkeys(mutants) if mutant.operator in (operators or OPERATORS)]
     rewritable = {
-        method: _is_rewritable(parts, method) for method in dict.fromkeys(one.method for one in wanted)
+        method: _is_rewritable(parts, method) for method in dict.fromkeys(mutant.method for mutant in wanted)
     }
-    return [one for one in wanted if rewritable[one.method]] + [
-        evolve(one, in_place=True)
+    return [mutant for mutant in wanted if rewritable[mutant.method]] + [
+        evolve(mutant, in_place=True)
         for method in in_place
         if methods is None or method in methods
-        for one in _in_method(method, imperative=True)
-        if one.operator in (operators or OPERATORS)
-        and one.place is not None
-        and mutated_code(method.function.__code__, one.place, one.instead)
+        for mutant in _in_method(method, imperative=True)
+        if mutant.operator in (operators or OPERATORS)
+        and mutant.place is not None
+        and mutated_code(method.function.__code__, mutant.place, mutant.instead)
     ]
 
 
@@ -246,9 +246,9 @@ class _MethodGroups:
     def called(self, method: Method) -> set[Method]:
         """Return the methods that `method` calls or uses as the domain of a parameter."""
         if method not in self._called:
-            domains = (find_method(self.cls, one.__name__) for one in domains_of(method.function))
+            domains = (find_method(self.cls, domain.__name__) for domain in domains_of(method.function))
             calls = {target for _, target in calls_in(self.cls, method)}
-            self._called[method] = calls | {one for one in domains if one}
+            self._called[method] = calls | {domain for domain in domains if domain}
         return self._called[method]
 
     def is_visible(self, method: Method) -> bool:

@@ -116,16 +116,16 @@ def mutate(
     elsewhere = count_by_spec(skipped)
     if not numbers:
         return _empty_result(cls, request, accepted, elsewhere)
-    mutants = {number: one for number, one in enumerate(every_mutant(cls), 1) if number in numbers}
+    mutants = {number: mutant for number, mutant in enumerate(every_mutant(cls), 1) if number in numbers}
     together = tuple(select_joinable(cls, mutants, _constants(cls, request.constants)))
     family = build_schema(cls, {number: mutants[number] for number in together}) if together else cls
     sizes = [check_original(family, request, stopped)]
     tried: list[MutantResult] = []
-    for one in _results(request, numbers, together, sizes, should_stop, _run):
-        tried += with_reasons([one], accepted)
+    for attempt in _results(request, numbers, together, sizes, should_stop, _run):
+        tried += with_reasons([attempt], accepted)
         if progress is not None:
             progress(tried[-1], len(tried), len(numbers))
-    survivors = [index for index, one in enumerate(tried) if one.survives]
+    survivors = [index for index, attempt in enumerate(tried) if attempt.survives]
     larger_instance = (
         check_larger_instance(family, request, sizes, stopped) if survivors and not should_stop() else None
     )
@@ -134,9 +134,9 @@ def mutate(
         again = _results(
             request, [numbers[at] for at in survivors], together, [larger_instance], should_stop, _run
         )
-        for index, one in zip(survivors, again, strict=False):
-            tried[index] = one if one.fate == "noticed" else tried[index]
-    survivors = [index for index, one in enumerate(tried) if one.survives]
+        for index, attempt in zip(survivors, again, strict=False):
+            tried[index] = attempt if attempt.fate == "noticed" else tried[index]
+    survivors = [index for index, attempt in enumerate(tried) if attempt.survives]
     steps = _results(
         request, [numbers[at] for at in survivors], together, sizes, should_stop, _describe_survivor
     )

@@ -64,8 +64,8 @@ class Terms:
         if key not in self._choices:
             if len(self._choices) + len(self._terms) > MAX_TERMS:
                 raise OverflowError("too many terms")
-            first = min(self._terms[one][1] for one in key if self._terms[one][0] == "if")
-            yes, no = (self.choose(*(self._branch(one, first, side) for one in key)) for side in (2, 3))
+            first = min(self._terms[term][1] for term in key if self._terms[term][0] == "if")
+            yes, no = (self.choose(*(self._branch(term, first, side) for term in key)) for side in (2, 3))
             self._choices[key] = yes if yes == no else self.number("if", first, yes, no)
         return self._choices[key]
 
@@ -187,5 +187,5 @@ class Numbering:
     def _parts(self, value: Any, scope: Scope, depth: int) -> Any:
         """Number an operand, a tuple of operands, or an attribute such as the operator."""
         if isinstance(value, tuple):
-            return tuple(self._parts(one, scope, depth) for one in value)
+            return tuple(self._parts(item, scope, depth) for item in value)
         return self._number(value, scope, depth) if isinstance(value, ir.Expr) else ("attribute", value)

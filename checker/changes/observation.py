@@ -123,7 +123,7 @@ class _Lockstep:
                 enabled = {label[:2] for label in self.steps(self.systems[0], other)}
                 self.affected |= enabled ^ {label[:2] for label in steps}
         return tuple(
-            name for name in self.reads if any(name in self.writers.get(one, ()) for one in self.affected)
+            name for name in self.reads if any(name in self.writers.get(field, ()) for field in self.affected)
         )
 
     def steps(self, system: ReferenceSystem, state: State) -> Steps:
@@ -152,9 +152,9 @@ class _Lockstep:
                     answer = min(renamed or options, key=partial(self.distance, state))
                 yield (state, answer) if side == 0 else (answer, state)
 
-    def distance(self, one: State, other: State) -> tuple[bool, int]:
+    def distance(self, left: State, right: State) -> tuple[bool, int]:
         """Return a sort key for how different two states are: (a property can tell, number of differing fields)."""
-        return bool(self.noticing((one, other))), len(self.view(one)[1] - self.view(other)[1])
+        return bool(self.noticing((left, right))), len(self.view(left)[1] - self.view(right)[1])
 
     def noticing(self, pair: Pair) -> tuple[str, ...]:
         """Return the properties that read a field in which two states differ."""
@@ -162,8 +162,8 @@ class _Lockstep:
             name
             for name, fields in self.reads.items()
             if any(
-                self.view(getattr(pair[0], one), fields) != self.view(getattr(pair[1], one), fields)
-                for one in fields
+                self.view(getattr(pair[0], field), fields) != self.view(getattr(pair[1], field), fields)
+                for field in fields
                 & attrs.fields_dict(type(pair[0])).keys()
                 & attrs.fields_dict(type(pair[1])).keys()
             )

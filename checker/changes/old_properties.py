@@ -65,7 +65,7 @@ def check_old_properties(
     constants. `shared` holds the old version with the new search bounds, which its `@final` and `@boundary`
     predicates use.
     """
-    if any(one.adapter or one.tabulation for one in (old, shared.new)):
+    if any(version.adapter or version.tabulation for version in (old, shared.new)):
         return {name: check_old_plain_property(name, old, shared, searching, budget) for name in names}
     try:
         hybrid = _Hybrid(old, shared)
@@ -117,7 +117,10 @@ class _Hybrid:
         final = self.shared.old.final if DEADLOCK in names else ()
         boundary = None if self.shared.same_boundary() else self.shared.old.boundary
         copies = {prop.name: self._copy(self.old, prop.name) for prop in predicates}
-        copies |= {one.name: self._copy(self.shared.old, one.name) for one in (*final, *(boundary or ()))}
+        copies |= {
+            predicate.name: self._copy(self.shared.old, predicate.name)
+            for predicate in (*final, *(boundary or ()))
+        }
         base = type(self.new.model)
         holder = type("OldValues", (), {"__slots__": (), "__module__": base.__module__, **self.values})
         cls = derived(base, base.__name__, self.drafts, more_bases=(holder,))
@@ -167,7 +170,7 @@ class _Hybrid:
             Move(step.state, indices.get(step.action or ""), tuple(value for _, value in step.arguments))
             for step in trace.steps
         ]
-        moves[-2:] = [evolve(one, state=translate(one.state, self.counterparts)) for one in moves[-2:]]
+        moves[-2:] = [evolve(move, state=translate(move.state, self.counterparts)) for move in moves[-2:]]
         explain = explain_step if prop.kind == "step" else explain_false
         return evolve(result, why=tuple(explain(evolve(self.old, actions=self.new.actions), prop, moves)))
 
@@ -226,7 +229,7 @@ class _Hybrid:
 
         They would otherwise be derived from the new version's constants.
         """
-        original = next(one for one in self.old.refinements if one.name == refinement.name)
+        original = next(candidate for candidate in self.old.refinements if candidate.name == refinement.name)
         wanted = constants_of(abstract_of(self.old, original).model)
         current = constants_of(self.new.model)
         defaults = {attribute.name: attribute.default for attribute in attrs.fields(refinement.abstract)}  # type: ignore[arg-type]
@@ -382,5 +385,5 @@ def _assumed_of(action: Action, declaration: Declaration) -> list[tuple[Any, ...
 
 
 def _assumptions(declaration: Declaration) -> list[Fair[Any]]:
-    formulas = (one.function(declaration.model) for one in declaration.fairness)
+    formulas = (fairness.function(declaration.model) for fairness in declaration.fairness)
     return [part for formula in formulas for part in conjuncts(formula) if isinstance(part, Fair)]

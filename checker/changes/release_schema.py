@@ -144,7 +144,7 @@ def _parameters(method: Method) -> list[str]:
     plain = isinstance(vars(method.owner)[method.name], FunctionType)
     if node is None or not plain or node.args.defaults or node.args.kwonlyargs or node.args.vararg:
         return []
-    return [one.arg for one in (*node.args.posonlyargs, *node.args.args)]
+    return [parameter.arg for parameter in (*node.args.posonlyargs, *node.args.args)]
 
 
 def _draft_dispatcher(before: Method, after: Method, test: str) -> Draft:

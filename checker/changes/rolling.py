@@ -130,7 +130,7 @@ class Rolling:
         """
         return all(
             reaches_initial_state(
-                model, [one for one in self.nodes if one not in old_nodes], clusters(old_nodes)
+                model, [node for node in self.nodes if node not in old_nodes], clusters(old_nodes)
             )
             for old_nodes in self._groups_of_nodes()
         )
@@ -231,5 +231,5 @@ def symmetric(model: Model[Any], sort: type[Any]) -> bool:
     """True if the model treats all members of a sort alike."""
     declared = declare(model)
     group, _ = group_of(declared, {})
-    known = () if group is None else (one.cls for one in group.sorts)
+    known = () if group is None else (sort.cls for sort in group.sorts)
     return sort in known and sort not in find_named_sorts(declared, [])

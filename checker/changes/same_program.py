@@ -62,11 +62,15 @@ def _normalise(declaration: Declaration, terms: Terms, named: Collection[str]) -
     numbering = Numbering(program, terms)
     actions = zip(program.actions, declaration.actions, strict=True)
     return (
-        Counter(_step(one, numbering) for one in program.initial),
+        Counter(_step(initialiser, numbering) for initialiser in program.initial),
         Counter(
-            (one.name if one.name in named else action.fair, _step(one, numbering)) for one, action in actions
+            (step.name if step.name in named else action.fair, _step(step, numbering))
+            for step, action in actions
         ),
-        {(one.kind, numbering.of(one.body, one.states)) for one in (*program.final, *program.boundary)},
+        {
+            (predicate.kind, numbering.of(predicate.body, predicate.states))
+            for predicate in (*program.final, *program.boundary)
+        },
         {name: repr(value) for name, _, value in program.constants},
     )
 

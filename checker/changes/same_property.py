@@ -48,7 +48,7 @@ def properties_of(declaration: Declaration) -> dict[str, Property | Temporal | R
     """Everything that can be checked by name, except deadlock freedom."""
     steps = [refinement.steps for refinement in declaration.refinements]
     groups = declaration.properties, declaration.lemmas, declaration.temporal, declaration.refinements, steps
-    return {one.name: one for group in groups for one in group}
+    return {prop.name: prop for group in groups for prop in group}
 
 
 def method_name(prop: Property | Temporal | Refinement) -> str:
@@ -120,7 +120,8 @@ class PropertyMatcher:
         if old != new:
             return False
         if self.renaming.added and any(
-            one.fairness or any(action.fair for action in one.actions) for one in (self.old, self.new)
+            version.fairness or any(action.fair for action in version.actions)
+            for version in (self.old, self.new)
         ):
             return False
         origins = self.renaming.origins
@@ -133,8 +134,8 @@ class PropertyMatcher:
         return self._group(self.old.fairness, self.new.fairness) is Match.SAME
 
     def _group(self, old: Iterable[Any], new: Iterable[Any]) -> Match:
-        names = {one.name for one in old}
-        if names != {one.name for one in new}:
+        names = {prop.name for prop in old}
+        if names != {prop.name for prop in new}:
             return Match.REWORDED
         return max(map(self._method, names), default=Match.SAME)
 
@@ -195,7 +196,7 @@ class PropertyMatcher:
 
     def implies_old(self, name: str) -> bool:
         """True if the new definition of a property implies the old one, for all well-typed states."""
-        if any(one.adapter or one.tabulation for one in (self.old, self.new)):
+        if any(version.adapter or version.tabulation for version in (self.old, self.new)):
             return False  # a guessed type may lack values that tell them apart
         if name == DEADLOCK:
             old, new = self.old.final, self.new.final
@@ -209,18 +210,18 @@ class PropertyMatcher:
             if not self.counterparts and implies(self.new, pair[1], self.old, pair[0]):
                 return True
             old, new = (pair[0],), (pair[1],)
-        reads = [footprint(self.old, one.name) for one in old] + [
-            footprint(self.new, one.name) for one in new
+        reads = [footprint(self.old, prop.name) for prop in old] + [
+            footprint(self.new, prop.name) for prop in new
         ]
-        fields = {name for one in reads for name in one.attributes}
+        fields = {name for read in reads for name in read.attributes}
         inputs = all_inputs(self.new.state, fields, old[0].kind if old else "always")
-        if inputs is None or any(one.hidden_inputs for one in reads):
+        if inputs is None or any(read.hidden_inputs for read in reads):
             return False
         try:
             return all(
-                any(one.function(self.old.model, *translate(states, self.counterparts)) for one in old)
+                any(prop.function(self.old.model, *translate(states, self.counterparts)) for prop in old)
                 for states in inputs
-                if any(one.function(self.new.model, *states) for one in new)
+                if any(prop.function(self.new.model, *states) for prop in new)
             )
         except Exception:  # a predicate need not be defined on unreachable states
             return False
@@ -250,7 +251,9 @@ def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterato
             )
 
     return (
-        ((one,) for one in states()) if arity == 1 else ((one, two) for one in states() for two in states())
+        ((state,) for state in states())
+        if arity == 1
+        else ((before, after) for before in states() for after in states())
     )
 
 

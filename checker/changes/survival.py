@@ -278,7 +278,7 @@ def _bare(program: Program) -> Program:
         name="",
         sources=(),
         functions=(),
-        initial=tuple(evolve(one, at=None) for one in program.initial),
+        initial=tuple(evolve(initialiser, at=None) for initialiser in program.initial),
         actions=tuple(evolve(action, at=None) for action in program.actions),
         properties=tuple(evolve(prop, at=None) for prop in program.properties),
         final=tuple(evolve(predicate, at=None) for predicate in program.final),

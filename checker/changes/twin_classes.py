@@ -34,15 +34,15 @@ class TwinLoader(SourceFileLoader):
     def get_code(self, fullname: str) -> CodeType:
         """Compile the module from source, without writing a bytecode cache."""
         tree = ast.parse(self.get_data(self.path), self.path)
-        tree.body = [one for statement in tree.body for one in (statement, *self._replacing(statement))]
+        tree.body = [node for statement in tree.body for node in (statement, *self._replacing(statement))]
         return compile(tree, self.path, "exec", dont_inherit=True)
 
     def _replacing(self, statement: ast.stmt) -> Iterator[ast.stmt]:
         if isinstance(statement, ast.ClassDef) and statement.name in self.twins:
-            for one in ast.parse(f"{statement.name} = {TWINS}[{statement.name!r}]").body:
-                for node in ast.walk(one):
+            for assignment in ast.parse(f"{statement.name} = {TWINS}[{statement.name!r}]").body:
+                for node in ast.walk(assignment):
                     ast.copy_location(node, statement)
-                yield one
+                yield assignment
 
     def exec_module(self, module: ModuleType) -> None:
         """Execute the module with the replacement classes available."""

@@ -88,13 +88,14 @@ def changed_conditions(old: type[Any], new: type[Any]) -> list[list[Mutant]]:
         old_texts = (
             {mutant.text for mutant in mutants_of(old, origins, [REMOVE_CONDITION])} if origins else set()
         )
-        for one in mutants_of(new, [method], [REMOVE_CONDITION]):
-            if one.text not in old_texts:
-                by_condition.setdefault((method, one.at), []).append(one)
+        for candidate in mutants_of(new, [method], [REMOVE_CONDITION]):
+            if candidate.text not in old_texts:
+                by_condition.setdefault((method, candidate.at), []).append(candidate)
     known = {
-        (one.method.name, one.text) for one in mutants_of(old, in_place_methods(old), [REMOVE_CONDITION])
+        (mutant.method.name, mutant.text)
+        for mutant in mutants_of(old, in_place_methods(old), [REMOVE_CONDITION])
     }
-    for one in mutants_of(new, {*in_place_methods(new)} - {*steps_of(new)}, [REMOVE_CONDITION]):
-        if (one.method.name, one.text) not in known:
-            by_condition.setdefault((one.method, one.at), []).append(one)
+    for candidate in mutants_of(new, {*in_place_methods(new)} - {*steps_of(new)}, [REMOVE_CONDITION]):
+        if (candidate.method.name, candidate.text) not in known:
+            by_condition.setdefault((candidate.method, candidate.at), []).append(candidate)
     return [*by_condition.values()]

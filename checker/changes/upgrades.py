@@ -76,7 +76,9 @@ def reaches_initial_state(model: Model[Any], upgraded: Iterable[Any], mixture: M
 
     In that case the rolling upgrade includes every behaviour of that cluster, so one search covers both.
     """
-    (world, *others), (initial, *more) = (ReferenceSystem(declare(one)).initial() for one in (model, mixture))
+    (world, *others), (initial, *more) = (
+        ReferenceSystem(declare(version)).initial() for version in (model, mixture)
+    )
     try:
         for node in upgraded:
             world = None if world is None else getattr(model, UPGRADE)(world, node)
@@ -188,7 +190,7 @@ class _Upgrading(Versions):
 
     def _makes_state(self, method: Method) -> bool:
         return method.node is not None and any(
-            self.constructs_state(one, method) for one in ast.walk(method.node)
+            self.constructs_state(node, method) for node in ast.walk(method.node)
         )
 
     def constructs_state(self, node: ast.AST, method: Method) -> bool:

@@ -48,7 +48,9 @@ def check_vacuity(
     accepted = accepted_for(request, cls, "properties")
     sizes = [check_original(cls, request, stopped)]
     usual_sizes = len(sizes)
-    parts = [one for one in parts_of(cls) if not request.properties or one.method.name in request.properties]
+    parts = [
+        part for part in parts_of(cls) if not request.properties or part.method.name in request.properties
+    ]
     elsewhere = {} if request.inherited else find_other_owners(cls, parts, parts_of)
     parts = [part for part in parts if part not in elsewhere]
     needed: dict[Mutant, str] = {}
@@ -69,9 +71,9 @@ def check_vacuity(
         for part in parts
     ]
     outcomes = with_reasons(outcomes, accepted)
-    for number, one in enumerate(outcomes, 1):
+    for number, outcome in enumerate(outcomes, 1):
         if progress is not None:
-            progress(one, number, len(outcomes))
+            progress(outcome, number, len(outcomes))
     return Mutation(
         spec=request.spec,
         about="properties",

@@ -127,7 +127,7 @@ class _Project:
         if not isinstance(specs, list) or not specs:
             raise self._error("specs", "`specs` must be a list of specs", 'Write specs = ["specs/lock.py"].')
         common = self._options({key: value for key, value in table.items() if key != "specs"})
-        return [self._request(one, common) for one in specs]
+        return [self._request(spec, common) for spec in specs]
 
     def _table(self) -> Mapping[str, Any] | None:
         try:
@@ -185,16 +185,16 @@ class _Project:
     def _value(self, key: str, value: Any, spec: str | None) -> tuple[str, Any]:
         """Convert one key and value to a parameter name and value of the command."""
         if key == "constants":
-            if not isinstance(value, dict) or not all(isinstance(one, int | str) for one in value.values()):
+            if not isinstance(value, dict) or not all(isinstance(item, int | str) for item in value.values()):
                 raise self._error(key, "`constants` must be a table of values", "Write { clients = 3 }.")
             return key, tuple(
-                FileConstant(f"{name}={_text(one)}", self._at(name, spec)) for name, one in value.items()
+                FileConstant(f"{name}={_text(item)}", self._at(name, spec)) for name, item in value.items()
             )
         if key == "properties":
-            if not isinstance(value, list) or not value or not all(isinstance(one, str) for one in value):
+            if not isinstance(value, list) or not value or not all(isinstance(item, str) for item in value):
                 raise self._error(key, "`properties` must be a list of names", 'Write ["mutual_exclusion"].')
             return key, tuple(value)
-        option = next(one for one in self.ctx.command.params if f"--{key}" in one.opts)
+        option = next(parameter for parameter in self.ctx.command.params if f"--{key}" in parameter.opts)
         assert isinstance(option, click.Option)
         assert option.name is not None
         if option.is_flag is not isinstance(value, bool) or not isinstance(value, bool | int | float | str):

@@ -184,15 +184,22 @@ def check_comparable(left: FiniteType, right: FiniteType, at: Location) -> None:
     if not (_is_special(left) or _is_special(right)):
         return
     for a, b in product(options(left), options(right)):
-        for one in (a, b):
-            if flavour(one) in (ITEMS, MIXED) and isinstance(one, SeqType):
-                raise flavour_error(one, at)
-        is_sequence = [isinstance(one, SeqType | TupleType) or is_named_tuple(one) for one in (a, b)]
+        for operand_type in (a, b):
+            if flavour(operand_type) in (ITEMS, MIXED) and isinstance(operand_type, SeqType):
+                raise flavour_error(operand_type, at)
+        is_sequence = [
+            isinstance(operand_type, SeqType | TupleType) or is_named_tuple(operand_type)
+            for operand_type in (a, b)
+        ]
         if (all(is_sequence) or DICT in (flavour(a), flavour(b))) and all(map(direct_parts, (a, b))) | all(
             is_sequence
         ):
             _check_same_flavour(a, b, at)
-        lengths = {len(direct_parts(one)) for one in (a, b) if not isinstance(one, SeqType)}
+        lengths = {
+            len(direct_parts(operand_type))
+            for operand_type in (a, b)
+            if not isinstance(operand_type, SeqType)
+        }
         is_confusable = (is_string(a) and is_string(b)) or (all(is_sequence) and len(lengths) < 2)
         if is_confusable and not same_class(a, b):
             raise subset_error("subset/type", f"a `{a}` may be compared with a `{b}` here", "Python may take values of these two classes for equal.",
@@ -215,13 +222,13 @@ def _is_special(type_: FiniteType) -> bool:
 
 def _check_same_flavour(left: FiniteType, right: FiniteType, at: Location) -> None:
     """Reject `==` between different Python collection classes (list and tuple, say), or on views and iterators."""
-    for one in (left, right):
-        if disorder(one) == UNORDERED:
+    for operand in (left, right):
+        if disorder(operand) == UNORDERED:
             raise order_error(at)
         is_same = flavour(left) == flavour(right) and type(left) is type(right)
-        is_exact = flavour(one) in (MUTABLE, RANGE) or isinstance(one, MapType)
-        if flavour(one) != PLAIN and not (is_same and is_exact):
-            raise flavour_error(one, at)
+        is_exact = flavour(operand) in (MUTABLE, RANGE) or isinstance(operand, MapType)
+        if flavour(operand) != PLAIN and not (is_same and is_exact):
+            raise flavour_error(operand, at)
 
 
 def _compares_fields(type_: RecordType) -> bool:

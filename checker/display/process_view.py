@@ -101,7 +101,9 @@ class ProcessView:
         """Return the user's live locals in a frame."""
         point = self.awaits.get(type(frame))
         return (
-            list({one.name: getattr(frame, one.field) for one in user_locals(point)}.items()) if point else []
+            list({local.name: getattr(frame, local.field) for local in user_locals(point)}.items())
+            if point
+            else []
         )
 
     def status(self, frame: Any, action: str | None = None) -> str:
@@ -130,9 +132,9 @@ class ProcessView:
         reason, file = frame.reason.value, inspect.getfile(type(frame))
         lines = {
             name: [
-                one.lineno
-                for one in calls
-                if _callee(one) == type(frame).__name__ and ast.literal_eval(one.args[0]) == reason
+                call.lineno
+                for call in calls
+                if _callee(call) == type(frame).__name__ and ast.literal_eval(call.args[0]) == reason
             ]
             for name, calls in self._calls.items()
         }
@@ -143,7 +145,9 @@ class ProcessView:
 
     def list_failures(self, state: Any, action: str | None) -> list[str]:
         """Say which instances have failed, and why. `action` is the one that has led to the state."""
-        frames = [(one.name, one.read(state, one.process.field)) for one in self.instances]
+        frames = [
+            (instance.name, instance.read(state, instance.process.field)) for instance in self.instances
+        ]
         return [f"{name} {self.status(frame, action)}" for name, frame in frames if self.failure(frame)]
 
     @cached_property
@@ -199,7 +203,9 @@ class ProcessView:
         """Return the instance that takes a step."""
         key = step.process, tuple(arguments[: bool(step.process.identity)])
         unknown = Instance(*key, step.process.name)  # a trace file may name an identity that does not exist
-        return next((one for one in self.instances if (one.process, one.identity) == key), unknown)
+        return next(
+            (instance for instance in self.instances if (instance.process, instance.identity) == key), unknown
+        )
 
     def describe(self, action: str, arguments: Sequence[Any]) -> str:
         """Describe a step of a process, with the instance that takes it."""
@@ -264,7 +270,7 @@ class ProcessView:
         for process in self.lowering.processes if self.lowering else ():
             if field in (process.field, process.late, process.shared, *process.gathers):
                 points = [point for point in self.awaits.values() if point.process == process]
-                names = [one.name for point in points for one in point.locals if one.field in parts]
+                names = [local.name for point in points for local in point.locals if local.field in parts]
                 if names:
                     return f"the local `{names[0]}` of `{process.name}`"
                 return f"a value that `{process.name}` keeps across an await"

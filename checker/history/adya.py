@@ -216,9 +216,9 @@ class DependencyGraph:
             elif len(values) < len(self._writes[key][writer]):
                 why = f"the second appended to {name} again after the last value that was read"
                 self._add_edge(writers[-1], writer, _Edge("ww", why, witness))
-        for (one, earlier), (other, later) in pairwise(zip(writers, appended, strict=True)):
+        for (earlier_writer, earlier), (later_writer, later) in pairwise(zip(writers, appended, strict=True)):
             why = f"{format_value(later)} follows {format_value(earlier)} in {name}"
-            self._add_edge(one, other, _Edge("ww", why, witness))
+            self._add_edge(earlier_writer, later_writer, _Edge("ww", why, witness))
         for reader, values, own in reads:
             last = len(values) - own - len(first) - 1
             if last < 0:
@@ -248,8 +248,10 @@ class DependencyGraph:
         for version, readers in self._readers[key].items():
             updaters = [reader for reader in dict.fromkeys(readers) if reader in self._writes[key]]
             if len(updaters) > 1:
-                one, other = (describe_operation(self.operations[index]) for index in updaters[:2])
-                why = f"{one} and {other} read the same version of {name}, and both wrote to it"
+                first_update, second_update = (
+                    describe_operation(self.operations[index]) for index in updaters[:2]
+                )
+                why = f"{first_update} and {second_update} read the same version of {name}, and both wrote to it"
                 self._report("lost-update", why, *updaters[:2])
             later = [following[version]] if version in following else unseen if version == last else updaters
             self._add_anti_dependencies(key, readers, later, witness)
@@ -298,11 +300,11 @@ class DependencyGraph:
         position = {index: number for number, index in enumerate(self.find_commit_order())}
         for key in list(self._writes):
             writers = sorted(self._committed_writers(key), key=lambda index: position.get(index, 0))
-            for one, other in pairwise(writers):
+            for earlier, later in pairwise(writers):
                 self._add_edge(
-                    one, other, _Edge("ww", f"the second is assumed to overwrite {format_value(key)}")
+                    earlier, later, _Edge("ww", f"the second is assumed to overwrite {format_value(key)}")
                 )
-                self._add_anti_dependencies(key, self._readers[key].get(one, ()), [other])
+                self._add_anti_dependencies(key, self._readers[key].get(earlier, ()), [later])
 
     def find_worst(self, level: str) -> Finding | None:
         """Return the worst anomaly that an isolation level forbids, or None."""
@@ -383,7 +385,7 @@ def _find_nonadjacent_cycle(edges: Edges, anti: Edges, meter: Meter) -> list[int
     pairs = [
         *edges,
         *((~source, target) for source, target in edges),
-        *((one, ~other) for one, other in anti),
+        *((reader, ~writer) for reader, writer in anti),
     ]
     cycle = find_cycle(_adjacency(pairs), meter)
     return None if cycle is None else [max(node, ~node) for node in cycle]

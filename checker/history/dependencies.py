@@ -317,8 +317,8 @@ class _Search:
                 return order
             if (guessed := self._resolve_greedily(order, edges, choices)) is not None:
                 return guessed
-            one, other = choices[0].sides
-            waiting += [[*edges, other], [*edges, one]]
+            left, right = choices[0].sides
+            waiting += [[*edges, right], [*edges, left]]
         return None
 
     def _saturate(self, edges: list[Edge]) -> list[int] | None:
@@ -364,7 +364,7 @@ class _Search:
         must follow R, and a write known to precede R must precede W.
         """
         after = self._reachable(order[::-1], self._followers(edges))
-        before = self._reachable(order, self._followers((other, one) for one, other in edges))
+        before = self._reachable(order, self._followers((target, source) for source, target in edges))
         implied = []
         for read in self._known.reads:
             self._meter.tick()

@@ -79,13 +79,13 @@ class ProductObject(SequentialObject):
             for each in self.objects[key].relevant_pending(operations, completed_by_key.get(key, ()))
         ]
 
-    def overwrites(self, one: Operation, other: Operation) -> bool:
-        """True if `other` erases every effect of `one`. Always false if there are several keys."""
-        return self._only is not None and self._only.overwrites(one, other)
+    def overwrites(self, earlier: Operation, later: Operation) -> bool:
+        """True if `later` erases every effect of `earlier`. Always false if there are several keys."""
+        return self._only is not None and self._only.overwrites(earlier, later)
 
-    def swaps(self, one: Operation, other: Operation) -> bool:
-        """True if `one` can be moved after `other`. Always false if there are several keys."""
-        return self._only is not None and self._only.swaps(one, other)
+    def swaps(self, earlier: Operation, later: Operation) -> bool:
+        """True if `earlier` can be moved after `later`. Always false if there are several keys."""
+        return self._only is not None and self._only.swaps(earlier, later)
 
     def _key(self, operation: Operation) -> Hashable:
         """Return the key of the operation's object. With a single object, the operation's own key is ignored."""

@@ -73,9 +73,9 @@ def linearize_by_zones(
         return groups
     meter.check_limits()
     forward = sorted((group for group in groups if group.returned < group.called), key=attrgetter("returned"))
-    for one, other in pairwise(forward):
-        if other.returned < one.called:
-            return _conflict(one, other)
+    for earlier, later in pairwise(forward):
+        if later.returned < earlier.called:
+            return _conflict(earlier, later)
     meter.check_limits()
     placed = [(group.returned, 1, group) for group in forward]
     at = 0
@@ -91,7 +91,7 @@ def linearize_by_zones(
             moment = forward[at].called
         placed.append((moment, 0, group))
     meter.check_limits()
-    placed.sort(key=lambda one: one[:2])
+    placed.sort(key=lambda placement: placement[:2])
     order: list[Operation] = []
     for _, _, group in placed:
         order += [] if group.write is None else [group.write]

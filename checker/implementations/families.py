@@ -243,8 +243,8 @@ class CrdtViews(Views):
         """Name the replicas that differ."""
         return [
             f"{self.names[a]} and {self.names[b]} have seen the same updates, but their values differ"
-            for (a, one), (b, other) in combinations(parsed.items(), 2)
-            if one.seen is not None and one.seen == other.seen and one.value != other.value
+            for (a, view_a), (b, view_b) in combinations(parsed.items(), 2)
+            if view_a.seen is not None and view_a.seen == view_b.seen and view_a.value != view_b.value
         ]
 
     def explain_unmet(self, goal: str, parsed: Mapping[int, Replica]) -> str | None:

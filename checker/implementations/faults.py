@@ -19,9 +19,9 @@ REPETITIONS = 8
 """How often a history is run again to see whether it is deterministic."""
 
 
-def agree(one: Transition, other: Transition) -> bool:
+def agree(left: Transition, right: Transition) -> bool:
     """True if two transitions are alike. Any two exceptions are, because their texts may contain addresses."""
-    return one == other or None not in (one.raised, other.raised)
+    return left == right or None not in (left.raised, right.raised)
 
 
 def diagnose_merge(implementation: Implementation, node: int, first: Run, second: Run) -> CallError:
@@ -63,9 +63,9 @@ def _nondeterminism_error(node: int, first: Run, second: Run) -> CallError:
 def _compare(*runs: tuple[str, Run]) -> tuple[str, ...]:
     """Describe each run by its events and the first part of the result in which the runs differ."""
     parts = ("view", "timers", "operations", "sends", "outputs", "may_restart", "fingerprint")
-    one, other = (transition for _, (_, transition) in runs)
-    part = next((name for name in parts if getattr(one, name) != getattr(other, name)), parts[-1])
-    texts = [format_data(getattr(transition, part)) for transition in (one, other)]
+    left, right = (transition for _, (_, transition) in runs)
+    part = next((name for name in parts if getattr(left, name) != getattr(right, name)), parts[-1])
+    texts = [format_data(getattr(transition, part)) for transition in (left, right)]
     start = 0
     if max(map(len, texts)) > MAX_RESULT_LENGTH:  # show where they differ
         shared = next(

@@ -63,9 +63,9 @@ class _StrictArray(tuple[Any, ...]):
         return not self == other
 
 
-def _is_same_type(one: Any, other: Any) -> bool:
+def _is_same_type(left: Any, right: Any) -> bool:
     """Tell apart the values that Python considers equal: True, 1 and 1.0."""
-    return type(one) is type(other) or not isinstance(one, int | float)
+    return type(left) is type(right) or not isinstance(left, int | float)
 
 
 def freeze(data: Any) -> Any:

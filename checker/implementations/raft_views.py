@@ -199,16 +199,16 @@ class RaftViews(Views):
         if name == "election_safety":
             elections = sorted((each.term, names[number_of(each.leader) - 1]) for each in history.elections)
             return [
-                f"{one} and {other} were both leaders in term {term}"
-                for (term, one), (other_term, other) in combinations(elections, 2)
+                f"{leader} and {other_leader} were both leaders in term {term}"
+                for (term, leader), (other_term, other_leader) in combinations(elections, 2)
                 if term == other_term
             ]
         if name == "log_matching":
             return [
                 f"{names[a]} and {names[b]} have an entry of term {x.term} at index {index}, but their logs differ up to there"
-                for (a, one), (b, other) in combinations(parsed.items(), 2)
-                for index, (x, y) in enumerate(zip(one.log, other.log, strict=False), 1)
-                if x.term == y.term and one.log[:index] != other.log[:index]
+                for (a, view_a), (b, view_b) in combinations(parsed.items(), 2)
+                for index, (x, y) in enumerate(zip(view_a.log, view_b.log, strict=False), 1)
+                if x.term == y.term and view_a.log[:index] != view_b.log[:index]
             ]
         lines, world = [], self.project(parsed, history)
         for committed in sorted(history.committed, key=lambda each: (each.index, each.term, repr(each))):

@@ -217,9 +217,9 @@ class Table:
         return Row(target, transition.sends, transition.outputs)
 
 
-def snapshots_differ(one: Any, other: Any) -> bool:
+def snapshots_differ(left: Any, right: Any) -> bool:
     """True unless two snapshots are known to be equal."""
     try:
-        return bool(one != other)
+        return bool(left != right)
     except Exception:  # a snapshot may be any object, such as an array without a truth value
         return True

@@ -372,7 +372,9 @@ class Prover:
     def _targets(self, names: Sequence[str], lemmas: Sequence[Candidate] = ()) -> list[Target]:
         predicates = [*self.program.properties, *(candidate.predicate for candidate in lemmas)]
         by_name = {predicate.name: predicate for predicate in predicates}
-        out_of_bounds = checked_out_of_bounds(self.program, self.goals, [one.name for one in self._begins])
+        out_of_bounds = checked_out_of_bounds(
+            self.program, self.goals, [initialiser.name for initialiser in self._begins]
+        )
         targets = []
         for name in names:
             if name == DEADLOCK:

@@ -308,7 +308,11 @@ def _where_parameters(
     names = [parameter.name for parameter in action.parameters]
     allowed = ["after"] if any_ else ["after", *names]
     parameters = signature(where).parameters.values()
-    taken = [one.name for one in parameters if one.default is one.empty or one.name in allowed]
+    taken = [
+        parameter.name
+        for parameter in parameters
+        if parameter.default is parameter.empty or parameter.name in allowed
+    ]
     unknown = next((name for name in taken[1:] if name not in allowed), None)
     if not taken or unknown is not None:
         problem = f"takes `{unknown}`, which is not a known parameter" if unknown else "takes no state"

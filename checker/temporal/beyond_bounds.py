@@ -29,4 +29,6 @@ def restrict_to_bounds(automaton: Automaton, letters: Letters, beyond: bool) -> 
 
 
 def _looks_ahead(letters: Letters, mark: int) -> bool:
-    return mark != letters.beyond and any(one.uses_post_state for one in letters.marks[mark].selectors)
+    return mark != letters.beyond and any(
+        selector.uses_post_state for selector in letters.marks[mark].selectors
+    )

@@ -268,9 +268,9 @@ class _Replayer:
         """Return the differences between two states, including where each process is."""
         view = self.system.processes
         places = [
-            Change(one.name, PartialText(pair[0]), PartialText(pair[1]))
-            for one in view.instances
-            if (pair := ["; ".join(view.whereabouts(state, [one])) for state in (recorded, actual)])[0]
+            Change(instance.name, PartialText(pair[0]), PartialText(pair[1]))
+            for instance in view.instances
+            if (pair := ["; ".join(view.whereabouts(state, [instance])) for state in (recorded, actual)])[0]
             != pair[1]
         ]
         differences = (*changes(view.visible(recorded), view.visible(actual)), *places)

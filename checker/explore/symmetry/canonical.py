@@ -68,7 +68,7 @@ class Structure(Protocol):
     def key(self, image: Any) -> Any:
         """Return a sort key that orders images totally."""
 
-    def transposition(self, one: int, other: int) -> Permutation:
+    def transposition(self, first: int, second: int) -> Permutation:
         """Return the permutation that swaps two identities."""
 
 
@@ -140,8 +140,8 @@ class _Search:
                     firsts.append(identity)
         return twins
 
-    def _are_twins(self, one: int, other: int) -> bool:
-        return self.structure.fixed_by(self.structure.transposition(one, other))
+    def _are_twins(self, first: int, second: int) -> bool:
+        return self.structure.fixed_by(self.structure.transposition(first, second))
 
     # -- the tree --
 
@@ -217,17 +217,17 @@ class _UnionFind:
             member = self._first[member]
         return member
 
-    def same(self, one: int, other: int) -> bool:
+    def same(self, first: int, second: int) -> bool:
         """True if two members are in the same class."""
-        return self.find(one) == self.find(other)
+        return self.find(first) == self.find(second)
 
     def size(self, member: int) -> int:
         """Return the size of a member's class."""
         return sum(self.same(member, other) for other in self._first)
 
-    def join(self, one: int, other: int) -> None:
+    def join(self, first: int, second: int) -> None:
         """Merge the classes of two members."""
-        self._first[self.find(one)] = self.find(other)
+        self._first[self.find(first)] = self.find(second)
 
     def join_images(self, automorphism: Permutation) -> None:
         """Merge each member with its image under an automorphism that preserves the current colouring."""

@@ -51,10 +51,10 @@ class Group:
         """The permutation that moves nothing."""
         return tuple(range(len(self.members)))
 
-    def transposition(self, one: int, other: int) -> Permutation:
+    def transposition(self, first: int, second: int) -> Permutation:
         """Return the permutation that swaps the members at two indices."""
         indices = list(range(len(self.members)))
-        indices[one], indices[other] = other, one
+        indices[first], indices[second] = second, first
         return tuple(indices)
 
     def transpositions(self) -> Iterator[Permutation]:
@@ -65,9 +65,9 @@ class Group:
 
     def generators(self) -> Iterator[Permutation]:
         """Yield the swaps of adjacent members, a small set that generates the group."""
-        for one, other in pairwise(range(len(self.members))):
-            if self.starts[one] == self.starts[other]:
-                yield self.transposition(one, other)
+        for first, second in pairwise(range(len(self.members))):
+            if self.starts[first] == self.starts[second]:
+                yield self.transposition(first, second)
 
     def random(self, random: Random) -> Permutation:
         """Return a random permutation other than the identity."""

@@ -98,11 +98,11 @@ class Orbits:
         """True if identities can occur together, so that colour refinement needs more than one pass."""
         return bool(self._joint)
 
-    def transposition(self, one: int, other: int) -> Permutation:
+    def transposition(self, first: int, second: int) -> Permutation:
         """Return the permutation that swaps two identities."""
-        cached = self._transpositions.get((one, other))
+        cached = self._transpositions.get((first, second))
         if cached is None:
-            cached = self._transpositions[one, other] = self.group.transposition(one, other)
+            cached = self._transpositions[first, second] = self.group.transposition(first, second)
         return cached
 
 

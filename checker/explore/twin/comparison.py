@@ -89,7 +89,9 @@ class Twin:
         arguments, process = self.arguments_of(move), step.process
         fixed = len(arguments) - len(step.choices)
         identity, keys = tuple(arguments[: bool(process.identity)]), arguments[bool(process.identity) : fixed]
-        index = [(one.process, one.identity) for one in self.real.instances].index((process, identity))
+        index = [(instance.process, instance.identity) for instance in self.real.instances].index(
+            (process, identity)
+        )
         is_late = step.outcome in (Outcome.LATE, Outcome.DROPPED)
         field = (process.late if is_late else step.start and step.start.gather) or process.field
         choices = [
@@ -201,7 +203,7 @@ class Twin:
 
     def _record_early_reads(self, task: Thread, parent: Thread) -> None:
         """Find the objects that another step could change between a task's creation and its first lines."""
-        threads = (thread for one in self.real.instances for thread in one.threads.values())
+        threads = (thread for instance in self.real.instances for thread in instance.threads.values())
         has_rival = any(thread is not parent and thread.parent is not parent for thread in threads)
         if not has_rival and len(self.declaration.actions) <= len(self.lowering.steps):
             return

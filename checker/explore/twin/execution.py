@@ -137,11 +137,13 @@ class Execution:
                 if thread.gate is not None:
                     yield RealMove(index, address, Outcome.NORMAL)
                 if can["timeouts"] and _pending_call(thread):
-                    yield from (RealMove(index, address, one) for one in (Outcome.LOST, Outcome.UNANSWERED))
+                    yield from (
+                        RealMove(index, address, fault) for fault in (Outcome.LOST, Outcome.UNANSWERED)
+                    )
                 for number in range(len(thread.timeouts()) if can["timeouts"] else 0):
                     yield RealMove(index, address, Outcome.EXPIRES, number)
             for address in instance.late:
-                yield from (RealMove(index, address, one) for one in (Outcome.LATE, Outcome.DROPPED))
+                yield from (RealMove(index, address, fault) for fault in (Outcome.LATE, Outcome.DROPPED))
             if can["crashes"] and instance.threads and instance.failure is None:
                 yield RealMove(index, Address(instance.process.field), Outcome.CRASH)
 

@@ -47,9 +47,9 @@ def compare_path(
         with _twin(declaration, path[:1]) as twin:
             for position, following in enumerate([*path[1:], None]):
                 known = [
-                    twin.translate(step, one)
-                    for one in options.get(position, ())
-                    if (step := twin.step_of(one))
+                    twin.translate(step, option)
+                    for option in options.get(position, ())
+                    if (step := twin.step_of(option))
                 ]
                 if position in options:
                     missing = [move for move in twin.real.moves() if all(move != other for other, _ in known)]
@@ -61,13 +61,18 @@ def compare_path(
                 twin.follow(following)
                 if taken:
                     move, choices = taken
-                    made = [other for one, other in known if one == move]
-                    suspects += [(position, move, one) for one in _other_choices(choices, twin.offered, made)]
+                    made = [other for known_move, other in known if known_move == move]
+                    suspects += [
+                        (position, move, alternative)
+                        for alternative in _other_choices(choices, twin.offered, made)
+                    ]
         early_reads = twin.early_reads
         while suspects:
             position, move, choices = suspects.pop()
             with _twin(declaration, path[: position + 1]) as twin:
-                suspects += [(position, move, one) for one in _require_blocked(twin, move, choices)]
+                suspects += [
+                    (position, move, alternative) for alternative in _require_blocked(twin, move, choices)
+                ]
         return early_reads
 
     return _run_silently(compare)

@@ -177,14 +177,14 @@ class SequentialObject(ABC):
         """Return the operation as pending: it may take effect at any time after its invocation, or never."""
         return freed(operation)
 
-    def overwrites(self, one: Operation, other: Operation) -> bool:
-        """True if operation `other` erases every effect of operation `one`. `other` is known to be legal
-        without `one`.
+    def overwrites(self, earlier: Operation, later: Operation) -> bool:
+        """True if operation `later` erases every effect of operation `earlier`. `later` is known to be legal
+        without `earlier`.
         """
         return False
 
-    def swaps(self, one: Operation, other: Operation) -> bool:
-        """True if `one` followed by `other` can be reordered. The caller knows that `other` is legal without `one`."""
+    def swaps(self, earlier: Operation, later: Operation) -> bool:
+        """True if `earlier` followed by `later` can be reordered. The caller knows that `later` is legal without `earlier`."""
         return False
 
     def needs(self, operation: Operation) -> Hashable:
@@ -198,9 +198,9 @@ class SequentialObject(ABC):
         """Return the distinct facts that hold in a state, in the form that `needs` uses for preconditions."""
         return ()
 
-    def related(self, one: Operation, other: Operation) -> bool:
+    def related(self, left: Operation, right: Operation) -> bool:
         """True if two operations are likely to conflict because they read or write the same value."""
-        first, second = self.touches(one), self.touches(other)
+        first, second = self.touches(left), self.touches(right)
         return (
             first is not None
             and second is not None

@@ -49,9 +49,9 @@ class Identifiers(SequentialObject):
         identifier = same(operation.result)
         return OperationStep(lambda state: NO if identifier in state else state | {identifier})
 
-    def related(self, one: Operation, other: Operation) -> bool:
+    def related(self, left: Operation, right: Operation) -> bool:
         """True if both operations returned the same identifier."""
-        return same(one.result) == same(other.result)
+        return same(left.result) == same(right.result)
 
     def linearize(
         self, completed: Sequence[Operation], pending: Sequence[Operation], meter: Meter

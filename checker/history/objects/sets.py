@@ -80,11 +80,11 @@ class Set(SequentialObject):
         """Treat adds, or removes, of the same value as equivalent."""
         return operation.f, same(operation.value)
 
-    def related(self, one: Operation, other: Operation) -> bool:
+    def related(self, left: Operation, right: Operation) -> bool:
         """True for two reads with different results, a read and an update, or two updates of the same type."""
-        if one.f == other.f == "read":
-            return self.members(one) != self.members(other)
-        return one.f == other.f or "read" in (one.f, other.f)
+        if left.f == right.f == "read":
+            return self.members(left) != self.members(right)
+        return left.f == right.f or "read" in (left.f, right.f)
 
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]
@@ -117,8 +117,8 @@ class Set(SequentialObject):
         that misses it.
         """
         if len(contradiction.operations) == 2:
-            one, other = contradiction.operations
-            for read, beside in ((one, other), (other, one)):
+            left, right = contradiction.operations
+            for read, beside in ((left, right), (right, left)):
                 lacks = self.members(beside) - self.members(read)
                 adds = (op for op in completed if op.f == "add" and op.until < read.called)
                 if add := next((op for op in adds if same(op.value) in lacks), None):
@@ -135,13 +135,13 @@ class Set(SequentialObject):
         if isinstance(growth, Contradiction):
             return None
         before: defaultdict[int, list[int]] = defaultdict(list)
-        for one, other in order.links():
-            before[other].append(one)
+        for source, target in order.links():
+            before[target].append(source)
         meter.check_limits()
         needed = {id(each) for each in growth.needed(problem.pending)}
         entries = [(index, each) for index, each in enumerate(problem.completed)]
         entries += [(~index, each) for index, each in enumerate(problem.pending) if id(each) in needed]
-        entries.sort(key=lambda one: one[1].called)
+        entries.sort(key=lambda entry: entry[1].called)
         result = growth.schedule(((index, each, before[index]) for index, each in entries), {})
         return None if isinstance(result, Contradiction) else result
 
@@ -155,23 +155,23 @@ class Set(SequentialObject):
                 return f"nobody added {format_values(as_returned(op, unexpected))}", (op,)
         if not self.grows:
             return None
-        for one, other in pairwise(sorted(reads, key=lambda op: len(self.members(op)))):
-            if missed := self.members(one) - self.members(other):
-                return _describe_incomparable(one, other, missed, self.members(other) - self.members(one)), (
-                    one,
-                    other,
-                )
+        for smaller, larger in pairwise(sorted(reads, key=lambda op: len(self.members(op)))):
+            if missed := self.members(smaller) - self.members(larger):
+                extra = self.members(larger) - self.members(smaller)
+                return _describe_incomparable(smaller, larger, missed, extra), (smaller, larger)
         return None
 
 
-def _describe_incomparable(one: Operation, other: Operation, first: Members, second: Members) -> str:
+def _describe_incomparable(
+    first_read: Operation, second_read: Operation, first: Members, second: Members
+) -> str:
     """Describe two reads that each contain a value that the other lacks."""
     only_first, only_second = (
-        format_values(as_returned(one, first)),
-        format_values(as_returned(other, second)),
+        format_values(as_returned(first_read, first)),
+        format_values(as_returned(second_read, second)),
     )
     return (
-        f"a read of process {one.process} found {only_first} and not {only_second}, and one of process {other.process} found {only_second} "
+        f"a read of process {first_read.process} found {only_first} and not {only_second}, and one of process {second_read.process} found {only_second} "
         f"and not {only_first}: nothing is ever removed, so neither can have come first"
     )
 

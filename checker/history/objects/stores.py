@@ -129,14 +129,14 @@ class Store(SequentialObject):
         """Treat operations with the same effect on the same keys as equivalent."""
         return operation.f, same(operation.key), same(operation.value), operation.expects
 
-    def overwrites(self, one: Operation, other: Operation) -> bool:
-        """True if `other` writes every key that `one` writes."""
-        return keys_of(one).written <= keys_of(other).written
+    def overwrites(self, earlier: Operation, later: Operation) -> bool:
+        """True if `later` writes every key that `earlier` writes."""
+        return keys_of(earlier).written <= keys_of(later).written
 
-    def swaps(self, one: Operation, other: Operation) -> bool:
-        """True if `other` writes no key that `one` reads or writes."""
-        first = keys_of(one)
-        return not (first.written | first.seen) & keys_of(other).written
+    def swaps(self, earlier: Operation, later: Operation) -> bool:
+        """True if `later` writes no key that `earlier` reads or writes."""
+        first = keys_of(earlier)
+        return not (first.written | first.seen) & keys_of(later).written
 
     def needs(self, operation: Operation) -> Hashable:
         """Return the key and expected value of a compare-and-swap."""
@@ -148,9 +148,9 @@ class Store(SequentialObject):
         """Return each key's index with its value."""
         return ((index, value) for index, (value, _) in enumerate(state))
 
-    def related(self, one: Operation, other: Operation) -> bool:
+    def related(self, left: Operation, right: Operation) -> bool:
         """True if the operations share a key."""
-        first, second = keys_of(one), keys_of(other)
+        first, second = keys_of(left), keys_of(right)
         return bool((first.written | first.seen) & (second.written | second.seen))
 
 

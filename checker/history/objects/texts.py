@@ -51,11 +51,11 @@ class Text(SequentialObject):
         """Treat writes with the same name and value as equivalent."""
         return operation.f, operation.value
 
-    def related(self, one: Operation, other: Operation) -> bool:
+    def related(self, left: Operation, right: Operation) -> bool:
         """True for two reads of which one is a prefix of the other."""
-        if one.f != "get" or other.f != "get":
+        if left.f != "get" or right.f != "get":
             return False
-        first, second = one.result or "", other.result or ""
+        first, second = left.result or "", right.result or ""
         return bool(first and second) and (first.startswith(second) or second.startswith(first))
 
     def relevant_pending(

@@ -174,11 +174,11 @@ class Transactions(SequentialObject):
         """Treat transactions with the same micro-operations as equivalent."""
         return same(operation.value)
 
-    def related(self, one: Operation, other: Operation) -> bool:
+    def related(self, left: Operation, right: Operation) -> bool:
         """True if the transactions share a key."""
         return bool(
-            {same(key) for _, key, _ in _steps(one, one.value)}
-            & {same(key) for _, key, _ in _steps(other, other.value)}
+            {same(key) for _, key, _ in _steps(left, left.value)}
+            & {same(key) for _, key, _ in _steps(right, right.value)}
         )
 
     def relevant_pending(

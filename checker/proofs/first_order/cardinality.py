@@ -166,7 +166,7 @@ def _distinct_witnesses(m: Evaluator, members: CollectionValue, indices: Sequenc
     Each index selects the set's generator from which one of those members must come.
     """
     generators: list[MemberGenerator] = [members.generators()[index] for index in indices]
-    distinct = [neg(equal(m, one.value, other.value)) for one, other in combinations(generators, 2)]
+    distinct = [neg(equal(m, left.value, right.value)) for left, right in combinations(generators, 2)]
     variables = [variable for generator in generators for variable in generator.variables]
     return exists(variables, conj([*(generator.condition for generator in generators), *distinct]))
 

@@ -206,14 +206,16 @@ def _axioms(function: Symbol) -> Sequence[Formula]:
     """Return the axioms that make the relations describe a single-valued function."""
     keys = tuple(map(fresh, function.arguments))
     assert function.result is not None
-    one, other = fresh(function.result), fresh(function.result)
+    left, right = fresh(function.result), fresh(function.result)
     if function.result != INTEGER:
         equals = _relation(function, ".is")
-        both = conj((holds(equals, *keys, one), holds(equals, *keys, other)))
-        return [forall((*keys, one, other), implies(both, same(one, other)))]
+        both = conj((holds(equals, *keys, left), holds(equals, *keys, right)))
+        return [forall((*keys, left, right), implies(both, same(left, right)))]
     at_most_relation, less_relation = _relation(function, ".from"), _relation(function, ".above")
-    below_bound = conj((holds(at_most_relation, *keys, one), neg(at_most(one, other))))
+    below_bound = conj((holds(at_most_relation, *keys, left), neg(at_most(left, right))))
     return [
-        forall((*keys, one), implies(holds(less_relation, *keys, one), holds(at_most_relation, *keys, one))),
-        forall((*keys, one, other), implies(below_bound, holds(less_relation, *keys, other))),
+        forall(
+            (*keys, left), implies(holds(less_relation, *keys, left), holds(at_most_relation, *keys, left))
+        ),
+        forall((*keys, left, right), implies(below_bound, holds(less_relation, *keys, right))),
     ]

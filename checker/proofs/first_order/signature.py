@@ -179,10 +179,12 @@ class Signature:
         """
         members, quorums = membership.arguments
         quorum, witnesses = fresh(quorums), [fresh(members) for _ in range(count)]
-        distinct = [neg(same(one, other)) for one, other in combinations(witnesses, 2)]
+        distinct = [neg(same(left, right)) for left, right in combinations(witnesses, 2)]
         return forall(
             (quorum,),
-            exists(witnesses, conj([*(holds(membership, one, quorum) for one in witnesses), *distinct])),
+            exists(
+                witnesses, conj([*(holds(membership, witness, quorum) for witness in witnesses), *distinct])
+            ),
         )
 
     def _numeral_axioms(self, used: Iterable[Symbol]) -> list[Formula]:

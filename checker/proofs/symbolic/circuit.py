@@ -130,11 +130,11 @@ class Circuit:
             return TRUE
         if left == -right:
             return FALSE
-        for one, other in ((left, right), (right, left)):
-            if one == TRUE:
-                return other
-            if one == FALSE:
-                return -other
+        for first, second in ((left, right), (right, left)):
+            if first == TRUE:
+                return second
+            if first == FALSE:
+                return -second
         negated = (left < 0) != (right < 0)
         left, right = abs(left), abs(right)
         gate = self._gate("same", (left, right) if left < right else (right, left))

@@ -181,11 +181,13 @@ def _set_operation(m: Evaluator, node: nodes.SetOperation, left: SetOf, right: S
         return filter_members(m, item, left, right, inside=True)
     if node.operator == "-":
         return filter_members(m, item, left, right, inside=False)
-    one, other = (
+    only_left, only_right = (
         filter_members(m, item, left, right, inside=False),
         filter_members(m, item, right, left, inside=False),
     )
-    return build_set(c, item, one.symbolic + other.symbolic, [one.concrete, other.concrete])
+    return build_set(
+        c, item, only_left.symbolic + only_right.symbolic, [only_left.concrete, only_right.concrete]
+    )
 
 
 def filter_members(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *, inside: bool) -> SetOf:
@@ -193,12 +195,12 @@ def filter_members(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *,
     c = m.circuit
     known = {}
     for value, lit in left.concrete.items():
-        in_right = member(c, item, lift(item, value), right)
-        known[value] = c.both(lit, in_right if inside else -in_right)
+        only_right = member(c, item, lift(item, value), right)
+        known[value] = c.both(lit, only_right if inside else -only_right)
     symbolic = []
     for lit, inner in left.symbolic:
-        in_right = member(c, item, inner, right)
-        symbolic.append((c.both(lit, in_right if inside else -in_right), inner))
+        only_right = member(c, item, inner, right)
+        symbolic.append((c.both(lit, only_right if inside else -only_right), inner))
     return SetOf(
         {value: lit for value, lit in known.items() if lit != FALSE},
         tuple(entry for entry in symbolic if entry[0] != FALSE),

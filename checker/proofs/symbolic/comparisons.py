@@ -67,7 +67,7 @@ def _same_case(c: Circuit, type_: FiniteType, left: Number, right: Number) -> Li
 
 def _same_product(c: Circuit, type_: RecordType | TupleType, left: Product, right: Product) -> Lit:
     triples = zip(parts_of(type_), left.parts, right.parts, strict=True)
-    return c.all(equal(c, part, one, other) for part, one, other in triples)
+    return c.all(equal(c, part, left_part, right_part) for part, left_part, right_part in triples)
 
 
 def parts_of(type_: RecordType | TupleType) -> tuple[FiniteType, ...]:
@@ -102,7 +102,7 @@ def _same_sequence(c: Circuit, type_: SeqType, left: Seq, right: Seq) -> Lit:
 
 def _same_map(c: Circuit, type_: MapType, left: Table, right: Table) -> Lit:
     pairs = zip(left.values, right.values, strict=True)
-    return c.all(equal(c, type_.value, one, other) for one, other in pairs)
+    return c.all(equal(c, type_.value, left_value, right_value) for left_value, right_value in pairs)
 
 
 def _same_set(c: Circuit, type_: SetType, left: SetOf, right: SetOf) -> Lit:
@@ -180,12 +180,12 @@ EQUALITIES: dict[type[Any], Compare] = {
 def less(c: Circuit, type_: FiniteType, left: Value, right: Value, *, strict: bool) -> Lit:
     """Return the condition `left < right` (`<=` if not `strict`). Tuples and sequences compare lexicographically."""
     match left, right:
-        case Product(one), Product(other):
-            return _less_product(c, parts_of(cast(TupleType, type_)), one, other, strict=strict)
+        case Product(first), Product(second):
+            return _less_product(c, parts_of(cast(TupleType, type_)), first, second, strict=strict)
         case Seq(), Seq():
             return _less_sequence(c, cast(SeqType, type_).item, left, right, strict=strict)
-        case Truth(one), Truth(other):
-            return c.both(-one, other) if strict else c.either(-one, other)
+        case Truth(first), Truth(second):
+            return c.both(-first, second) if strict else c.either(-first, second)
         case _:
             return integers.less(c, cast(Number, left), cast(Number, right), strict=strict)
 
@@ -199,9 +199,9 @@ def _less_product(
     strict: bool,
 ) -> Lit:
     result = FALSE if strict else TRUE
-    for type_, one, other in reversed(list(zip(types, left, right, strict=True))):
-        before = less(c, type_, one, other, strict=True)
-        result = c.either(before, c.both(equal(c, type_, one, other), result))
+    for type_, left_part, right_part in reversed(list(zip(types, left, right, strict=True))):
+        before = less(c, type_, left_part, right_part, strict=True)
+        result = c.either(before, c.both(equal(c, type_, left_part, right_part), result))
     return result
 
 

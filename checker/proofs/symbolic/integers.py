@@ -60,7 +60,7 @@ def _narrow(word: Word, results: Collection[int]) -> Number:
 
 def _corners(left: Number, right: Number, operation: Operation) -> list[int]:
     """Apply an operation to each combination of the operands' minimum and maximum values."""
-    return [operation(one, other) for one, other in product(_bounds(left), _bounds(right))]
+    return [operation(first, second) for first, second in product(_bounds(left), _bounds(right))]
 
 
 def _by_cases(c: Circuit, left: Number, right: Number, operation: Operation) -> Cases | None:
@@ -152,7 +152,7 @@ def floor_divide(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
         return cases, stuck
     low, high = _bounds(divisor)
     divisors = [value for value in (low, high, -1, 1) if value and low <= value <= high]
-    results = [one // other for one, other in product(_bounds(left), divisors)] or [0]
+    results = [dividend // divisor for dividend, divisor in product(_bounds(left), divisors)] or [0]
     return _narrow(bit_vectors.divide(c, _word(c, left), _word(c, divisor))[0], results), stuck
 
 
