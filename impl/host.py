@@ -204,9 +204,8 @@ class Host:
         has_written = await pending_write
         self.metrics.write_began = None
         if has_written:
-            self._loop.call_soon(
-                self.metrics.writes.observe, time.perf_counter() - started
-            )  # messages go first
+            # Messages go first.
+            self._loop.call_soon(self.metrics.writes.observe, time.perf_counter() - started)
 
     def _send_early(self, steps: Sequence[Step]) -> None:
         """Send the messages that need not wait for the write, unless the node is held or halted."""

@@ -638,9 +638,8 @@ class _Comparison:
 
     def _narrowed(self, new: Result) -> tuple[str, ...]:
         """Return the constants, fields and faults by which the new version excludes states that the old one allows."""
-        states = (
-            state_type(self.searching.declare(model)) for model in (self.old_model, self.new_model)
-        )  # guesses may have grown
+        # Guesses may have grown.
+        states = (state_type(self.searching.declare(model)) for model in (self.old_model, self.new_model))
         fields = narrowed_fields(*states) if new.bounds_reached or _is_from_deep_search(new) else []
         faults = find_weaker_faults(*self.faults, self.matcher.renaming, self.matcher.same)
         constants = narrowed_constants(self.original.model, self.new_model)

@@ -46,9 +46,8 @@ def find_lost_actions(
     for action in () if renaming.added else renaming.removed:
         if action.name in taken and not taken[action.name].title:
             lost[action.name] = action.name
-    if lowering := lowering_of(
-        declaration.model
-    ):  # an await that is plainly unreachable gets no action at all
+    # An await that is plainly unreachable gets no action at all.
+    if lowering := lowering_of(declaration.model):
         active = {
             lowering.steps[action.name].process for action in new.actions if action.taken and action.title
         }
@@ -64,9 +63,8 @@ def find_lost_effects(
     Return None if the new version cannot be searched in Python. A tabulated one has no awaits to count
     instead, so its first states have to do.
     """
-    graph = Graph(
-        new, MAX_STATES, stopped
-    )  # without symmetry reduction, so every instance takes its own steps
+    # Without symmetry reduction, so every instance takes its own steps.
+    graph = Graph(new, MAX_STATES, stopped)
     instances = {
         _name_instance(each.process, each.identity): each.process.name for each in ProcessView(new).instances
     }

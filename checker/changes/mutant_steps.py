@@ -51,9 +51,8 @@ def describe_shared_difference(
 ) -> str:
     """Like `describe_difference`, for a model with plain types or processes. Only the shared state is compared."""
     try:
-        own = Graph(
-            declare_lowered(original), MAX_STATES, stopped
-        ).complete()  # it cannot run during the mutation
+        # The original cannot run during the mutation.
+        own = Graph(declare_lowered(original), MAX_STATES, stopped).complete()
         with mutation() as cls:
             return _shared_difference(own, cls(**constants_of(original)), stopped)
     except (QuorateError, TooLarge):

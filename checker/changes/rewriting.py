@@ -254,9 +254,8 @@ def _function(
         code, around, code.co_name, like.__defaults__, tuple(CellType() for _ in code.co_freevars)
     )
     function.__kwdefaults__ = like.__kwdefaults__
-    set_annotations(
-        function, {**own_annotations(like), **readable_hints(like)}
-    )  # strings would lose their scope
+    # Strings would lose their scope.
+    set_annotations(function, {**own_annotations(like), **readable_hints(like)})
     function.__doc__, function.__qualname__, function.__module__ = like.__doc__, title, module
     if draft.marked and hasattr(like, ROLE):
         setattr(function, ROLE, getattr(like, ROLE))

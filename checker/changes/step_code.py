@@ -194,10 +194,8 @@ class StepCode:
         """The integers that the steps use, and the lengths of their tables. Any may count retries or ticks."""
         values = [*self.initial_values.values()]
         sizes = {name for _, name, _ in marks_of_constants(type(self.model), SizeOf)}
-        for (
-            routine,
-            node,
-        ) in self.nodes:  # a number that was already in use counts again as the limit of a loop
+        # A number that was already in use counts again as the limit of a loop.
+        for routine, node in self.nodes:
             for part in (
                 ast.walk(node.iter if isinstance(node, ast.For) else node)
                 if isinstance(node, ast.For | ast.Compare)

@@ -244,9 +244,8 @@ def _format_constants(constants: Constants) -> str:
 def is_same_program(first: Model[Any], second: Model[Any]) -> bool:
     """True if two models compile to the same program up to function names, so that the mutant is equivalent."""
     try:
-        if declare_lowered(
-            first
-        ).adapter:  # programs that are equal for guessed types may differ for wider ones
+        # Programs that are equal for guessed types may differ for wider ones.
+        if declare_lowered(first).adapter:
             return False
         return _normal(first) == _normal(second)
     except QuorateError:

@@ -77,9 +77,8 @@ def changed_conditions(old: type[Any], new: type[Any]) -> list[list[Mutant]]:
     false.
     """
     by_condition: dict[Any, list[Mutant]] = {}
-    removed = [
-        method for method in steps_of(old) if find_method(new, method.name) is None
-    ]  # perhaps only renamed
+    # These may only have been renamed.
+    removed = [method for method in steps_of(old) if find_method(new, method.name) is None]
     for method in steps_of(new):
         before = find_method(old, method.name)
         if before is not None and before.function is method.function:

@@ -47,9 +47,8 @@ def resolve_service(
         if name != "quorum-register":
             raise click.UsageError(f"-c sets a constant of a spec, and `{name}` is a built-in service")
         spec = settings.SpecSettings(constants=tuple(constants))
-        assemble(
-            name, NodeConfig(nodes[0], tuple(nodes), {}, settings.Timing(), "", spec=spec)
-        )  # checks them
+        # Assembling a node checks the constants.
+        assemble(name, NodeConfig(nodes[0], tuple(nodes), {}, settings.Timing(), "", spec=spec))
         return name, lambda cluster: settings.write(folder, evolve(cluster, spec=spec))
     from checker.library.node_specs import list_assumptions
     from checker.traces.worlds import first_world, seed_states

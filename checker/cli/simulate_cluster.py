@@ -105,9 +105,8 @@ def command(
     from checker.surveys.processes import side_by_side
     from impl.simulation.services import ServiceSubject
 
-    target = load_target(
-        subject, constants
-    )  # raises an error for an unknown subject before any process starts
+    # Raises an error for an unknown subject before any process starts.
+    target = load_target(subject, constants)
     given = {name: value for name, value in faults.items() if value is not None}
     chosen = evolve(target.faults, **given)
     began, total, stops = time.monotonic(), Counter[str](), Counter[str]()

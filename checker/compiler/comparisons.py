@@ -104,9 +104,8 @@ def _compare(
     second = ctx.expr(right, scope, first.type)
     if isinstance(op, ast.Is | ast.IsNot):
         _check_identity_test(first, second, at)
-        if strings.has_strings(first) and not build.overlap(
-            first.type, second.type
-        ):  # equal, but not identical
+        # Strings of different types can be equal without being identical.
+        if strings.has_strings(first) and not build.overlap(first.type, second.type):
             return ctx.share_all(
                 [first, second], lambda _: build.FALSE if isinstance(op, ast.Is) else build.TRUE
             )

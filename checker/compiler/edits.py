@@ -309,9 +309,8 @@ class Edit:
         """Record that the items of a held collection have been added to the collection at a place."""
         reference = self.binding(name)
         assert isinstance(reference, Ref)
-        if inner_classes(
-            self.read(reference).type
-        ):  # the read is refused if the change has reached the items
+        # The read is refused if the change has reached the items.
+        if inner_classes(self.read(reference).type):
             self._set_heap(self.scope.heap.share(place.at(ANY), reference.place.at(ANY), exact=True))
 
     def seal(self, place: Place) -> None:

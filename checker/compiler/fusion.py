@@ -44,9 +44,8 @@ def fuse_updates(body: Expr) -> Expr:
 class _Fuser:
     def __init__(self) -> None:
         self._values: dict[str, Expr] = {}
-        self._pending: dict[
-            int, Expr
-        ] = {}  # by identity: an update in the source may look the same, yet be stuck
+        # By identity: an update in the source may look the same, yet be stuck.
+        self._pending: dict[int, Expr] = {}
         self._numbers = count(1)
 
     def fuse(self, node: Expr) -> Expr:
@@ -87,9 +86,8 @@ class _Fuser:
             case Put(map=table, key=key):
                 table, key = self._base(table, lets), self._bind(key, lets)
                 assert hasattr(value.type, "value")
-                self._bind(
-                    Get(_original(table), key, type=value.type.value), lets
-                )  # the key must be in range
+                # The key must be in range.
+                self._bind(Get(_original(table), key, type=value.type.value), lets)
                 value = evolve(value, map=table, key=key, value=self._defer(value.value, lets))
             case Coerce(value=Update() | Put() as inner):
                 value = evolve(value, value=self._defer(inner, lets))

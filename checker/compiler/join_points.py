@@ -106,9 +106,8 @@ def _merge_variables(
     cells = ctx.changed_cells.setdefault(statements[0], []) if statements else []
     known_errors = len(ctx.errors)
     while True:
-        if None in cells or (
-            cells and _is_short(flow)
-        ):  # an action that changes nothing need not copy its state
+        # An action that changes nothing need not copy its state.
+        if None in cells or (cells and _is_short(flow)):
             return None
         merged = [*names, *(cell for cell in cells if cell is not None and cell in scope.names)]
         try:

@@ -27,9 +27,8 @@ def lambda_definition(function: FunctionType, at: Location | None = None) -> tup
         )
     file, node = located
     result = ast.copy_location(ast.Return(node.body), node.body)
-    definition = ast.parse("def lambda_(): pass").body[
-        0
-    ]  # the fields of a FunctionDef differ between versions
+    # The fields of a FunctionDef differ between versions.
+    definition = ast.parse("def lambda_(): pass").body[0]
     assert isinstance(definition, ast.FunctionDef)
     definition.args, definition.body = node.args, [result]
     return file, ast.copy_location(definition, node)

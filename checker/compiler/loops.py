@@ -110,9 +110,8 @@ def compile_while(ctx: Context, node: ast.While, scope: Scope, flow: Flow) -> Ex
     scope = scope.commit_walrus()
     is_endless = isinstance(node.test, ast.Constant) and bool(node.test.value)
     if is_endless and not can_fall_through(node.body) and not has_jump(node.body, ast.Continue):
-        leave = shared_continuation(
-            ctx, scope, flow, assigned_names(node.body)
-        )  # a block that `break` leaves
+        # This loop is only a block that `break` leaves.
+        leave = shared_continuation(ctx, scope, flow, assigned_names(node.body))
         return compile_block(ctx, node.body, scope, evolve(flow, on_break=leave))
     body, after, ended = node.body, [], ctx.hidden_name()
     if not is_endless:

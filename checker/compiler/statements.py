@@ -224,9 +224,8 @@ def _augmented(ctx: Context, node: ast.AugAssign, scope: Scope, flow: Flow) -> E
     x, y = ctx.hidden_name(), ctx.hidden_name()
     statements = ctx.statements(text, node, x=x, y=y)
     operand = _assign(ctx.name(y, node, ast.Store()), node.value)
-    if (
-        isinstance(node.value, ast.GeneratorExp | ast.Call) and text == "x.extend(y)"
-    ):  # an iterator has no variable
+    # An iterator has no variable.
+    if isinstance(node.value, ast.GeneratorExp | ast.Call) and text == "x.extend(y)":
         operand, statements[0].value.args = ast.copy_location(ast.Pass(), node), [node.value]  # type: ignore[attr-defined]
     last = _assign(target, ctx.name(x, node))  # fails if the owner is immutable
     return flow.then(

@@ -179,9 +179,8 @@ class TypeTable:
         if entry is None:
             parts = options(type_)
             is_mixed = {BoolType, IntType} <= set(map(type, parts)) or sum(map(is_string, parts)) > 1
-            if isinstance(
-                type_, SetType | BagType
-            ):  # elsewhere, it is enough to refuse comparisons of tuples
+            # Elsewhere, it is enough to refuse comparisons of tuples.
+            if isinstance(type_, SetType | BagType):
                 tuples = [
                     part
                     for part in options(type_.item)
@@ -353,9 +352,8 @@ def _mentions_plain_type(hint: Any) -> bool:
 def _is_abstract(hint: Any) -> bool:
     """True if an annotation is an abstract interface, such as `Iterable[Node]`."""
     origin = get_origin(hint) or hint
-    if origin in (Annotated, Union) or not isinstance(
-        origin, type
-    ):  # these are classes in some Python versions
+    # These are classes in some Python versions.
+    if origin in (Annotated, Union) or not isinstance(origin, type):
         return False
     return origin.__module__ in ("collections.abc", "typing")
 

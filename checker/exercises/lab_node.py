@@ -57,9 +57,8 @@ class LabNodeHost:
         self._load, self._describe = load, describe
         self._constants: dict[int, Any] = {}
         self._numbers: dict[Hashable, int] = {}
-        self._origins: list[
-            tuple[int | None, str]
-        ] = []  # the state and the request that first led to each state
+        # The state and the request that first led to each state.
+        self._origins: list[tuple[int | None, str]] = []
         self._views: list[Any] = []
         self._steps: dict[tuple[int | None, str], dict[str, Any]] = {}
         self._node: Any = None
@@ -94,9 +93,8 @@ class LabNodeHost:
         except (Exception, SystemExit) as error:
             return {"snapshot": source, "outputs": [{"type": "exception", "error": self._describe(error)}]}
         if known is not None:
-            is_same = sorted(map(repr, sends)) == sorted(
-                map(repr, known["sends"])
-            )  # a set may give another order
+            # A set may give another order.
+            is_same = sorted(map(repr, sends)) == sorted(map(repr, known["sends"]))
             return {**known, "sends": known["sends"] if is_same else sends, "outputs": outputs}
         number = self._numbers.setdefault(self._compute_key(), len(self._origins))
         if number == len(self._origins):

@@ -241,10 +241,8 @@ def _unpack_member(archive: zipfile.ZipFile, member: zipfile.ZipInfo, path: Path
         path.touch()
         if member.file_size > MAX_MEMBER_BYTES:
             return f"it has more than {MAX_MEMBER_BYTES >> 20} MiB"
-        if member.compress_type not in (
-            zipfile.ZIP_STORED,
-            zipfile.ZIP_DEFLATED,
-        ):  # zipfile bounds only these
+        # `zipfile` bounds the output of only these methods.
+        if member.compress_type not in (zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED):
             return "it is not compressed with Deflate"
         with archive.open(member) as stream:
             path.write_bytes(stream.read(member.file_size + 1))

@@ -56,9 +56,8 @@ def select_object(operations: Sequence[Operation], named: str | None, default: s
     candidates = _find_candidates(used)
     if "kv" in candidates:
         candidates.remove("store")  # it differs only in its transactions
-    if not any(
-        op.f == "get" and op.result == "" for op in operations
-    ):  # `kv` distinguishes "" from null; `text` does not
+    # `kv` distinguishes "" from null; `text` does not.
+    if not any(op.f == "get" and op.result == "" for op in operations):
         candidates = [
             name
             for name in candidates

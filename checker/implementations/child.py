@@ -149,9 +149,8 @@ class Child:
             return parse(line)
         except BaseException as error:
             with ExitStack() as stack:
-                stack.callback(
-                    process.kill
-                )  # even after Ctrl-C, since its next line would answer the wrong request
+                # Kill the process even after Ctrl-C, since its next line would answer the wrong request.
+                stack.callback(process.kill)
                 if isinstance(error, ChildFailure | Malformed):
                     output = error.output if isinstance(error, Surplus) else line
                     raise self._explain(process, error, requests, output) from None

@@ -190,9 +190,8 @@ class _Tester:
                     self._test(history[:length])
             except _Differs as found:
                 if found.history != history:
-                    return (
-                        found.difference
-                    )  # hidden state: an earlier transition has matched by another history
+                    # Hidden state: an earlier transition has matched by another history.
+                    return found.difference
                 trace = trace_of(
                     self._graph.handlers.declaration, self._graph.find_behaviour(edge), "counterexample"
                 )

@@ -143,9 +143,8 @@ class Manifest:
     progress_with: Quorum = Quorum.ALL
     must_answer: tuple[str, ...] = ()  # the operations that every node must answer if it accepts them
     names: tuple[str, ...] = ()  # of the nodes, if they are not n1, n2 and so on
-    rules: tuple[
-        tuple[str, str], ...
-    ] = ()  # the name and description of each property that a `Raised` may name
+    # The name and description of each property that a `Raised` may name.
+    rules: tuple[tuple[str, str], ...] = ()
 
 
 @frozen(cache_hash=True)

@@ -241,9 +241,8 @@ class RealCluster(Cluster[Node, Local, Message, Never, Never, Never, Ledger]):
 
     def lane_state(self, lane: Node, s: State) -> tuple[object, ...]:
         """Summarise a node by its view."""
-        name = self.system.manifest.names[index_of(lane) :][
-            :1
-        ]  # the explorer heads each card n1, n2 and so on
+        # The explorer heads each card n1, n2 and so on.
+        name = self.system.manifest.names[index_of(lane) :][:1]
         return *name, *self.system.monitor.family.draw(self.system.table.view(s.nodes[lane].id))
 
     def label(self, value: object) -> str | None:

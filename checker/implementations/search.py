@@ -57,9 +57,8 @@ class _Tables:
         self._system, self._monitor = start.system, start.system.monitor
         self._start, self._bounds, self._on_row = start, bounds, on_row
         self._usages = Numbering(Usage(issued=start.issued))
-        self._shared = Numbering(
-            (start.history, 0)
-        )  # a history and a usage; each is the only atom of its state
+        # A history and a usage; each is the only atom of its state.
+        self._shared = Numbering((start.history, 0))
         self._reads = [encode_read(slot, 1, 0) for slot in range(start.system.nodes + 1)]
         self.node_images = [range(start.system.nodes)]
         self.initial = [(State(tuple(start.locals), (0,)), ())]

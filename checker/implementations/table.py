@@ -107,9 +107,8 @@ class Table:
         row = state.rows.get(event)
         if row is None:
             assert not isinstance(event, Start)
-            if (
-                state.interrupted is not None
-            ):  # the event is a restart, and the real node never began that step
+            # The event is a restart, and the real node never began that step.
+            if state.interrupted is not None:
                 return self.step(state.interrupted, event)
             if state.transition.fingerprint is None:  # it has raised, and may be half updated
                 return Row(local, (), ())

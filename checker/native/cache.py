@@ -52,9 +52,8 @@ def folder() -> Path:
     """Return the cache folder. Raises OSError if the user's home directory is unknown."""
     configured = os.environ.get("QUORATE_CACHE")
     if configured:
-        return (
-            Path(configured).expanduser().absolute()
-        )  # a bare name would be looked up among the system's libraries
+        # A bare name would be looked up among the system's libraries.
+        return Path(configured).expanduser().absolute()
     if sys.platform == "darwin":
         return _home() / "Library" / "Caches" / "quorate"
     base = Path(os.environ.get("XDG_CACHE_HOME", ""))

@@ -125,9 +125,8 @@ class NativeSearch:
             words = random.choice(choices)
             transitions = library.successors(words)
             for action in {transition.action for transition in transitions if transition.bound < 0}:
-                with suppress(
-                    SpecError
-                ):  # the simulation did not get there, or has said that it may hide one
+                # The simulation did not get there, or has said that it may hide one.
+                with suppress(SpecError):
                     list(self.host.transitions(words, action))
             choices = [transition.words for transition in transitions if transition.bound == 0]
             choices = choices if choices and step % depth else starts

@@ -215,9 +215,8 @@ class SharedStates:
         if effect.edge or effect.call:
             key = shared, Effect(edge=effect.edge, call=effect.call)
             computed = self._computed[key] if key in self._computed else self._compute(*key)
-            if self._excesses.keys().isdisjoint(
-                added
-            ):  # a pass claims nothing beyond, so that needs no audit
+            # A pass claims nothing beyond, so that needs no audit.
+            if self._excesses.keys().isdisjoint(added):
                 self._computed[key] = computed
             if computed is None:
                 return None

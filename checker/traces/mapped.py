@@ -177,9 +177,8 @@ class _Replay:
                 raise _incomplete_log_error(str(error), entry) from error
             except (AttributeError, NameError) as error:
                 raise _mapping_error(node, error, entry) from error
-            except (
-                Exception
-            ) as error:  # a log may contain anything, and rules need not handle impossible input
+            except Exception as error:
+                # A log may contain anything, and rules need not handle impossible input.
                 return entry, error
             else:
                 self.explained += 1

@@ -163,9 +163,8 @@ class NodeReplayer:
         before = self.states[instance]
         try:
             step = self.protocol.step(self.me, before, event)
-        except (
-            Exception
-        ) as error:  # a journal may contain anything, and a protocol need not handle impossible input
+        except Exception as error:
+            # A journal may contain anything, and a protocol need not handle impossible input.
             why = f"the protocol raises an error on {event} in this state: {type(error).__name__}: {error}"
             return Unexplained(self.me, index, why, None, entry.effects)
         if step is None:

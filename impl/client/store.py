@@ -295,9 +295,8 @@ class Store:
                 updates.update_once(self._bytes, key, lambda old: _to_bytes(function(old)), receipt, attempts)
             )
         except StoreUnavailable as error:
-            error.outcome_unknown = (
-                True  # the last request may have been a read, after a write that timed out
-            )
+            # The last request may have been a read, after a write that timed out.
+            error.outcome_unknown = True
             raise
 
     def increment(self, key: str, amount: int = 1) -> int:

@@ -255,9 +255,7 @@ def load_security(authority: Path, stem: Path) -> Security:
         context.load_cert_chain(stem.with_suffix(".pem"), stem.with_suffix(".key"))
         contexts.append(context)
     server, client, unverified = contexts
-    unverified.check_hostname, unverified.verify_mode = (
-        False,
-        ssl.CERT_NONE,
-    )  # this context only reads certificates
+    # This context only reads certificates.
+    unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
     own = CertificateInfo.read(x509.load_pem_x509_certificate(stem.with_suffix(".pem").read_bytes()))
     return Security(server, client, unverified, own)

@@ -126,9 +126,8 @@ def _free(count: int, held: Collection[str]) -> list[int]:
 def is_free(port: int) -> bool:
     """True if a local port can be bound."""
     with socket.socket() as probe:
-        probe.setsockopt(
-            socket.SOL_SOCKET, socket.SO_REUSEADDR, 1
-        )  # as nodes do, so that connections in TIME_WAIT do not count
+        # As nodes do, so that connections in TIME_WAIT do not count.
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
             probe.bind((LOCAL, port))
         except OSError:

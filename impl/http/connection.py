@@ -108,9 +108,8 @@ class Connection(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         """Register the connection and start its idle timer."""
-        self.transport = cast(
-            asyncio.Transport, transport
-        )  # uvloop's transport has the same methods but a different base class
+        # uvloop's transport has the same methods but a different base class.
+        self.transport = cast(asyncio.Transport, transport)
         self._all.add(self)
         self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._check_idle)
         self._out = CoalescingTransport(self.transport)

@@ -36,9 +36,8 @@ def quote_name(name: str) -> str:
         ) from error
     if len(quoted) > MAX_IN_URL - 100:  # for the rest of the path
         raise name_too_long(name)
-    return (
-        quoted.replace(".", "%2E") if name in {".", ".."} else quoted
-    )  # clients would resolve unquoted dots as relative path segments
+    # Clients would resolve unquoted dots as relative path segments.
+    return quoted.replace(".", "%2E") if name in {".", ".."} else quoted
 
 
 def name_too_long(name: str) -> CallError:

@@ -40,9 +40,8 @@ def path_name(request: Request, *parameters: str) -> str:
         raise HTTPException(422, "a name must not be empty")
     if len(request.scope["raw_path"]) > MAX_IN_URL:
         raise HTTPException(414, TOO_LONG)
-    if (
-        REPLACED in name
-    ):  # uvicorn has replaced bytes that are not UTF-8, so different names would become equal
+    # Uvicorn has replaced bytes that are not UTF-8, so different names would become equal.
+    if REPLACED in name:
         try:
             unquote_to_bytes(request.scope["raw_path"]).decode()
         except UnicodeDecodeError as error:
@@ -166,9 +165,8 @@ async def _json(request: Request) -> Any:
         raise HTTPException(415, f"the body must be JSON, with the header Content-Type: {JSON}")
     try:
         body = json.loads(await read_body(request))
-        json.dumps(
-            body, ensure_ascii=False
-        ).encode()  # JSON allows lone surrogates, which are not valid Unicode
+        # JSON allows lone surrogates, which are not valid Unicode.
+        json.dumps(body, ensure_ascii=False).encode()
     except (ValueError, RecursionError) as error:
         raise HTTPException(422, f"the body is not JSON: {error}") from error
     return body

@@ -60,9 +60,8 @@ class Server:
         self._config = config
         self._draining = draining
         self._http = ServerState()
-        self._unauthenticated: dict[
-            socket.socket, str
-        ] = {}  # unauthenticated connections and their addresses, oldest first
+        # Unauthenticated connections and their addresses, oldest first.
+        self._unauthenticated: dict[socket.socket, str] = {}
         self._connections: set[Connection] = set()
         self._tasks: set[asyncio.Task[None]] = set()
 

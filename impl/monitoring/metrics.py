@@ -75,9 +75,8 @@ class NodeMetrics:
     answers: Latency = Factory(_answers)
     writes: Latency = Factory(_writes)
     traffic: Traffic = Factory(Traffic)
-    memories: Callable[[], dict[str, Any]] = (
-        dict  # nodes that have lost their data, or could do so undetected
-    )
+    # Nodes that have lost their data, or could do so undetected.
+    memories: Callable[[], dict[str, Any]] = dict
     refusals: Mapping[int, int] = Factory(dict)  # error responses by status
     connected: Callable[[], Collection[str]] = tuple  # the other nodes with a connection
     missing: Callable[[], Collection[str]] = tuple  # peers without a connection

@@ -275,9 +275,8 @@ class Links:
         finally:
             answer.cancel()
             released.cancel()
-            await asyncio.gather(
-                answer, released, return_exceptions=True
-            )  # ensure that no other task is still reading
+            # Ensure that no other task is still reading.
+            await asyncio.gather(answer, released, return_exceptions=True)
 
     async def _meet(self, name: str, introduction: bytes) -> None:
         """Check a peer's introduction, and if it contains anything new, send an updated introduction to all peers."""
@@ -348,9 +347,8 @@ class Links:
             if self.released.get(name) is writer:  # and no newer connection
                 del self.released[name]
                 self._is_released[name].clear()
-                if frame_writer := self._frame_writers.pop(
-                    name, None
-                ):  # reconnect, so the peer never gets an unsupported message
+                # Reconnect, so the peer never gets an unsupported message.
+                if frame_writer := self._frame_writers.pop(name, None):
                     frame_writer.end()
 
     def _end_rest(self, name: str, heard_since: float) -> None:

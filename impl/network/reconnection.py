@@ -63,12 +63,8 @@ class Reconnection:
             try:
                 await self._connect(self._name)
                 backoff, tries = RETRY_S[0], 0
-            except (
-                OSError,
-                asyncio.IncompleteReadError,
-                Malformed,
-                Refused,
-            ) as error:  # ssl.SSLError is an OSError
+            except (OSError, asyncio.IncompleteReadError, Malformed, Refused) as error:
+                # That includes `ssl.SSLError`, which is an `OSError`.
                 tries += 1
                 bad_certificate = not self._security.accepts(error)
                 if bad_certificate or isinstance(error, Malformed):

@@ -152,9 +152,8 @@ class Security:
 
     server: ssl.SSLContext | None
     client: ssl.SSLContext | None
-    curious: ssl.SSLContext | None = (
-        None  # accepts any certificate, to find out why another context refuses it
-    )
+    # Accepts any certificate, to find out why another context refuses it.
+    curious: ssl.SSLContext | None = None
     own: CertificateInfo | None = None
 
     def update(self, other: Security) -> None:

@@ -160,9 +160,8 @@ class SQLiteDisk:
         self._db.execute("pragma locking_mode = exclusive")
         self._db.execute(f"pragma page_size = {PAGE}")
         self._db.execute(f"pragma cache_size = {-CACHE // 1024}")
-        self._db.execute(
-            "pragma secure_delete = off"
-        )  # otherwise SQLite overwrites deleted records with zeros
+        # Otherwise SQLite overwrites deleted records with zeros.
+        self._db.execute("pragma secure_delete = off")
         self._db.execute("pragma temp_store = memory")  # never write records outside the directory
         self._db.execute("pragma journal_mode = wal")
         self._db.execute("pragma synchronous = full")
@@ -330,9 +329,8 @@ def close(database: sqlite3.Connection, files: Files, write_count: WriteCount) -
 
 def checkpoint(database: sqlite3.Connection) -> None:
     """Checkpoint and truncate the WAL, so that the database file is complete on its own."""
-    database.execute(
-        "pragma wal_checkpoint(truncate)"
-    )  # no other process uses the database, so this fails only if the disk does
+    # No other process uses the database, so this fails only if the disk does.
+    database.execute("pragma wal_checkpoint(truncate)")
 
 
 def checksum_of(key: str, value: bytes) -> int:

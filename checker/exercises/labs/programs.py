@@ -172,9 +172,8 @@ def _find_main_file(submission: Path) -> Path:
         if not (is_folder and (file.is_symlink() or file.name.startswith(".")))
     ]
     programs = [file for file in programs if file.stem.lower() == "solution"] or programs
-    if len(programs) > 1 and all(
-        file.suffix.lower() == ".py" for file in programs
-    ):  # the one that imports the others
+    # The main file is the one that imports the others.
+    if len(programs) > 1 and all(file.suffix.lower() == ".py" for file in programs):
         programs = [file for file in programs if len(read_program(file).sources) == len(programs)]
     if len(programs) != 1:
         what = (

@@ -159,9 +159,8 @@ class Twin:
 
         def decide(options: Collection[Any]) -> Any:
             distinct = {fingerprint(option): option for option in options}
-            if list(distinct.values()) == [
-                None
-            ]:  # the model does not tell this from a choice that is not reached
+            # The model does not tell this from a choice that is not reached.
+            if list(distinct.values()) == [None]:
                 return None
             self.offered.append(list(distinct.values()))
             wanted = choices[len(self.offered) - 1 :][:1]

@@ -1,8 +1,8 @@
 """Sequential specifications: how an object behaves when operations run one at a time.
 
-A specification turns an operation into an `OperationStep`, a function that maps a state to the next state, or to `NO`
-if the object could not have given that response. States are hashable. Specifications know nothing about
-concurrency.
+A specification turns an operation into an `OperationStep`, a function that maps a state to the next state,
+or to `NO` if the object could not have given that response. States are hashable. Specifications know nothing
+about concurrency.
 """
 
 from __future__ import annotations

@@ -71,10 +71,8 @@ class DiskSearch(NativeSearch):
 
     def _create_partitioned(self, saved: Checkpoint, c_options: Options) -> SearchHandle:
         c_options.memory_bytes = max(1_000_000, int(c_options.memory_bytes * 0.9))
-        c_options.max_states, c_options.level_states = (
-            0,
-            c_options.max_states,
-        )  # only whole levels can be counted
+        # Only whole levels can be counted.
+        c_options.max_states, c_options.level_states = 0, c_options.max_states
         running = AggregateSearch(self.model.library, c_options, len(saved.parts))
         state_bytes = 8 * self.model.library.facts.words
         chunk_size = max(4096, min(MAX_CHUNK_STATES, c_options.memory_bytes // (64 * state_bytes)))

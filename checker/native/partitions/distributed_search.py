@@ -95,11 +95,8 @@ class DistributedSearch(NativeSearch):
         parts = len(self._saved.parts) if self._saved else max(PARTS, self.plan.size)
         worker_options = {name: int(getattr(c_options, name)) for name, _ in c_options._fields_}
         worker_options |= {"workers": self.plan.threads, "memory_bytes": self.plan.memory_bytes}
-        worker_options |= {
-            "max_states": 0,
-            "level_states": 0,
-            "max_depth": 0,
-        }  # the coordinator enforces these
+        # The coordinator enforces these.
+        worker_options |= {"max_states": 0, "level_states": 0, "max_depth": 0}
         self._job = Job(
             source=self.model.source,
             options=worker_options,

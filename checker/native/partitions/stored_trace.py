@@ -62,9 +62,8 @@ class StoredStates:
     def trace(self, words: Words, depth: int) -> list[Words]:
         """Return the stored states from an initial state to the state `words` at `depth`."""
         target = self.running.library.canonical(words)[0] if self.symmetry else words
-        return trace_back(
-            target, depth, self.running.offered(), self._find_predecessors, self.seed
-        )  # the checkpoint's list of offered steps may be stale
+        # The checkpoint's list of offered steps may be stale.
+        return trace_back(target, depth, self.running.offered(), self._find_predecessors, self.seed)
 
     def _find_predecessors(self, target: Words, depth: int) -> Iterator[Words]:
         """Yield the first predecessor of `target` in each chunk of a level."""

@@ -93,9 +93,8 @@ class Uses:
         while pending:
             node, owner = pending.pop()
             method = owner
-            if node.at is not None and not _is_query(
-                node.at
-            ):  # the compiler may have inlined either in the other
+            # The compiler may have inlined either in the other.
+            if node.at is not None and not _is_query(node.at):
                 method = "" if _is_environment(node.at) else owner or transition.name
             if method:
                 yield from ((method, use) for use in self._of_node(node))

@@ -62,9 +62,8 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
     # At a fixed size, an abstraction serves only to find lemmas, or to use those about its network.
     plan, declaration = request.plan, request.declaration
     if plan.method != "bmc" and _fields_in_lemmas(cast(AnyCluster, declaration.model)):
-        with suppress(
-            SpecError
-        ):  # a subclass may have no abstraction; an error in the spec is raised again below
+        # A subclass may have no abstraction; an error in the spec is raised again below.
+        with suppress(SpecError):
             return _ClusterProver(request, session, any_size=False).run()
     if plan.method == "bmc" or not plan.infers_lemmas or declaration.lemmas:
         return proof_of(request, session)
@@ -133,9 +132,8 @@ class _ClusterProver:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
         best: tuple[Abstraction, Result] | None = None
         for abstraction, is_last in self._abstractions():
-            if (
-                best is not None and not is_last
-            ):  # without a refutation, only the most precise one may do better
+            # Without a refutation, only the most precise one may do better.
+            if best is not None and not is_last:
                 continue
             goals = [name for name in self._goals if not self._is_excluded(abstraction, name)]
             while goals and (result := self._attempt(abstraction, goals)) is not None:

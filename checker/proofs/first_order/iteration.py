@@ -145,9 +145,8 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
     elements = _elements(m, node, env)  # evaluated now to record stuck conditions, and again on each use
 
     def generators() -> list[MemberGenerator]:
-        if isinstance(
-            node.element.type, TupleType
-        ):  # operations on dicts nest, so reevaluating is exponential
+        # Operations on dicts nest, so reevaluating is exponential.
+        if isinstance(node.element.type, TupleType):
             return [renew(MemberGenerator(x.variables, x.condition, item, x.label)) for x, item in elements]
         with m.reevaluating():
             return [

@@ -40,9 +40,8 @@ class _Names:
         if entity not in self.given:
             plain = entity.name.replace("|", "!").replace("\\", "!").replace("?", "x")
             count = self.taken[plain] = self.taken.get(plain, 0) + 1
-            self.given[entity] = (
-                f"|{plain}#{count}|"  # the suffix also avoids the names of the solver's theories
-            )
+            # The suffix also avoids the names of the solver's theories.
+            self.given[entity] = f"|{plain}#{count}|"
         return self.given[entity]
 
 

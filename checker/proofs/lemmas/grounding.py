@@ -111,9 +111,8 @@ class Grounder:
         return self._truth(formula, positions)
 
     def _truth(self, formula: Term, positions: Positions, element: Value | None = None) -> Lit:
-        value, _ = self.evaluate(
-            formula, positions, element
-        )  # its guards exclude the cases in which it raises
+        # Its guards exclude the cases in which it raises.
+        value, _ = self.evaluate(formula, positions, element)
         return value.lit if isinstance(value, Truth) else FALSE
 
     def _list_entries(self, collection: Term, positions: Positions) -> list[tuple[Lit, Value]]:

@@ -116,10 +116,8 @@ class Vocabulary:
             true, false = (domains, lits), (domains, tuple(-lit for lit in lits))
             if_true, if_false = template.if_true * (true not in seen), template.if_false * (false not in seen)
             if template.formula in exempt:
-                if_true, if_false = (
-                    template.if_true,
-                    template.if_false,
-                )  # its meaning may differ at other sizes
+                # Its meaning may differ at other sizes.
+                if_true, if_false = template.if_true, template.if_false
             if (if_true or if_false) and set(lits) not in ({TRUE}, {FALSE}):
                 seen.update([true] * bool(if_true) + [false] * bool(if_false))
                 selected.append(evolve(template, if_true=if_true, if_false=if_false))

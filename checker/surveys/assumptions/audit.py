@@ -80,9 +80,8 @@ def check_without(
     label = (assumption.kind, assumption.name, assumption.without)
     try:
         declaration = assumption.declaration
-        subject = (
-            declaration.model if assumption.kind == "constant" else declaration
-        )  # a model may change engines
+        # A model may change engines.
+        subject = declaration.model if assumption.kind == "constant" else declaration
         known = [name for name in names if name in names_of(declaration)]
         return _build_row(label, names, limits.check(subject, known, progress, stopped))
     except SpecError as error:
