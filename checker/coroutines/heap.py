@@ -78,13 +78,14 @@ class Opaque(Exception):
 class Serialiser:
     """Serialises one heap. `statics` are the ids of objects that outlive a run, and `places` those in the shared state.
 
-    `held` collects the parts of the shared state that the heap refers to. `constants` keeps alive the objects whose
-    addresses are in keys.
+    `objects` collects what is in the heap, and `held` the parts of the shared state that it refers to. `constants` keeps
+    alive the objects whose addresses are in keys.
     """
 
     def __init__(
         self, statics: Container[int], places: Mapping[int, tuple[Path, Any]], constants: dict[int, Any]
     ) -> None:
+        self.objects: list[Any] = []
         self.held: dict[Path, Any] = {}
         self.opaque: type[Any] | None = None
         self.iterates_set = self.has_object_set = False
@@ -94,7 +95,7 @@ class Serialiser:
     def serialise(self, roots: Iterable[Any]) -> bytes:
         """Return the key of everything that the roots refer to."""
         words: list[Any] = []
-        queue: list[Any] = [list(roots)]
+        queue = self.objects = [list(roots)]
         visited, write = self.visited, words.append
         for value in queue:
             try:
@@ -276,9 +277,15 @@ def _read_task(task: Any) -> Iterable[Any]:
     return name, task.cancelling(), *running, *_read_future(task)
 
 
+def frame_of(value: Any) -> types.FrameType | None:
+    """Return the frame of an unfinished coroutine or generator, and None for anything else."""
+    prefix = _FRAMES.get(type(value))
+    return None if prefix is None else getattr(value, f"{prefix}_frame")
+
+
 def _read_frame(generator: Any) -> Iterable[Any]:
     """List the position, the live locals, the cells and the operand stack, which only the garbage collector can see."""
-    frame = getattr(generator, f"{_FRAMES[type(generator)]}_frame")
+    frame = frame_of(generator)
     if frame is None:
         return ()
     code, values = frame.f_code, frame.f_locals

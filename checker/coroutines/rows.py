@@ -14,6 +14,7 @@ from attrs import define, field
 
 from checker.coroutines.context import Context
 from checker.coroutines.loop import Wait, WaitKind
+from checker.coroutines.ranking import measure_ranks
 from checker.coroutines.run import Event, Instance, Progress, Request, Run, describe_stack
 from checker.coroutines.shared_state import Memo, Value, View
 from checker.coroutines.snapshots import Path, Unstorable
@@ -31,6 +32,9 @@ ALWAYS_TWICE, SAMPLE = 100, 16
 
 RERUN_WORK, KEY_BYTES_PER_WORK = 10, 400
 """The cost of a rerun and of serialising its heap, in steps."""
+
+RANK_PER_REPEAT = 8
+"""A loop with a known end is followed to it, if it has at most this multiple of `max_repeats` iterations."""
 
 OTHER_DATE = 3_457_777 * 10**6
 """An offset in microseconds that changes every part of a date and a time."""
@@ -94,6 +98,7 @@ class Heap:
     """A local state of a machine. `held` are the paths of the shared objects that it refers to.
 
     It can change the fields in `exposed` without going through the state. `fault` is the bound that it exceeds.
+    `ranks` fall as its finite loops advance, and `repeats` counts the iterations of the others.
     """
 
     machine: Machine
@@ -105,6 +110,8 @@ class Heap:
     exposed: tuple[int, ...] = ()
     fault: Fault | None = None
     has_failed: bool = False
+    ranks: Counter[Any] = field(factory=Counter, repr=False)
+    repeats: dict[Any, int] = field(factory=dict, repr=False)
     rows: dict[Event, Memo[tuple[Row, ...]]] = field(factory=dict, repr=False)
 
     def history(self) -> list[Origin]:
@@ -151,7 +158,7 @@ class Row(NamedTuple):
 
 
 class Machine:
-    """The processes that share one heap. A position may recur `max_repeats` times in the history of a heap."""
+    """The processes that share one heap. A position may recur `max_repeats` times without a fall of any rank."""
 
     def __init__(self, context: Context, instances: Mapping[int, Instance], max_repeats: int) -> None:
         self.context, self.instances, self.max_repeats = context, instances, max_repeats
@@ -333,27 +340,17 @@ class Machine:
         heap = Heap(
             self, origin, tuple(waits), statuses, origin.parent.seeds, frozenset(held), tuple(sorted(exposed))
         )
+        heap.ranks = measure_ranks(serialiser.objects, RANK_PER_REPEAT * self.max_repeats)
+        heap.ranks[WaitKind.TIMER] = sum(wait.kind is WaitKind.TIMER for wait in heap.waits)
+        heap.repeats = _count_repeats(heap, mover)
         heap.fault = self._find_fault(heap, mover)
         return self._heaps.setdefault(key, heap)
 
     def _find_fault(self, heap: Heap, mover: int) -> Fault | None:
         """Bound a loop whose heap never repeats, because it counts, draws ids or reads the clock."""
         status = heap.statuses[mover]
-        own = (origin.parent.statuses[mover] for origin in heap.history() if origin.event.member == mover)
-        instructions = {*status.position}
-        repeats = sum(  # the same frames, or more and more of them
-            earlier.position == status.position
-            or (len(earlier.position) < len(status.position) and {*earlier.position} == instructions)
-            for earlier in own
-        )
-        # One task may also go round while the others move on.
-        woken = Counter(
-            each.parent.waits[each.event.wait].position for each in heap.history() if each.event.wait >= 0
-        )
-        looping = [
-            wait.at for wait in heap.waits if wait.position and woken[wait.position] >= self.max_repeats
-        ]
-        if repeats < self.max_repeats and not looping:
+        looping = [wait.at for wait in heap.waits if heap.repeats.get(wait.position, 0) >= self.max_repeats]
+        if heap.repeats[mover] < self.max_repeats and not looping:
             return None
         places = ", ".join(dict.fromkeys(format_place(at) for at in looping or dict(status.tasks) if at))
         title = f"the loop at {places}" if places else f"a loop of `{self.instances[mover].process}`"
@@ -366,10 +363,37 @@ class Machine:
             "process/nondeterministic",
             f"`{instance.name}` did something else when the step that starts here was run again",
             why="The checker reruns a process, and needs it to do the same each time. The usual causes are a generator "
-            "of random numbers without a seed, the order of a set of functions, and an extension module.",
-            instead="Use the functions of `random`, sort the set, or create the object inside the process.",
+            "of random numbers without a seed, the order of a set of functions, an extension module, and a new NaN, which "
+            "equals no other.",
+            instead="Use the functions of `random`, sort the set, create the object inside the process, or use math.nan.",
             at=at or source.at_function(getattr(type(self.context.model), instance.process)),
         )
+
+
+def _count_repeats(heap: Heap, mover: int) -> dict[Any, int]:
+    """Count the iterations in which no rank has fallen: of the process that has moved, and of each waiting task.
+
+    Each count is the length of the longest chain of heaps, so that an iteration of many steps counts once.
+    """
+    repeats: dict[Any, int] = {mover: 0} | {wait.position: 0 for wait in heap.waits if wait.position}
+    position = heap.statuses[mover].position
+    for origin in heap.history():
+        earlier = origin.parent
+        # One task may also go round while the others move on.
+        keys: list[Any] = [earlier.waits[origin.event.wait].position] if origin.event.wait >= 0 else []
+        if _is_covered(earlier.statuses[mover].position, position):
+            keys.append(mover)
+        for key in keys:
+            if key in repeats and key in earlier.repeats and earlier.ranks <= heap.ranks:
+                repeats[key] = max(repeats[key], earlier.repeats[key] + 1)
+    return repeats
+
+
+def _is_covered(earlier: tuple[Any, ...], later: tuple[Any, ...]) -> bool:
+    """True if a process has the same frames as before, or these and more of them."""
+    if len(earlier) >= len(later):
+        return earlier == later
+    return {*earlier} == {*later} and Counter(earlier) <= Counter(later)
 
 
 def _is_only_jitter(row: Row, others: Iterable[Row]) -> bool:
