@@ -50,7 +50,7 @@ IMMUTABLE = (
     *(decimal.Decimal, fractions.Fraction, pathlib.PurePath, uuid.UUID),
 )
 
-_LOOSELY_EQUAL = (float, decimal.Decimal, datetime.datetime, datetime.time)
+_LOOSELY_EQUAL = (float, complex, decimal.Decimal, datetime.datetime, datetime.time)
 
 _HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8
 
@@ -161,7 +161,7 @@ class Freezer:
         is_static = self._statics is not None and id(value) in self._statics
         if form is Form.ATOM or (has_identity and is_static and cls.__hash__ is not None):
             # Such values can be equal and still look different: 1.0 and 1.00, or one instant in two zones.
-            return Form.ATOM, repr(value) if isinstance(value, _LOOSELY_EQUAL) else cls, value
+            return Form.ATOM, (cls, repr(value)) if isinstance(value, _LOOSELY_EQUAL) else cls, value
         if has_identity and (None in path[-1:] or (form is Form.FUNCTION and value.__closure__)):
             form = None
         elif is_static and form not in (None, Form.TUPLE, Form.FUNCTION) and not _is_frozen(cls):
@@ -266,10 +266,15 @@ def thaw(snapshot: Snapshot, iteration: Iteration, old: Any = None) -> Any:
         return tuple.__new__(cls, items)
     if old is None:
         return deque(items, contents[1]) if cls is deque else cls(items)
-    if cls is not deque or list(old) != items:  # changing a deque breaks its iterators
+    if cls is not deque or _distinguish([*old]) != _distinguish(items):  # a change breaks its iterators
         old.clear()
         old.extend(items)
     return old
+
+
+def _distinguish(value: Any) -> tuple[Any, Snapshot]:
+    """Return a key that also tells equal values apart, such as 1, 1.0 and True."""
+    return value, Freezer(lenient=True).freeze(value)
 
 
 def _thaw_object(cls: type[Any], fields: Any, iteration: Iteration, old: Any) -> Any:
@@ -304,7 +309,7 @@ def _thaw_dict(cls: type[Any], contents: Any, iteration: Iteration, old: Any) ->
     value = cls() if old is None else old
     for key in before.keys() - pairs.keys():  # as little as possible, since a process may be iterating
         del value[key]
-    if list(value) != list(pairs)[: len(value)]:
+    if _distinguish([*value]) != _distinguish([*pairs][: len(value)]):
         value.clear()
     for key, item in pairs.items():
         value[key] = item
