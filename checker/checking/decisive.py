@@ -24,6 +24,7 @@ from checker.explore.system import OutOfBudget
 from checker.frontend.constants import with_shared_constants
 from checker.frontend.declarations import Action, Declaration, declare, written_types
 from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.owners import Owner, owner_of_class
 from checker.lang.freezing import thaw
 from checker.lang.model import constants_of, identify
 from checker.library.discovery import is_broken, is_concrete
@@ -73,6 +74,14 @@ def _correct(declaration: Declaration) -> Declaration | None:
     return correct if written_types(correct.model)[0] == written_types(declaration.model)[0] else None
 
 
+def _title(base: Declaration) -> str:
+    """Name the protocol that a trace is compared with. A user's class may have bugs too, so it is not called correct."""
+    cls = type(base.model)
+    lowering = lowering_of(cls)
+    is_library = owner_of_class(cls if lowering is None else lowering.original) is Owner.LIBRARY
+    return f"the {'correct' if is_library else 'base spec'} {identify(cls)}"
+
+
 def _last_foreign_change(
     declaration: Declaration, correct: Declaration, behaviour: Sequence[Move]
 ) -> Decisive | None:
@@ -85,7 +94,7 @@ def _last_foreign_change(
         if before != after and (before, after) not in allowed:
             if before not in reached:  # what the correct protocol would do there is unknown
                 return None
-            return Decisive(number, name, f"the correct {name} never makes this change to the shared state")
+            return Decisive(number, name, f"{_title(correct)} never makes this change to the shared state")
     return None
 
 
@@ -100,7 +109,7 @@ def _last_refused(
         assert move.action is not None
         index = indices.get(declaration.actions[move.action].name)
         if index is None:
-            return Decisive(number, name, f"the correct {name} has no such action")
+            return Decisive(number, name, f"{_title(correct)} has no such action")
         start, end = (correct.freeze(declaration.thaw(state)) for state in (before, move.state))
         given = _thawed(declaration.actions[move.action], move.arguments)
         same = (
@@ -109,9 +118,9 @@ def _last_refused(
         arguments = next(same, None)
         after = None if arguments is None else system.apply(index, start, arguments)
         if after is None:
-            return Decisive(number, name, f"the correct {name} cannot take this step")
+            return Decisive(number, name, f"{_title(correct)} cannot take this step")
         if after != end:
-            return Decisive(number, name, f"in the correct {name}, {_difference(changes(end, after)[0])}")
+            return Decisive(number, name, f"in {_title(correct)}, {_difference(changes(end, after)[0])}")
     return None
 
 

@@ -117,11 +117,11 @@ def decisive(model: Model[Account], violated: str = "is_fine") -> Decisive | Non
 
 def test_a_step_with_another_outcome_is_decisive_and_says_which() -> None:
     """The first two steps differ too, but after them the purse could still have stopped."""
-    assert decisive(Finds()) == Decisive(3, "purse", "in the correct purse, money is 1, not 2")
+    assert decisive(Finds()) == Decisive(3, "purse", "in the base spec purse, money is 1, not 2")
 
 
 def test_an_action_that_the_correct_protocol_lacks_is_decisive() -> None:
-    assert decisive(Steals()) == Decisive(1, "purse", "the correct purse has no such action")
+    assert decisive(Steals()) == Decisive(1, "purse", "the base spec purse has no such action")
 
 
 def test_a_broken_variant_is_not_what_others_are_compared_with() -> None:
