@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from enum import Enum
 from math import inf
 from typing import Any
 
 import attrs
 
-from checker.lang.plain import is_text
+from checker.lang.introspection import is_record_class
+from checker.lang.plain import build, field_names, is_text
+from checker.lang.thawed import class_of
 from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import EnumType, FiniteType, Guess, IntType, RecordType, SortType, UnionType
 from checker.lang.values import Bag, Map, Sort, number_of
@@ -53,29 +55,31 @@ def translate(value: Any, counterparts: Counterparts) -> Any:
 
     Raises an exception if the old version has no such value.
     """
-    kind = type(value)
-    old = counterparts.get(kind, kind)
-    if not counterparts:
-        return value
+    return convert(value, lambda cls: counterparts.get(cls, cls)) if counterparts else value
+
+
+def convert(value: Any, find_old: Callable[[type[Any]], type[Any]]) -> Any:
+    """Like `translate`, with a function that returns each class's counterpart. A mutable value is always copied."""
+    cls = class_of(value)
+    old = find_old(cls)
     if isinstance(value, Enum):
-        return value if old is kind else old[value.name]
+        return value if old is cls else old[value.name]
     if isinstance(value, Sort):
         return old(number_of(value))
-    if attrs.has(kind):
-        return old(
-            **{
-                field.alias: translate(getattr(value, field.name), counterparts)
-                for field in attrs.fields(old)
-            }
-        )
-    if kind is Bag:
-        return Bag(translate(item, counterparts) for item in value.elements())
-    if kind not in (tuple, frozenset, Map):
-        return value
-    result = kind(translate(item, counterparts) for item in (value.pairs() if kind is Map else value))
+    if cls is Bag:
+        return Bag(convert(item, find_old) for item in value.elements())
+    if cls not in (dict, Map, list, tuple, set, frozenset):
+        return convert_record(value, old, find_old) if is_record_class(cls) else value
+    items = value.pairs() if cls is Map else value.items() if cls is dict else value
+    result = cls(convert(item, find_old) for item in items)
     if len(result) != len(value):
         raise ValueError("values that differ only in a new field would be merged")
     return result
+
+
+def convert_record(value: Any, old: type[Any], find_old: Callable[[type[Any]], type[Any]]) -> Any:
+    """Build an instance of `old` from the converted fields of a record."""
+    return build(old, {name: convert(getattr(value, name), find_old) for name in field_names(old)})
 
 
 def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:

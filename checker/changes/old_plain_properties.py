@@ -5,12 +5,12 @@ The old function gets the old model, and a copy of each Python state that is bui
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from enum import Enum
+from collections.abc import Callable
 from typing import Any
 
 import attrs
 
+from checker.changes.counterparts import convert_record
 from checker.changes.footprint import footprint
 from checker.changes.same_property import PropertyMatcher, properties_of
 from checker.changes.searching import Scope, Searching
@@ -19,11 +19,9 @@ from checker.frontend.declarations import Declaration, Property
 from checker.frontend.marks import marked_methods
 from checker.lang.errors import QuorateError
 from checker.lang.hints import type_arguments
-from checker.lang.introspection import is_record_class, set_annotations
+from checker.lang.introspection import set_annotations
 from checker.lang.model import ROLE, Model, constants_of
-from checker.lang.plain import build, field_names
-from checker.lang.thawed import class_of
-from checker.lang.values import Bag, Map, Sort, number_of
+from checker.lang.plain import field_names
 from checker.result.result import Evidence, PropertyResult, Verdict
 
 
@@ -65,7 +63,7 @@ def _on_new_states(old: Declaration, prop: Property) -> Callable[..., bool]:
     reads_labels = "at" in footprint(old, prop.name).attributes
 
     def convert(state: Any) -> Any:
-        converted = _convert_record(state, state_class, classes)
+        converted = convert_record(state, state_class, lambda cls: classes.get(cls.__name__, cls))
         if reads_labels and "at" not in field_names(state_class):
             vars(converted)["at"] = lambda *arguments, **named: state.at(*arguments, **named)
         return converted
@@ -80,27 +78,3 @@ def _on_new_states(old: Declaration, prop: Property) -> Callable[..., bool]:
     set_annotations(method, {})
     setattr(method, ROLE, role)
     return method
-
-
-def _convert_record(value: Any, cls: type[Any], classes: Mapping[str, type[Any]]) -> Any:
-    return build(cls, {name: _convert(getattr(value, name), classes) for name in field_names(cls)})
-
-
-def _convert(value: Any, classes: Mapping[str, type[Any]]) -> Any:
-    """Copy a Python value, and replace each class by its namesake in `classes`."""
-    kind = class_of(value)
-    old = classes.get(kind.__name__, kind)
-    if isinstance(value, Enum):
-        return old[value.name]
-    if isinstance(value, Sort):
-        return old(number_of(value))
-    if kind in (dict, Map):
-        items = [_convert(pair, classes) for pair in (value.pairs() if kind is Map else value.items())]
-    elif kind in (list, tuple, set, frozenset, Bag):
-        items = [_convert(item, classes) for item in (value.elements() if kind is Bag else value)]
-    else:
-        return _convert_record(value, old, classes) if is_record_class(kind) else value
-    result = kind(items)
-    if kind is not Bag and len(result) != len(items):
-        raise ValueError("values that differ only in a new field would be merged")
-    return result
