@@ -40,10 +40,12 @@ from checker.frontend.declarations import Declaration, has_processes
 from checker.frontend.processes import is_lowering_obstacle
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Problem, SpecError
+from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.places import locate
 from checker.result.result import Result
+from checker.result.stable_names import for_programs
 
 if TYPE_CHECKING:
     from checker.proofs.attempt import Method
@@ -57,7 +59,7 @@ WIDENING_STATES = 5_000
 
 
 @with_watchdog
-def check(
+def check_model(
     model: Model[Any] | Declaration,
     *,
     properties: Sequence[str] | None = None,
@@ -119,7 +121,7 @@ def check(
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     options = CheckOptions(
-        properties=properties,
+        properties=_current_names(model, properties),
         lemmas=lemmas,
         search=search,
         budget=Budget(max_states, max_depth, timeout_s, memory_gib),
@@ -143,7 +145,7 @@ def check(
 
 
 @with_watchdog
-def simulate(
+def simulate_model(
     model: Model[Any],
     *,
     behaviours: int = 100,
@@ -167,7 +169,7 @@ def simulate(
     so it does not count distinct states.
     """
     options = CheckOptions(
-        properties=properties,
+        properties=_current_names(model, properties),
         lemmas=lemmas,
         budget=Budget(timeout_s=timeout_s, memory_gib=memory_gib),
         seed=seed,
@@ -196,7 +198,7 @@ def simulate(
 
 
 @with_watchdog
-def prove(
+def prove_model(
     model: Model[Any],
     *,
     properties: Sequence[str] | None = None,
@@ -288,6 +290,17 @@ def prove(
         return _remember(flag_unexpected_pass(result, declaration))
 
     return attempt()
+
+
+check = for_programs(check_model, "check")
+simulate = for_programs(simulate_model, "simulate")
+prove = for_programs(prove_model, "prove")
+
+
+def _current_names(model: Model[Any] | Declaration, names: Sequence[str] | None) -> Sequence[str] | None:
+    if names is None or isinstance(names, str):  # the options reject a string
+        return names
+    return declared_names(type(model.model if isinstance(model, Declaration) else model), names)
 
 
 def _validate_proof_arguments(

@@ -14,6 +14,7 @@ from attrs import frozen
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import declare
 from checker.lang.errors import CallError, suggestion
+from checker.lang.former_names import stable_name
 from checker.lang.model import Model
 from checker.library.constants import instantiate_recorded
 from checker.library.discovery import find
@@ -66,7 +67,8 @@ def replay(
         model = instantiate_recorded(model, recorded.constants)
     declaration = declare(model)
     names = [prop.name for prop in (*declaration.properties, *declaration.lemmas) if prop.kind != "sometimes"]
-    if recorded.property is None or recorded.property not in (*names, DEADLOCK) or recorded.loop is not None:
+    known = (*names, *map(stable_name, names), DEADLOCK)
+    if recorded.property is None or recorded.property not in known or recorded.loop is not None:
         raise CallError(
             "replay/no-such-property",
             f"the trace is no counterexample to a safety property of `{declaration.name}`",

@@ -19,7 +19,7 @@ ALLOWED = {
     "checker.coroutines": {"checker.explore", "checker.lang", "attrs", "networkx"},
     "checker.display": {"checker.frontend", "checker.lang", "attrs"},
     "checker.diagnostics": {"checker.lang"},
-    "specs": {"checker.lang", "immutables"},
+    "specs": {"quorate", "checker.lang", "immutables"},
     "impl": {"specs", "checker.files", "checker.installation", "checker.lang", "checker.library.discovery", "checker.library.node_specs",
              "attrs", "cattrs", "cryptography", "httptools", "httpx", "msgpack",
              "prometheus_client", "psutil", "starlette", "structlog", "tomli_w", "uvicorn", "uvloop"},
@@ -249,6 +249,7 @@ def test_importing_the_language_or_a_spec_loads_nothing_heavy() -> None:
         "checker.display.notebook",
         "checker.library",
         "checker.library.imports",
+        "checker.library.public_names",
     }  # these need only the standard library
     assert [name for name in ours - imports if not within(name, "checker.lang")] == []
 

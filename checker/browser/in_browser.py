@@ -19,7 +19,7 @@ from typing import Any
 
 from attrs import define, field
 
-from checker.api import check
+from checker.api import check_model
 from checker.browser.explorer import REQUESTS, Explorer
 from checker.browser.links import LinkedTrace, decode_link, encode_link
 from checker.browser.trace_conversion import steps_of_trace
@@ -132,7 +132,7 @@ class Worker:
         cls = self._explorer_of(spec).cls
         assignments = [f"{name}={value}" for name, value in constants.items()]
         model = instantiate(cls, assignments)
-        result = check(model, timeout_s=TIMEOUT_S, progress=self._progress)
+        result = check_model(model, timeout_s=TIMEOUT_S, progress=self._progress)
         return result_as_data(result, self._explorer_of(spec), LinkedTrace(constants=constants))
 
 

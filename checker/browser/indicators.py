@@ -12,6 +12,7 @@ from checker.display.show import show
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Property
 from checker.lang.errors import CallError, suggestion
+from checker.lang.former_names import declared_name
 from checker.result.why.explain import explain_deadlock, explain_false, explain_step, format_reason
 from checker.result.why.walker import Reason, walk
 
@@ -54,6 +55,7 @@ def explain_status(game: Simulator, moments: Sequence[TraceState], name: str) ->
     if name == DEADLOCK:
         lines = explain_deadlock(declaration, moments[-1].state)
         return {"said": "Deadlock: no step is enabled, and this state is not final.", "lines": lines}
+    name = declared_name(type(declaration.model), name)
     properties = {prop.name: prop for prop in declaration.properties}
     if name not in properties:
         raise CallError(

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from checker.api import check
+from checker.api import check_model
 from checker.browser.links import NamedStep
 from checker.browser.simulator import Simulator, encode_step
 from checker.explore.system import State
@@ -59,7 +59,7 @@ def load_examples(spec: str) -> dict[str, RecordedTrace]:
 
 def steps_of_property(game: Simulator, model: Model[Any], name: str) -> tuple[NamedStep, ...]:
     """Check a property, and return the steps of its counterexample or witness; raise CallError if there is none."""
-    result = check(model, properties=[name])[name]
+    result = check_model(model, properties=[name])[name]
     if result.trace is None:
         raise CallError(
             "explore/no-run",

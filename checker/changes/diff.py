@@ -56,6 +56,7 @@ from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.same_code import SameCode
 from checker.lang.errors import MANUAL, CallError, SpecError
+from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
@@ -121,6 +122,11 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
 
     Raises SpecError for an error in either version, and CallError for an invalid request.
     """
+    request = attrs.evolve(
+        request,
+        properties=request.properties and declared_names(new.cls, request.properties),
+        lemmas=declared_names(new.cls, request.lemmas),
+    )
     searching = Searching(request)
     if request.progress is not None:
         request.progress(Progress(0, 0, 0, 0, 0, 0, about="reading both versions", compiling=True))

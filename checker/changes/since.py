@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import define, field, frozen
 
-from checker.api import check
+from checker.api import check_model
 from checker.changes.discovery import discover
 from checker.changes.git_files import Snapshot, working_files
 from checker.changes.revision_inputs import has_changed
@@ -320,7 +320,7 @@ def _run(cls: type[Model[Any]], constants: Sequence[str], request: ComparisonReq
         compiles = _compiles(model)
         for larger in (*larger_models(model, free), *declared_models(model, free)):
             declare(larger)
-        result = check(
+        result = check_model(
             model,
             engine="python",
             keep_going=True,

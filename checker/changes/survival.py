@@ -14,7 +14,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.api import check
+from checker.api import check_model
 from checker.changes.mutants import Mutant, applied
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -197,7 +197,7 @@ def _check(
     distinct: int | None,
     stopped: Callable[[], bool] | None,
 ) -> Result:
-    return check(
+    return check_model(
         model,
         properties=properties,
         max_states=None if distinct is None else budget.times * distinct + SPARE_STATES,

@@ -15,7 +15,9 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
-from checker.api import check
+from attrs import evolve
+
+from checker.api import check_model
 from checker.changes.baseline import find_stale, with_reasons
 from checker.changes.mutant_owners import count_by_spec, find_other_owners
 from checker.changes.mutants import Mutant, mutant_of
@@ -33,6 +35,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.methods import Method, calls_in, find_method
 from checker.lang import source
 from checker.lang.errors import SpecError
+from checker.lang.former_names import declared_names
 from checker.library.discovery import find
 from checker.result.mutation import Mutation
 
@@ -45,6 +48,7 @@ def check_vacuity(
     """Find the vacuous parts of a spec's properties: those that no checked instance needs."""
     start = time.monotonic()
     cls = find(request.spec)
+    request = evolve(request, properties=declared_names(cls, request.properties))
     accepted = accepted_for(request, cls, "properties")
     sizes = [check_original(cls, request, stopped)]
     usual_sizes = len(sizes)
@@ -161,7 +165,7 @@ def _needed(
     batches = [list(named)]
     for batch in batches:
         try:
-            result = check(
+            result = check_model(
                 model(**size.constants),
                 properties=batch,
                 keep_going=True,

@@ -11,6 +11,7 @@ from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import FAIRNESS, STEPS, Declaration, Property, Refinement, Temporal
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.errors import CallError, suggestion
+from checker.lang.former_names import declared_names
 
 
 @frozen
@@ -35,6 +36,7 @@ def select(
     if names is None:
         properties = (*declaration.properties, *added)
         return Selection(properties, declaration.temporal, declaration.refinements, deadlock)
+    names = declared_names(type(declaration.model), names)
     states = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
     temporal = {prop.name: prop for prop in declaration.temporal}
     refinements = {one.name: one for one in declaration.refinements}

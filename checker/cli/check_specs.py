@@ -152,7 +152,7 @@ def _load_and_check(
         return cached, False
     began = time.monotonic()
     with watching() as watch, announcing_obstacles(), stopwatch() as seconds:
-        result = api.check(
+        result = api.check_model(
             model,
             properties=list(options["properties"]) or None,
             lemmas=options["lemmas"],

@@ -136,10 +136,10 @@ def run(
 
         require_savable(type(model), Path(save_lemmas))
 
-    from checker.api import prove
+    from checker.api import prove_model
 
     with watching_proof() as watch:
-        result: Result = prove(
+        result: Result = prove_model(
             model,
             properties=list(properties) or None,
             method=method,

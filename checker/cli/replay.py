@@ -75,7 +75,7 @@ def run(
     declaration = result.declaration
     assert declaration is not None
     shown = (
-        _build_trace(declaration, result, recorded.property)
+        _build_trace(declaration, result, result.name)
         if show and form == "text" and result.behaviour
         else None
     )
@@ -84,7 +84,7 @@ def run(
     if form == "text":
         Destination().echo(report)
     else:
-        drawing = _draw_diagram(declaration, result, recorded.property, form)
+        drawing = _draw_diagram(declaration, result, result.name, form)
         if output is None:
             Destination().echo(drawing)
         else:

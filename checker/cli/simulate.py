@@ -92,7 +92,7 @@ def run(
     verbose: bool,
 ) -> int:
     """Run the simulation and return the exit code."""
-    from checker.api import simulate
+    from checker.api import simulate_model
     from checker.cli.output import Destination
     from checker.cli.watch import watching
     from checker.lang.guesses import restart_if_outgrown
@@ -117,7 +117,7 @@ def run(
         )
         return destination.write(_on_cluster(ray, spec, constants, remote))
     with watching() as watch, announcing_obstacles():
-        result = simulate(
+        result = simulate_model(
             model,
             behaviours=behaviours,
             depth=depth,

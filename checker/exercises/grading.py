@@ -30,6 +30,7 @@ from checker.exercises.traces import build_given_trace, build_simulator, parse_a
 from checker.exercises.visibility import parse_path
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import CallError, counted, suggestion
+from checker.lang.former_names import declared_name
 from checker.library.constants import instantiate
 from checker.library.discovery import file_and_name, find
 from checker.result.why.explain import format_reason
@@ -58,6 +59,8 @@ def grade_answer(
     if exercise.kind == "fix":
         file, name = file_and_name(answer)
         return grade_fix(exercise, read_program(Path(file), name), limits, isolated=isolated)
+    if exercise.goal:
+        exercise = attrs.evolve(exercise, goal=declared_name(find(exercise.spec), exercise.goal))
     if exercise.kind != "reach" and len(answer) > MAX_VALUE_LENGTH:
         problem = f"the answer has more than {MAX_VALUE_LENGTH:,} characters"
         raise CallError("exercise/no-answer", problem, instead="Give only the value.")

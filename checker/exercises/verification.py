@@ -15,7 +15,7 @@ from tempfile import TemporaryDirectory
 
 from attrs import evolve, frozen
 
-from checker.api import check
+from checker.api import check_model
 from checker.changes.operators import Change, apply_changes, changes_in
 from checker.exercises.answers import build_source, find_methods, find_starter_file, write_answer
 from checker.exercises.exercise import Exercise
@@ -139,7 +139,7 @@ def _check_plainly(
             sys.path.remove(entry)
     model = instantiate(cls, assignments)
     budget = exercise.max_states
-    return check(
+    return check_model(
         model, properties=properties, keep_going=properties is None, engine="python", max_states=budget
     )
 

@@ -10,6 +10,7 @@ from types import FunctionType, GetSetDescriptorType, MemberDescriptorType, Modu
 from typing import Any
 
 from checker.frontend.owners import is_generated, is_user_class
+from checker.lang.former_names import aliases_in
 from checker.lang.introspection import own_attributes
 from checker.lang.model import Choice
 from checker.lang.shared import FieldOfClass
@@ -32,7 +33,10 @@ def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
     """Yield the methods and values that a class itself defines, excluding fields and anything Python, attrs
     or `Sort` adds.
     """
+    aliases = aliases_in(cls)
     for name, value in own_attributes(cls).items():
+        if name in aliases:
+            continue
         function = strip_wrappers(value)
         if isinstance(function, FunctionType):
             if not is_generated(function) and not (function.__module__ or "").startswith("attr."):

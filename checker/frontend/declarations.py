@@ -51,6 +51,7 @@ from checker.lang.arithmetic import evaluate_condition
 from checker.lang.cluster import Cluster
 from checker.lang.errors import MANUAL, CallError, Errors, Problem, SpecError
 from checker.lang.extensions import REPLACED, RecordSubstitutions, method_hints
+from checker.lang.former_names import declared_name
 from checker.lang.guesses import CAP_LEVELS, Guesses, Observed, at_cap_level, cap_level, guesses_for
 from checker.lang.hints import Place, sort_sizes, substitute, type_arguments
 from checker.lang.introspection import is_plain_class, is_record_class, own_annotations, signature
@@ -304,7 +305,8 @@ class _Reader:
             items = []
             for name, (function, role) in marked.items():
                 with self.errors.collect():
-                    items += [reader(name, function, role)] if role.kind in kinds.split() else []
+                    if role.kind in kinds.split():
+                        items.append(reader(declared_name(self.cls, name), function, role))
             return tuple(item for item in items if item is not None)
 
         result = Declaration(

@@ -14,6 +14,7 @@ from typing import Any, get_args, get_origin
 from checker.lang import source
 from checker.lang.closures import capture
 from checker.lang.errors import Errors, SpecError
+from checker.lang.former_names import aliases_in
 from checker.lang.hints import function_hints
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Kind, Role
@@ -56,7 +57,7 @@ def roles_in(cls: type[Any]) -> dict[str, Role]:
     for owner in reversed(cls.__mro__):
         values |= vars(owner)
         roles |= {name: role for name, value in vars(owner).items() if (role := role_of(value)) is not None}
-    unmarked = getattr(cls, UNMARKED, ())
+    unmarked = {*getattr(cls, UNMARKED, ()), *aliases_in(cls)}
     return {name: role for name, role in roles.items() if values[name] is not None and name not in unmarked}
 
 

@@ -15,12 +15,13 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.api import check
+from checker.api import check_model
 from checker.implementations.bounds import Schedule, Stimulus
 from checker.lang.model import identify
 from checker.library.discovery import is_broken
 from checker.result.trace import Step
-from specs.consensus import raft, raft_reads
+from specs.consensus import raft
+from specs.consensus.raft import reads as raft_reads
 
 FILE = Path(__file__).with_name("schedules.json")
 
@@ -50,7 +51,7 @@ def list_variants() -> list[type[raft.Raft]]:
 
 def derive_scenario(variant: type[raft.Raft]) -> Scenario:
     """Check a broken variant, and return the schedule of its counterexample. Nodes are numbered as they appear."""
-    trace = check(variant(), workers=1).violated[0].trace
+    trace = check_model(variant(), workers=1).violated[0].trace
     assert trace is not None
     servers = trace.steps[0].state.nodes
     leaders = [node for node in servers if servers[node].role is raft.Role.LEADER]

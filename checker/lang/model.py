@@ -25,6 +25,8 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Collection
+from importlib import import_module
+from importlib.util import find_spec
 from types import MemberDescriptorType
 from typing import Any, Generic, Literal, TypeVar, cast, overload
 
@@ -34,6 +36,7 @@ from attrs import frozen
 from checker.lang.closures import capture
 from checker.lang.errors import SpecError
 from checker.lang.extensions import RecordSubstitutions, calling_class, extended_types, substitutions_for
+from checker.lang.former_names import LIBRARY, link_names
 from checker.lang.freezing import thaw
 from checker.lang.guesses import guesses_for
 from checker.lang.hints import Place, all_type_arguments, evaluate_hint, sort_sizes, substitute
@@ -363,6 +366,12 @@ class Model(Universe, Generic[S]):
     A model is an immutable value: `TwoPhaseCommit(rms=5)` is another instance to check.
     """
 
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        link_names(cls)
+        if cls.__module__.startswith(LIBRARY):
+            _attach_pictures(cls)
+
     def lanes(self, s: S) -> tuple[Any, ...]:
         """Return the identities that get their own lane in a trace diagram. By default there are none."""
         return ()
@@ -391,6 +400,15 @@ class Model(Universe, Generic[S]):
     def label(self, value: Any) -> str | None:
         """Return a short label for a value, such as `c1 t1` for a log entry; None to use the normal format."""
         return None
+
+
+def _attach_pictures(cls: type[Any]) -> None:
+    """Give a spec of the library the hooks that its family's `pictures.py` lists, so that its own file need not."""
+    family = cls.__module__.removeprefix(LIBRARY).partition(".")[0]
+    if find_spec(module := f"{LIBRARY}{family}.pictures"):
+        for name, hook in import_module(module).HOOKS.get(cls.__name__, {}).items():
+            if name not in vars(cls):
+                setattr(cls, name, hook)
 
 
 def constants_of(model: Universe) -> dict[str, Any]:

@@ -62,6 +62,11 @@ class Entry:
         """True for a deliberately broken variant."""
         return is_broken(self.cls)
 
+    @property
+    def is_simple(self) -> bool:
+        """True for a one-page spec, with which its family opens, and for its variants."""
+        return self.id.startswith("simple-")
+
 
 @frozen
 class Broken:

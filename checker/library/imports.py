@@ -133,6 +133,29 @@ MOVED = {
     "impl.write_count": "quorate.impl.storage.write_count",
     "impl.asking": "quorate.impl.calls",
     "impl.cluster.making": "quorate.impl.cluster.creation",
+    "specs.consensus.abstract_raft": "quorate.specs.consensus.raft.abstract",
+    "specs.consensus.raft_any_size": "quorate.specs.consensus.raft.any_size",
+    "specs.consensus.raft_base": "quorate.specs.consensus.raft.base",
+    "specs.consensus.raft_commit_lemmas": "quorate.specs.consensus.raft.commit_lemmas",
+    "specs.consensus.raft_deployed": "quorate.specs.consensus.raft.deployed",
+    "specs.consensus.raft_deployed_refinement": "quorate.specs.consensus.raft.deployed_refinement",
+    "specs.consensus.raft_elections": "quorate.specs.consensus.raft.elections",
+    "specs.consensus.raft_etcd_server": "quorate.specs.consensus.raft.etcd_server",
+    "specs.consensus.raft_from_etcd": "quorate.specs.consensus.raft.raft_from_etcd",
+    "specs.consensus.raft_log_lemmas": "quorate.specs.consensus.raft.log_lemmas",
+    "specs.consensus.raft_lost_disk": "quorate.specs.consensus.raft.lost_disk",
+    "specs.consensus.raft_membership": "quorate.specs.consensus.raft.membership",
+    "specs.consensus.raft_pre_vote": "quorate.specs.consensus.raft.pre_vote",
+    "specs.consensus.raft_pre_vote_server": "quorate.specs.consensus.raft.pre_vote_server",
+    "specs.consensus.raft_reads": "quorate.specs.consensus.raft.reads",
+    "specs.consensus.raft_reconnection": "quorate.specs.consensus.raft.reconnection",
+    "specs.consensus.raft_refinements": "quorate.specs.consensus.raft.refinements",
+    "specs.consensus.raft_server": "quorate.specs.consensus.raft.server",
+    "specs.consensus.raft_snapshots": "quorate.specs.consensus.raft.snapshots",
+    "specs.consensus.raft_snapshots_server": "quorate.specs.consensus.raft.snapshots_server",
+    "specs.consensus.raft_store": "quorate.specs.consensus.raft.store",
+    "specs.consensus.raft_transfer": "quorate.specs.consensus.raft.transfer",
+    "specs.consensus.raft_world": "quorate.specs.consensus.raft.world",
 }
 """Maps the old paths of released modules and packages to their current paths."""
 
@@ -291,7 +314,7 @@ class LibraryFinder(MetaPathFinder):
         """Find a module of Quorate's packages, or a file that is being loaded by path. Return None for all others."""
         top, _, rest = name.partition(".")
         if top == ALIAS and rest.partition(".")[0] in NESTED:
-            return self.deduplicate(name, _find_own(name))
+            return self.deduplicate(name, _find_own(name)) or _moved(rest)
         if top == ALIAS and rest:
             return _find_alias(name, "checker." + rest)
         if name == ALIAS and PathFinder.find_spec(name) is None:  # a bare checkout, or the static site

@@ -62,7 +62,7 @@ def _state(result: Result | PropertyResult) -> bool | None:
 
 
 def _row(prop: PropertyResult) -> tuple[str, str, str]:
-    return escape(prop.name), _coloured(str(prop.verdict), _state(prop)), escape(prop.evidence)
+    return escape(prop.title), _coloured(str(prop.verdict), _state(prop)), escape(prop.evidence)
 
 
 def _violation(prop: PropertyResult, spec: str) -> str:
@@ -70,8 +70,8 @@ def _violation(prop: PropertyResult, spec: str) -> str:
     if prop.trace is None or prop.verdict.evidence is not Evidence.VIOLATED:
         return ""
     why = "\n".join(outline(prop.why))
-    name = f"{spec}: {prop.name}" if spec else prop.name
-    return f"<p><b>{escape(prop.name)}</b>: {escape(prop.doc)}</p>{_plain(why)}{_run(name, prop.trace)}"
+    name = f"{spec}: {prop.title}" if spec else prop.title
+    return f"<p><b>{escape(prop.title)}</b>: {escape(prop.doc)}</p>{_plain(why)}{_run(name, prop.trace)}"
 
 
 def _run(name: str, trace: Trace) -> str:

@@ -1,7 +1,7 @@
 """Renders the obligations of a proof as a table, both in the report and live while the proof runs.
 
     conjunct           initial   rm_prepares   tm_commits
-    no_disagreement    ✓ 0.01    ✓ 0.02        ✗ 0.11
+    consistency    ✓ 0.01    ✓ 0.02        ✗ 0.11
 
 If that is too wide, each conjunct shows its counts, its total time and its slowest action instead.
 """

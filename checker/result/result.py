@@ -23,6 +23,7 @@ from checker.diagnostics import (
 )
 from checker.display.notebook import InNotebook
 from checker.explore.exploration import BoundReached, Compaction
+from checker.lang.former_names import current_name, stable_name
 from checker.result.cluster import ClusterSize
 from checker.result.larger import Larger, WithLarger
 from checker.result.places import Places
@@ -92,8 +93,13 @@ class PropertyResult(InNotebook):
     hints: tuple[str, ...] = ()
     accepts_samples: bool = False
 
+    @property
+    def title(self) -> str:
+        """The name that reports print. `name` differs if the library has renamed the property: it never changes."""
+        return current_name(self.name)
+
     def __repr__(self) -> str:
-        return f"<PropertyResult of {self.name}: {self.verdict}>"
+        return f"<PropertyResult of {self.title}: {self.verdict}>"
 
     @property
     def holds(self) -> bool:
@@ -257,15 +263,15 @@ class Result(InNotebook):
     def __getitem__(self, name: str) -> PropertyResult:
         """Return the result of the named property. Raises KeyError if there is none."""
         for prop in self.properties:
-            if prop.name == name:
+            if name in (prop.title, stable_name(prop.name)):
                 return prop
-        raise KeyError(f"no property {name!r}; the result has {', '.join(p.name for p in self.properties)}")
+        raise KeyError(f"no property {name!r}; the result has {', '.join(p.title for p in self.properties)}")
 
     def __str__(self) -> str:
-        failing = ", ".join(p.name for p in self.violated)
+        failing = ", ".join(p.title for p in self.violated)
         return f"{self.spec}: {self.verdict}" + (f": {failing}" if failing else "")
 
     def __repr__(self) -> str:
-        failing = ", ".join(p.name for p in self.violated)
+        failing = ", ".join(p.title for p in self.violated)
         suffix = f": {failing}" if failing else ""
         return f"<Result of {self.spec}: {self.verdict}{suffix}>"

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.api import check
+from checker.api import check_model
 from checker.explore.budget import ProgressSink
 from checker.explore.options import Engine
 from checker.frontend.declarations import Declaration
@@ -35,7 +35,7 @@ class Limits:
         stopped: Callable[[], bool] | None = None,
     ) -> Result:
         """Check a model within these limits, continuing after violations."""
-        return check(
+        return check_model(
             model,
             properties=properties,
             keep_going=True,

@@ -8,7 +8,7 @@ from typing import Any, cast
 import attrs
 from attrs import frozen
 
-from checker.api import check
+from checker.api import check_model
 from checker.explore.budget import ProgressSink
 from checker.explore.options import Engine
 from checker.lang.errors import QuorateError
@@ -34,7 +34,7 @@ class _Task:
         if self.expected is None:
             return LibraryResult(self.entry.id, None, "the model is not listed in the manifest")
         try:
-            result = check(
+            result = check_model(
                 self.entry.cls(**self.expected.constants),
                 properties=self.expected.properties,
                 timeout_s=self.timeout_s,

@@ -79,6 +79,7 @@ def read_trace(data: Any, property_name: str | None = None) -> RecordedTrace:
         raise _no_trace_error(f"it has neither steps nor properties. It looks like {describe_json(data)}")
     traced = {str(prop.get("name")): prop for prop in properties if prop.get("trace")}
     if property_name is not None:
+        traced |= {str(prop["title"]): prop for prop in traced.values() if "title" in prop}
         if property_name not in traced:
             raise CallError(
                 "replay/no-such-property",

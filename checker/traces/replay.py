@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from itertools import pairwise
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.display.changes import Change, changes
 from checker.explore.exploration import Move
@@ -19,6 +19,7 @@ from checker.explore.reference.watchdog import with_watchdog
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Declaration, declare_tabulated, lift_caps
 from checker.lang.errors import CallError
+from checker.lang.former_names import declared_name
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.plain import is_guessed
 from checker.result.codec import decode_recorded, require_in_bounds
@@ -99,6 +100,8 @@ class Replay:
 @restart_if_outgrown
 def replay(declaration: Declaration, recorded: RecordedTrace) -> Replay:
     """Replay a trace in a model; raise CallError if its values do not fit the model's types."""
+    if recorded.property is not None:
+        recorded = evolve(recorded, property=declared_name(type(declaration.model), recorded.property))
     if needs_tables(declaration, list_steps(recorded)):
         declaration = declare_tabulated(declaration.model)
     declaration = lift_caps(declaration)

@@ -45,7 +45,7 @@ from impl.storage.integrity import (
     has_content,
     inspect_database,
 )
-from specs.consensus.raft_store import StoreServer, StoreState
+from specs.consensus.raft.store import StoreServer, StoreState
 from specs.store.machine import State
 
 UNREADABLE_HINT = "Use the folder of another node, or restore this folder from a backup."

@@ -45,7 +45,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -70,7 +70,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.availability import pictures
+
 from specs.availability.failover_lemmas import FailoverLemmas
 from specs.availability.failover_world import (
     Append,
@@ -270,12 +270,12 @@ class Failover(FailoverLemmas, Model[State]):
         return self.begins_with(s.local[s.configurations[-1].primary].log, s.acknowledged)
 
     @always
-    def what_is_acknowledged_stays(self, before: State, after: State) -> bool:
+    def acknowledged_log_only_grows(self, before: State, after: State) -> bool:
         """The acknowledged log only grows, as if there were a single replica that never fails."""
         return self.begins_with(after.acknowledged, before.acknowledged)
 
     @always
-    def one_log_in_each_epoch(self, s: State) -> bool:
+    def one_log_per_epoch(self, s: State) -> bool:
         """Of two replicas in the same epoch, one's log is a prefix of the other's."""
         return all(
             self.begins_with(s.local[a].log, s.local[b].log)
@@ -286,29 +286,29 @@ class Failover(FailoverLemmas, Model[State]):
         )
 
     @always
-    def no_write_is_kept_twice(self, s: State) -> bool:
+    def no_duplicate_writes(self, s: State) -> bool:
         """A write appears in a log at most once, however often the client retries."""
         return all(len(frozenset(local.log)) == len(local.log) for local in s.local.values())
 
     @always
-    def one_answers_reads(self, s: State) -> bool:
+    def at_most_one_replica_serves_reads(self, s: State) -> bool:
         """At any time at most one replica answers reads."""
         return len([r for r in s.local if self.answer(s, r) is not None]) <= 1
 
     @always
-    def reads_are_up_to_date(self, s: State) -> bool:
+    def no_stale_reads(self, s: State) -> bool:
         """A replica that answers reads returns all acknowledged writes."""
         answers = [self.answer(s, r) for r in s.local]
         return all(log is None or self.begins_with(log, s.acknowledged) for log in answers)
 
     @always
-    def nobody_is_replaced_for_nothing(self, before: State, after: State) -> bool:
+    def no_spurious_failover(self, before: State, after: State) -> bool:
         """A primary that is not silent stays the primary."""
         primary = before.configurations[-1].primary
         return primary in before.silent or after.configurations[-1].primary == primary
 
     @lemma
-    def whoever_is_left_out_was_missed(self, s: State) -> bool:
+    def removed_replicas_missed_heartbeats(self, s: State) -> bool:
         """Only silent replicas miss ticks, and a removed replica has missed `patience` of them."""
         # So a primary that was replaced has no lease.
         return all(
@@ -320,7 +320,7 @@ class Failover(FailoverLemmas, Model[State]):
     # -- liveness --
 
     @fairness
-    def the_world_goes_on(self) -> Formula[State]:
+    def fair_clocks_and_network(self) -> Formula[State]:
         return all_of(self.the_silent_are_left_out(), self.replicas_work(), self.messages_arrive())
 
     def the_silent_are_left_out(self) -> Formula[State]:
@@ -362,7 +362,7 @@ class Failover(FailoverLemmas, Model[State]):
     # -- reachability --
 
     @sometimes
-    def an_old_primary_goes_on(self, s: State) -> bool:
+    def a_deposed_primary_has_a_write(self, s: State) -> bool:
         """A deposed primary has a write that its successor started without."""
         return any(
             self.is_primary(s, a) and self.is_primary(s, b) and s.local[a].log != () and s.local[b].log == ()
@@ -372,7 +372,7 @@ class Failover(FailoverLemmas, Model[State]):
         )
 
     @sometimes
-    def the_last_one_has_everything(self, s: State) -> bool:
+    def failover_reaches_the_last_replica(self, s: State) -> bool:
         """Every replica has been the primary in turn, and all writes are acknowledged."""
         primaries = frozenset(c.primary for c in s.configurations)
         return primaries == self.every(Replica) and len(s.acknowledged) == self.writes
@@ -418,9 +418,6 @@ class Failover(FailoverLemmas, Model[State]):
         """The role, the epoch and the log of a replica."""
         role = "primary" if self.is_primary(s, lane) else "backup"
         return role, f"epoch {s.local[lane].epoch}", s.local[lane].log
-
-    picture = pictures.draw_failover
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -9,10 +9,11 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 
-from checker.lang import (
+from quorate import (
     frozen,
     lemma,
 )
+
 from checker.lang.model import Universe
 from specs.availability.failover_world import (
     Append,
@@ -58,7 +59,7 @@ class FailoverLemmas(Universe, ABC):
     # -- lemmas --
 
     @lemma
-    def configurations_only_lose_the_silent(self, s: State) -> bool:
+    def membership_only_shrinks(self, s: State) -> bool:
         """Membership only shrinks, and a primary is a member and stays primary while it is one."""
         # So every later primary is a backup of each earlier epoch, or its primary.
         return len(s.configurations) > 0 and all(
@@ -96,7 +97,7 @@ class FailoverLemmas(Universe, ABC):
         return local.epoch > m.epoch or (local.epoch == m.epoch and self.begins_with(local.log, m.log))
 
     @lemma
-    def the_logs_of_an_epoch_extend_each_other(self, s: State) -> bool:
+    def logs_of_an_epoch_are_prefixes(self, s: State) -> bool:
         """Of two logs sent in one epoch, the shorter is a prefix of the longer."""
         # A reply carries only a length, which must identify a log even after the primary has moved on.
         return all(
@@ -107,7 +108,7 @@ class FailoverLemmas(Universe, ABC):
         )
 
     @lemma
-    def backups_keep_what_they_have_stored(self, s: State) -> bool:
+    def backups_keep_confirmed_logs(self, s: State) -> bool:
         """Every reply confirms a log that was sent, and the backup still has it or is in a later epoch."""
         # If the backup is appointed, it begins with that log.
         return all(
@@ -122,7 +123,7 @@ class FailoverLemmas(Universe, ABC):
         )
 
     @lemma
-    def later_logs_have_what_may_be_committed(self, s: State) -> bool:
+    def later_logs_have_committable_prefixes(self, s: State) -> bool:
         """A log of a later epoch contains each prefix of an earlier log that is not fenced off."""
         # A prefix that is fenced off is never committed, however long its primary keeps running.
         return all(
@@ -138,7 +139,7 @@ class FailoverLemmas(Universe, ABC):
         return any(s.local[r].epoch > m.epoch for r in self.backups(s, m.epoch) - self.stored(s, m))
 
     @lemma
-    def what_is_acknowledged_was_committed(self, s: State) -> bool:
+    def acknowledged_writes_are_committed(self, s: State) -> bool:
         """The acknowledged writes are a prefix of a sent log, and all its backups have stored them."""
         # So they are not fenced off, and all later logs have them.
         return s.acknowledged == () or any(

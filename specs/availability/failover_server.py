@@ -13,7 +13,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     Durable,

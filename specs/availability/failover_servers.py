@@ -43,8 +43,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Cluster, Packet, always, evolve, frozen, sometimes, tolerates
-from specs.availability import pictures
+from quorate import Between, Cluster, Packet, always, evolve, frozen, sometimes, tolerates
+
 from specs.availability.failover_server import (
     Command,
     Copy,
@@ -101,7 +101,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
     # -- safety --
 
     @always
-    def one_primary_in_each_epoch(self, w: State) -> bool:
+    def one_primary_per_epoch(self, w: State) -> bool:
         """No two nodes believe they are the primary of the same epoch."""
         primaries = [n for n in w.nodes if self.is_primary(w.nodes[n])]
         return all(a == b or w.nodes[a].epoch != w.nodes[b].epoch for a in primaries for b in primaries)
@@ -117,12 +117,12 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         )
 
     @always
-    def no_answer_is_out_of_date(self, before: State, after: State) -> bool:
+    def no_stale_replies(self, before: State, after: State) -> bool:
         """Once a primary has replied to a client, earlier primaries cannot answer any new request."""
         return not any(self.answers(before.nodes[n], after.nodes[n]) for n in before.history.late)
 
     @always
-    def answers_need_all_members(self, before: State, after: State) -> bool:
+    def replies_wait_for_all_members(self, before: State, after: State) -> bool:
         """When a client gets a reply, all members of the primary's epoch have that copy on disk."""
         return all(
             self.is_kept(after.nodes[m], after.nodes[n].copy)
@@ -141,7 +141,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         )
 
     @always
-    def nobody_confirms_a_copy_twice(self, before: State, after: State) -> bool:
+    def confirmations_are_not_discarded(self, before: State, after: State) -> bool:
         """A primary discards confirmations only when all members have confirmed or the copy changes."""
         return all(
             before.nodes[n].stored <= after.nodes[n].stored or self.is_stored(before.nodes[n])
@@ -152,7 +152,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         )
 
     @always
-    def whoever_leads_has_called(self, w: State) -> bool:
+    def only_primaries_count_confirmations(self, w: State) -> bool:
         """A node that counts members is one of them, and only a primary counts confirmations."""
         return all(
             (len(w.nodes[n].members) == 0 or n in w.nodes[n].members)
@@ -161,7 +161,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         )
 
     @always
-    def a_primary_has_a_copy_of_its_epoch(self, w: State) -> bool:
+    def primary_copy_has_current_epoch(self, w: State) -> bool:
         """A primary's copy carries its own epoch, so it supersedes earlier ones (unless there is one node)."""
         return self.nodes == 1 or all(
             w.nodes[n].copy.epoch == w.nodes[n].epoch for n in w.nodes if self.is_primary(w.nodes[n])
@@ -178,7 +178,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         )
 
     @always
-    def only_who_waits_is_answered(self, before: State, after: State) -> bool:
+    def replies_match_pending_requests(self, before: State, after: State) -> bool:
         """A reply is sent only for a pending request."""
         return after.replies == before.replies or any(
             self.answers(before.nodes[n], after.nodes[n]) for n in before.nodes
@@ -191,7 +191,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
     # -- reachability --
 
     @sometimes
-    def a_later_epoch_goes_on(self, w: State) -> bool:
+    def failover_completes(self, w: State) -> bool:
         """A client has had a reply in the second epoch, and a node is down."""
         return w.history.last.epoch == w.history.last.number == 2 and len(w.down) > 0
 
@@ -200,7 +200,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         return any(answer.value is not None for answer in w.replies)
 
     @sometimes
-    def an_old_primary_goes_on(self, w: State) -> bool:
+    def a_deposed_primary_has_a_write(self, w: State) -> bool:
         """There are two primaries, and the older one has an unacknowledged write."""
         return any(
             self.is_primary(w.nodes[a])
@@ -212,7 +212,7 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         )
 
     @sometimes
-    def all_are_members(self, w: State) -> bool:
+    def a_late_node_is_admitted(self, w: State) -> bool:
         """A node that was not among the majority has been admitted."""
         return any(w.nodes[n].members == self.every(Node) for n in w.nodes)
 
@@ -222,10 +222,6 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
         """The role, the epoch and the copy of a node."""
         local = w.nodes[lane]
         return "primary" if self.is_primary(local) else "backup", f"epoch {local.epoch}", (local.copy,)
-
-    picture = pictures.draw_failover_servers
-    caption = pictures.describe_failover_server_step
-    message_label = pictures.label_failover_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -9,7 +9,8 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 
-from checker.lang import Packet, frozen, lemma
+from quorate import Packet, frozen, lemma
+
 from specs.availability.failover_server import (
     Call,
     Copy,
@@ -48,7 +49,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     @lemma
-    def nothing_is_ahead_of_its_epoch(self, w: State) -> bool:
+    def epochs_bound_copies_and_messages(self, w: State) -> bool:
         """A node's epoch is at least that of its copy, its messages, and any node that counts it as a member."""
         # So it joins no second caller of that epoch.
         return all(
@@ -67,7 +68,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
                 return not (self.is_primary(w.nodes[p.to]) and w.nodes[p.to].epoch == copy.epoch)
 
     @lemma
-    def nobody_joins_two_callers(self, w: State) -> bool:
+    def one_vote_per_epoch(self, w: State) -> bool:
         """Two callers of one epoch have no supporter in common."""
         # So only one of them gets a majority. This depends on epochs being persisted.
         return all(
@@ -93,7 +94,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     @lemma
-    def an_epoch_with_a_copy_is_taken(self, w: State) -> bool:
+    def used_epochs_have_majorities(self, w: State) -> bool:
         """Once a copy of an epoch exists, a majority has reached that epoch, and no caller can win it."""
         # Its primary may have crashed and forgotten which nodes joined.
         return all(
@@ -138,7 +139,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     @lemma
-    def whoever_confirms_passes_the_copy_on(self, w: State) -> bool:
+    def confirmed_copies_are_reported(self, w: State) -> bool:
         """Nodes pass confirmed copies on to later callers, and a majority passes on the acknowledged one."""
         # Every later primary has heard from a member of that majority.
         return (
@@ -168,7 +169,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         )
 
     @lemma
-    def later_copies_extend_what_may_be_acknowledged(self, w: State) -> bool:
+    def later_copies_extend_committable_copies(self, w: State) -> bool:
         """If a copy was acknowledged last, or still can be, each later copy has its value or a higher number."""
         # This is the invariant of Paxos, with epochs in place of ballots.
         return self.is_extended(w, w.history.last) and all(
@@ -192,7 +193,7 @@ class FailoverServersLemmas(FailoverServer, ABC):
         return self.is_primary(local) and self.is_majority(w, local.stored | confirmed | willing)
 
     @lemma
-    def a_late_request_finds_no_majority(self, w: State) -> bool:
+    def deposed_primaries_cannot_reply(self, w: State) -> bool:
         """A primary cannot answer a request that it took after a later epoch had replied to a client."""
         # A majority had reached that later epoch, and refuses the copy.
         return not any(w.nodes[n].asked and self.can_answer(w, w.nodes[n]) for n in w.history.late)

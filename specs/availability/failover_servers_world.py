@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from checker.lang import World, frozen
+from quorate import World, frozen
+
 from specs.availability.failover_server import (
     Copy,
     Local,

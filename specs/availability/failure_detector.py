@@ -35,7 +35,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -59,7 +59,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.availability import pictures
 
 
 class Process(Sort, label="p"):
@@ -189,12 +188,12 @@ class FailureDetector(Model[State]):
     # -- safety --
 
     @always
-    def only_the_living_watch(self, s: State) -> bool:
+    def crashed_processes_suspect_none(self, s: State) -> bool:
         """A crashed process suspects no process, and waits for none."""
         return all(s.watch[p, q] == self.no_watch() for p, q in s.watch if p in s.crashed)
 
     @always
-    def nobody_watches_itself(self, s: State) -> bool:
+    def no_self_monitoring(self, s: State) -> bool:
         """No process monitors itself or sends itself heartbeats."""
         return all(
             s.watch[p, p] == self.no_watch() and s.heartbeats[p, p] == frozenset()
@@ -204,10 +203,10 @@ class FailureDetector(Model[State]):
     # -- liveness --
 
     @fairness
-    def the_world_goes_on(self) -> Formula[State]:
-        return all_of(self.time_goes_on(), self.the_network_settles())
+    def fair_clocks_and_network(self) -> Formula[State]:
+        return all_of(self.clocks_keep_ticking(), self.the_network_settles())
 
-    def time_goes_on(self) -> Formula[State]:
+    def clocks_keep_ticking(self) -> Formula[State]:
         """Clocks tick forever, and heartbeats that are due before the next tick arrive."""
         return weakly_fair(taken(self.time_passes) | taken(self.heartbeat_arrives))
 
@@ -236,11 +235,11 @@ class FailureDetector(Model[State]):
     # -- reachability --
 
     @sometimes
-    def a_crash_is_noticed(self, s: State) -> bool:
+    def a_crash_is_detected(self, s: State) -> bool:
         return any(q in s.crashed and s.watch[p, q].suspected for p, q in s.watch)
 
     @sometimes
-    def the_dead_are_still_heard(self, s: State) -> bool:
+    def a_heartbeat_outlives_its_sender(self, s: State) -> bool:
         """A heartbeat from a crashed process is still in flight."""
         return any(q in s.crashed and len(s.heartbeats[p, q]) > 0 for p, q in s.heartbeats)
 
@@ -276,9 +275,6 @@ class FailureDetector(Model[State]):
             return p, " still suspects ", q
         return "waits ", after.watch[p, q].left, " ticks for the next heartbeat"
 
-    picture = pictures.draw_failure_detector
-    caption = pictures.describe_step
-
 
 @frozen
 class PerfectFailureDetector(FailureDetector):
@@ -295,7 +291,7 @@ class PerfectFailureDetector(FailureDetector):
     # Proof outline: a live process's next heartbeat always arrives before the timeout for it expires.
 
     @lemma
-    def heartbeats_come_in_time(self, s: State) -> bool:
+    def heartbeats_precede_timeouts(self, s: State) -> bool:
         """The next heartbeat of a live process takes fewer ticks than are left to wait for it."""
         # Otherwise a tick might cause a false suspicion.
         return all(

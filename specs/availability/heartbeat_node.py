@@ -11,7 +11,8 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated
 
-from checker.lang import Between, Map, NodeProtocol, Send, SetTimer, Size, Step, Volatile, evolve, frozen
+from quorate import Between, Map, NodeProtocol, Send, SetTimer, Size, Step, Volatile, evolve, frozen
+
 from specs.availability.failure_detector import Process
 
 

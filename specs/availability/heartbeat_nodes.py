@@ -26,7 +26,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Formula,
@@ -45,7 +45,7 @@ from checker.lang import (
     temporal,
     tolerates,
 )
-from specs.availability import pictures
+
 from specs.availability.failure_detector import Process
 from specs.availability.heartbeat_node import Heartbeat, HeartbeatNode, Local, Timer
 
@@ -84,7 +84,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         )
 
     @temporal
-    def no_mistake_lasts(self) -> Formula[State]:
+    def false_suspicions_are_retracted(self) -> Formula[State]:
         """A live process is trusted again and again."""
         pairs = [(p, q) for p in self.every(Process) for q in self.every(Process) if p != q]
         return all_of(*(self.is_trusted_again(p, q) for p, q in pairs))
@@ -93,7 +93,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         return always(eventually(lambda w: len({p, q} & w.down) > 0 or not self.is_suspected(w, p, q)))
 
     @always
-    def mistakes_teach_patience(self, before: State, after: State) -> bool:
+    def false_suspicion_raises_timeout(self, before: State, after: State) -> bool:
         """A process that retracts a suspicion increases its timeout for that peer."""
         return all(
             after.nodes[p].patience[q] > before.nodes[p].patience[q]
@@ -104,7 +104,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         )
 
     @always
-    def only_mistakes_teach_patience(self, before: State, after: State) -> bool:
+    def only_suspicion_raises_timeout(self, before: State, after: State) -> bool:
         """The timeout for a peer grows only if that peer was suspected."""
         return all(
             after.nodes[p].patience[q] <= before.nodes[p].patience[q] or self.is_suspected(before, p, q)
@@ -113,7 +113,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         )
 
     @always
-    def silence_grows_tick_by_tick(self, before: State, after: State) -> bool:
+    def ticks_are_counted_once(self, before: State, after: State) -> bool:
         """A node counts each tick once, and never for itself."""
         return all(
             after.nodes[p].silent[q] <= before.nodes[p].silent[q] + int(p != q)
@@ -122,7 +122,7 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         )
 
     @fairness
-    def time_goes_on(self) -> Formula[State]:
+    def clocks_keep_ticking(self) -> Formula[State]:
         """Clocks tick forever, and what is sent in a tick is not lost each time."""
         return all_of(*(strongly_fair(self.timer_fires, p) for p in self.every(Process)))
 
@@ -133,32 +133,29 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
         return all_of(*(strongly_fair(self.network_delivers, packet) for packet in packets))
 
     @sometimes
-    def the_living_are_suspected(self, w: State) -> bool:
+    def live_processes_are_suspected(self, w: State) -> bool:
         """All processes are alive, and all suspect each other."""
         return len(w.down) == 0 and all(
             self.is_suspected(w, p, q) for p in w.nodes for q in w.nodes if p != q
         )
 
     @sometimes
-    def patience_has_grown(self, w: State) -> bool:
+    def a_timeout_has_increased(self, w: State) -> bool:
         return any(n > self.shortest for p in w.nodes for n in w.nodes[p].patience.values())
 
     # -- lemmas --
 
     @lemma
-    def nobody_misses_itself(self, w: State) -> bool:
+    def no_self_suspicion(self, w: State) -> bool:
         """A node counts no ticks of its own silence."""
         # Otherwise its next tick would end a suspicion without increasing the timeout.
         return all(w.nodes[p].silent[p] == 0 for p in w.nodes)
 
     @lemma
-    def somebody_ticks(self, w: State) -> bool:
+    def live_nodes_have_timers(self, w: State) -> bool:
         """Each node that is down has used up a crash, and the timers of all others run."""
         # So there is always a next step.
         return len(w.down) <= w.crashes and all(p in w.down or Timer.TICK in w.timers[p] for p in w.nodes)
-
-    picture = pictures.draw_heartbeat_nodes
-    caption = pictures.describe_heartbeat_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for failover and failure detection. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -209,3 +209,16 @@ def describe_step(model: Any, step: TraceStep) -> str:
             )
             return f"{p} gets a heartbeat from {q}{effect}"
     return CAPTIONS.get(step.action, "").format(**{name: format_value(v) for name, v in arguments.items()})
+
+
+HOOKS = {
+    "Failover": {"picture": draw_failover, "caption": describe_step},
+    "FailoverServers": {
+        "picture": draw_failover_servers,
+        "caption": describe_failover_server_step,
+        "message_label": label_failover_message,
+    },
+    "FailureDetector": {"picture": draw_failure_detector, "caption": describe_step},
+    "HeartbeatNodes": {"picture": draw_heartbeat_nodes, "caption": describe_heartbeat_step},
+}
+"""The methods that each spec of this family gets, by class name."""

@@ -11,8 +11,8 @@ and a writer's id as the value that it writes. Leases expire at any time, and va
 
 from typing import Annotated, NamedTuple
 
-from checker.lang import Model, Relaxed, Shared, Size, Sort, action, at_end, frozen, process, sometimes
-from specs.backend import pictures
+from quorate import Model, Relaxed, Shared, Size, Sort, action, at_end, frozen, process, sometimes
+
 from specs.services.key_value_store import KeyValueStore
 from specs.services.table import Table
 
@@ -68,7 +68,7 @@ class CacheAside(Model[State]):
         s.cache.tick()
 
     @at_end
-    def nothing_stale_remains(self, s: State) -> bool:
+    def cache_converges_to_database(self, s: State) -> bool:
         """After all requests, a cached value equals the one in the database."""
         cached = s.cache.data.get(KEY)
         return cached is None or isinstance(cached, Lease) or cached == s.db.rows[KEY]
@@ -77,8 +77,6 @@ class CacheAside(Model[State]):
     def a_write_is_cached(self, s: State) -> bool:
         """A written value can reach the cache."""
         return isinstance(s.cache.data.get(KEY), Writer)
-
-    picture = pictures.draw_cache_aside
 
 
 # -- broken variants ------------------------------------------------------------------------------

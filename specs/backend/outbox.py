@@ -9,7 +9,7 @@ because its request is gone. The relay is woken by the database instead of polli
 
 from typing import Any
 
-from checker.lang import (
+from quorate import (
     Model,
     Shared,
     Size,
@@ -22,7 +22,7 @@ from checker.lang import (
     sometimes,
     until,
 )
-from specs.backend import pictures
+
 from specs.services.message_queue import Delivery, MessageQueue
 from specs.services.table import Table
 
@@ -109,8 +109,6 @@ class Outbox(Model[State]):
     def a_message_is_acknowledged(self, s: State) -> bool:
         """A message can leave the queue. Otherwise the work would end only if no order was stored."""
         return len(s.broker.messages) < s.broker.sent
-
-    picture = pictures.draw_outbox
 
 
 # -- broken variants ------------------------------------------------------------------------------

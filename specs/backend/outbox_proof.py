@@ -6,7 +6,8 @@ together. The lemmas name its awaits, so they are in a subclass, which the broke
 
 from typing import Any
 
-from checker.lang import frozen, lemma
+from quorate import frozen, lemma
+
 from specs.backend.outbox import Order, Outbox, State
 
 BEGIN = "consumer.execute_tx_begin"

@@ -1,6 +1,6 @@
 """The explorer's pictures for backend patterns. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -80,3 +80,11 @@ def draw_saga(model: Any, s: Any) -> Picture:
             [draw_table("stock", s.stock), draw_table("payments", s.payments)],
         )
     ]
+
+
+HOOKS = {
+    "CacheAside": {"picture": draw_cache_aside},
+    "Outbox": {"picture": draw_outbox},
+    "Saga": {"picture": draw_saga},
+}
+"""The methods that each spec of this family gets, by class name."""

@@ -10,8 +10,8 @@ Modelling decisions. There is one order. Each participant is a table with a row 
 that times out may have taken effect, or may take effect at any later time. Compensations are never declined.
 """
 
-from checker.lang import Model, Shared, always, at_end, choose, frozen, process, sometimes
-from specs.backend import pictures
+from quorate import Model, Shared, always, at_end, choose, frozen, process, sometimes
+
 from specs.services.table import Table
 
 ORDER = "order"
@@ -73,8 +73,6 @@ class Saga(Model[State]):
     def completes(self, s: State) -> bool:
         """An order can be completed."""
         return s.log.rows.get(ORDER) == "completed"
-
-    picture = pictures.draw_saga
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -8,8 +8,8 @@ this one between its other calls.
 from contextlib import suppress
 from typing import Any
 
-from checker.lang import Model, Service, Shared, Size, Sort, action, always, frozen, process, sometimes
-from specs.client import pictures
+from quorate import Model, Service, Shared, Size, Sort, action, always, frozen, process, sometimes
+
 from specs.client.lease_lock import LeaseLock
 
 KEY = "counter"
@@ -110,7 +110,7 @@ class LeaseClient(Model[State]):
             s.store.left = max(0, s.store.left - 1)
 
     @always
-    def a_believer_holds_the_lock(self, s: State) -> bool:
+    def valid_lease_implies_ownership(self, s: State) -> bool:
         """A client whose lease is not lost is the holder. So at most one client believes that it is."""
         return all(
             s.store.owner == client and s.store.left > 0
@@ -127,8 +127,6 @@ class LeaseClient(Model[State]):
     def every_client_writes(self, s: State) -> bool:
         """The lock can pass from one client to the next."""
         return s.store.value == self.clients
-
-    picture = pictures.draw_lease_client
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -3,7 +3,8 @@
 They name the awaits of the client, so they are in a subclass, which the broken variants do not inherit from.
 """
 
-from checker.lang import frozen, lemma
+from quorate import frozen, lemma
+
 from specs.client.lease_lock_model import Client, LeaseClient, State
 
 
@@ -55,11 +56,11 @@ class LeaseClientProof(LeaseClient):
         return s.clock.now >= 0 and 0 <= store.left <= self.ttl and store.token >= (1 if store.left else 0)
 
     @lemma
-    def beliefs_end_before_the_lease(self, s: State) -> bool:
+    def client_deadlines_precede_expiry(self, s: State) -> bool:
         return all(end <= s.clock.now + s.store.left for end in s.believes.values())
 
     @lemma
-    def beliefs_follow_a_grant(self, s: State) -> bool:
+    def client_leases_were_granted(self, s: State) -> bool:
         return not any(
             s.waits_at(c, "client.start")
             or s.waits_at(c, "client.try_acquire_acquire")
@@ -68,7 +69,7 @@ class LeaseClientProof(LeaseClient):
         )
 
     @lemma
-    def grants_count_from_the_request(self, s: State) -> bool:
+    def leases_are_timed_from_the_request(self, s: State) -> bool:
         return all(
             self.is_timely(s, c, "client.try_acquire_acquire", "client.try_acquire_acquire_returns")
             and self.is_timely(s, c, "client.renew_acquire", "client.renew_acquire_returns")
@@ -128,7 +129,7 @@ class LeaseClientProof(LeaseClient):
         )
 
     @lemma
-    def no_release_ends_a_belief(self, s: State) -> bool:
+    def releases_spare_valid_leases(self, s: State) -> bool:
         return all(
             may_release(s, c, "client.try_acquire_release")
             and may_release(s, c, "client.renew_release")

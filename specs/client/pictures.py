@@ -1,6 +1,6 @@
 """The explorer's pictures for the models of the client library. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -73,3 +73,13 @@ def draw_vote_client(model: Any, s: Any) -> Picture:
         "accepted": [] if s.accepted is None else [draw_outcome(s.accepted)],
     }
     return [Grid(rows, title="Results of the runs"), Banner(f"Faulty runs so far: {s.faults}.")]
+
+
+HOOKS = {
+    "LeaseClient": {"picture": draw_lease_client},
+    "_Increments": {"picture": draw_store},
+    "RetryClient": {"picture": draw_store},
+    "VectorClient": {"picture": draw_vector_client},
+    "VoteClient": {"picture": draw_vote_client},
+}
+"""The methods that each spec of this family gets, by class name."""

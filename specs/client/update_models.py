@@ -8,8 +8,8 @@ from abc import abstractmethod
 from contextlib import suppress
 from typing import Any, Literal
 
-from checker.lang import Model, Service, Shared, Size, Sort, always, at_end, each, frozen, process, sometimes
-from specs.client import pictures
+from quorate import Model, Service, Shared, Size, Sort, always, at_end, each, frozen, process, sometimes
+
 from specs.client.updates import Vector, increment, increment_vector, merge_vector, update, update_once
 
 KEY = "key"
@@ -100,8 +100,6 @@ class _Increments(Model[State]):
     def every_call_returns(self, s: State) -> bool:
         """All clients can succeed."""
         return len(s.results) == self.clients
-
-    picture = pictures.draw_store
 
 
 @frozen
@@ -202,8 +200,6 @@ class RetryClient(Model[RetryState]):
         """Both requests have taken effect once, and each was answered with its own result."""
         return s.store.values.get(KEY) == 2 and set(s.results.values()) == {1, 2}
 
-    picture = pictures.draw_store
-
 
 @frozen
 class RetryClientWithoutReceipt(RetryClient):
@@ -298,8 +294,6 @@ class VectorClient(Model[Sites]):
     def the_copies_converge(self, s: Sites) -> bool:
         """Both copies can reflect both increments."""
         return len(s.heard) == 4
-
-    picture = pictures.draw_vector_client
 
 
 @frozen

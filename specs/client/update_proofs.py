@@ -6,7 +6,8 @@ They name the awaits of one coroutine, so they are in subclasses, which the brok
 from abc import abstractmethod
 from typing import Any
 
-from checker.lang import frozen, lemma
+from quorate import frozen, lemma
+
 from specs.client.update_models import (
     KEY,
     CasClient,
@@ -60,7 +61,7 @@ class _IncrementsProof(_Increments):
         )
 
     @lemma
-    def each_increment_uses_up_a_client(self, s: State) -> bool:
+    def one_increment_per_client(self, s: State) -> bool:
         used_up = {
             c
             for c in self.every(Client)

@@ -2,7 +2,7 @@
 
 from typing import Annotated, Literal
 
-from checker.lang import (
+from quorate import (
     Model,
     Relaxed,
     Service,
@@ -16,7 +16,7 @@ from checker.lang import (
     step,
     until,
 )
-from specs.client import pictures
+
 from specs.client.vote import RunFailed, vote
 
 Outcome = Literal["right", "wrong", "failed"]
@@ -73,11 +73,9 @@ class VoteClient(Model[State]):
         return await vote(s.results, self.runs)
 
     @at_end
-    def the_right_result_is_accepted(self, s: State) -> bool:
+    def correct_result_wins_the_vote(self, s: State) -> bool:
         """A minority of wrong results is outvoted."""
         return s.accepted == "right"
-
-    picture = pictures.draw_vote_client
 
 
 # -- broken variants ------------------------------------------------------------------------------

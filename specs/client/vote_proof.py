@@ -1,6 +1,7 @@
 """The lemmas that prove `vote` for a given number of runs, of which a minority may be faulty."""
 
-from checker.lang import frozen, lemma
+from quorate import frozen, lemma
+
 from specs.client.vote_model import Outcome, Run, State, VoteClient
 
 CALL, REPLY = "voter.vote_next_result", "voter.vote_next_result_returns"

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     Model,
@@ -30,7 +30,7 @@ from checker.lang import (
     one_of,
     sometimes,
 )
-from specs.consensus import pictures
+
 from specs.consensus.zab_messages import Count, Epoch, Node, Transaction, Value
 
 Transactions = frozenset[Transaction]
@@ -345,8 +345,6 @@ class AbstractZab(Model[Epochs]):
         return all(
             self.is_established(s, n, e) for n, e in s.leaders if any(x.epoch == e for x in s.proposed[e])
         )
-
-    picture = pictures.draw_abstract_zab
 
 
 # -- broken variants ------------------------------------------------------------------------------

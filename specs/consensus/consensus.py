@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     Model,
@@ -39,7 +39,6 @@ from checker.lang import (
     refines,
     sometimes,
 )
-from specs.consensus import pictures
 
 
 class Acceptor(Sort, label="a"):
@@ -89,20 +88,17 @@ class Consensus(Model[ConsensusState]):
         return len(s.chosen) <= 1
 
     @always
-    def a_choice_stays(self, before: ConsensusState, after: ConsensusState) -> bool:
+    def stability(self, before: ConsensusState, after: ConsensusState) -> bool:
         """A chosen value is never replaced."""
         return before.chosen <= after.chosen
 
     @sometimes
-    def something_is_chosen(self, s: ConsensusState) -> bool:
+    def a_value_is_chosen(self, s: ConsensusState) -> bool:
         return len(s.chosen) > 0
 
     @final
     def decided(self, s: ConsensusState) -> bool:
         return len(s.chosen) > 0
-
-    picture = pictures.draw_consensus
-    caption = pictures.describe_paxos_step
 
 
 # -- Voting: the abstract algorithm ---------------------------------------------------------------
@@ -226,7 +222,7 @@ class Voting(Model[VotingState]):
         )
 
     @always
-    def votes_lie_behind(self, s: VotingState) -> bool:
+    def no_vote_above_max_bal(self, s: VotingState) -> bool:
         """No acceptor has voted in a ballot above its `max_bal`."""
         return all(vote.bal <= s.max_bal[a] for a in s.votes for vote in s.votes[a])
 
@@ -253,7 +249,7 @@ class Voting(Model[VotingState]):
         return all(self.safe(s, vote.bal, vote.val) for a in s.votes for vote in s.votes[a])
 
     @lemma
-    def no_quorum_chooses_another(self, s: VotingState) -> bool:
+    def earlier_ballots_are_blocked(self, s: VotingState) -> bool:
         """For every vote, each quorum has a member that blocks other values in each earlier ballot."""
         # The previous lemma, stated for every quorum instead of some quorum. A proof for any number of
         # acceptors needs this form: "for each ballot there is a quorum" sends the solver from ballots to
@@ -269,7 +265,7 @@ class Voting(Model[VotingState]):
         )
 
     @sometimes
-    def something_is_chosen(self, s: VotingState) -> bool:
+    def a_value_is_chosen(self, s: VotingState) -> bool:
         return len(self.chosen(s)) > 0
 
     @sometimes
@@ -277,21 +273,18 @@ class Voting(Model[VotingState]):
         return any(len(s.votes[a]) > 1 for a in s.votes)
 
     @sometimes
-    def a_vote_comes_to_nothing(self, s: VotingState) -> bool:
+    def ballots_have_conflicting_votes(self, s: VotingState) -> bool:
         """Different ballots have votes for different values: a single vote does not decide anything."""
         return len(frozenset(vote.val for a in s.votes for vote in s.votes[a])) > 1
 
     @final
-    def no_ballot_is_left(self, s: VotingState) -> bool:
+    def ballots_are_exhausted(self, s: VotingState) -> bool:
         """All ballots of this bounded model are used up; the real algorithm has no last ballot."""
         return all(s.max_bal[a] == self.max_ballot for a in s.max_bal)
 
     @refines(Consensus)
     def as_consensus(self, s: VotingState) -> ConsensusState:
         return ConsensusState(chosen=self.chosen(s))
-
-    picture = pictures.draw_voting
-    caption = pictures.describe_paxos_step
 
 
 @frozen

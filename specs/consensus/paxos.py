@@ -21,7 +21,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     Model,
@@ -39,7 +39,7 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
-from specs.consensus import pictures
+
 from specs.consensus.consensus import (
     Acceptor,
     Ballot,
@@ -206,7 +206,7 @@ class Paxos(Model[PaxosState]):
         )
 
     @final
-    def no_ballot_is_left(self, s: PaxosState) -> bool:
+    def ballots_are_exhausted(self, s: PaxosState) -> bool:
         """All ballots of this bounded model are used up, and messages can only be repeated."""
         return all(s.max_bal[a] == self.max_ballot for a in s.max_bal)
 
@@ -226,12 +226,12 @@ class Paxos(Model[PaxosState]):
         )
 
     @always
-    def only_proposals_get_votes(self, s: PaxosState) -> bool:
+    def votes_match_proposals(self, s: PaxosState) -> bool:
         """Every vote is for the value proposed in its ballot."""
         return all(TwoA(m.bal, m.val) in s.msgs for m in s.msgs if isinstance(m, TwoB))
 
     @always
-    def last_vote_is_remembered(self, s: PaxosState) -> bool:
+    def last_vote_is_highest(self, s: PaxosState) -> bool:
         """An acceptor's recorded last vote is the highest that it has cast."""
         return all(
             s.max_vbal[a] >= m.bal for a in s.max_vbal for m in s.msgs if isinstance(m, TwoB) and m.acc == a
@@ -241,7 +241,7 @@ class Paxos(Model[PaxosState]):
     # Voting. The other lemmas show that phase 1b reports are true and complete, and stay so.
 
     @lemma
-    def last_votes_lie_behind(self, s: PaxosState) -> bool:
+    def no_vote_above_promise(self, s: PaxosState) -> bool:
         """No acceptor has voted in a ballot above its `max_bal`."""
         # Otherwise a new vote might be lower than the one remembered, which it replaces.
         return all(s.max_vbal[a] <= s.max_bal[a] for a in s.max_bal)
@@ -281,7 +281,7 @@ class Paxos(Model[PaxosState]):
         return all(m.mbal < m.bal for m in s.msgs if isinstance(m, OneB))
 
     @lemma
-    def reports_leave_no_vote_out(self, s: PaxosState) -> bool:
+    def promises_report_the_highest_vote(self, s: PaxosState) -> bool:
         """An acceptor has cast no vote between the one it reports and the ballot it promises."""
         # So nothing was chosen there: the leader need not look further back than the last vote.
         return not any(
@@ -312,7 +312,7 @@ class Paxos(Model[PaxosState]):
         return any(TwoB(a, b, v) in s.msgs for v in self.every(Value))
 
     @lemma
-    def no_quorum_chooses_another(self, s: PaxosState) -> bool:
+    def earlier_ballots_are_blocked(self, s: PaxosState) -> bool:
         """For every proposal, each quorum has a member that blocks other values in each earlier ballot."""
         # The previous lemma, stated for every quorum instead of some quorum, for proofs with any number of
         # acceptors.
@@ -327,7 +327,7 @@ class Paxos(Model[PaxosState]):
         )
 
     @sometimes
-    def something_is_chosen(self, s: PaxosState) -> bool:
+    def a_value_is_chosen(self, s: PaxosState) -> bool:
         return len(self.chosen(s)) > 0
 
     @sometimes
@@ -346,9 +346,6 @@ class Paxos(Model[PaxosState]):
             ),
             max_bal=s.max_bal,
         )
-
-    picture = pictures.draw_paxos
-    caption = pictures.describe_paxos_step
 
 
 @frozen

@@ -9,9 +9,9 @@ messages.
 from __future__ import annotations
 
 from enum import Enum
-from typing import Annotated, Generic, Never
+from typing import Annotated, Any, Generic, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     Durable,
@@ -25,6 +25,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.consensus.consensus import Acceptor, Ballot, BallotOrNone, Quorum, Value, Vote
 
 
@@ -91,11 +92,12 @@ class Local:
     learned: Volatile[Value | None]
 
 
-S = TypeVar("S", bound=Local)
-M = TypeVar("M")
-C = TypeVar("C")
-R = TypeVar("R")
+S = TypeVar("S", bound=Local, default=Any)
+M = TypeVar("M", default=Any)
+C = TypeVar("C", default=Any)
+R = TypeVar("R", default=Any)
 
+# The parameters are for servers that extend these rules. Handlers leave them out: they are those of their class.
 RuleStep = Step[S, Acceptor, Message | M, Timer, R]
 Next = Step[Local, Acceptor, Message, Timer]
 
@@ -121,7 +123,7 @@ class PaxosRules(NodeProtocol[Acceptor, S, Message | M, Timer, C, R], Generic[S,
             learned=None,
         )
 
-    def handle(self, local: S, sender: Acceptor, message: Message) -> RuleStep[S, M, R]:
+    def handle(self, local: S, sender: Acceptor, message: Message) -> RuleStep:
         match message:
             case Prepare():
                 return self.on_prepare(local, sender, message)
@@ -134,7 +136,7 @@ class PaxosRules(NodeProtocol[Acceptor, S, Message | M, Timer, C, R], Generic[S,
 
     # proposers
 
-    def timeout(self, me: Acceptor, local: S, timer: Timer) -> RuleStep[S, M, R]:
+    def timeout(self, me: Acceptor, local: S, timer: Timer) -> RuleStep:
         """Retry in the proposer's next ballot."""
         if len(self.ballots_left(local)) == 0:
             return local, ()
@@ -144,13 +146,13 @@ class PaxosRules(NodeProtocol[Acceptor, S, Message | M, Timer, C, R], Generic[S,
         """The node's own ballots that it has not started yet; none is used twice."""
         return frozenset(b for b in local.mine if b > local.tried)
 
-    def start_ballot(self, local: S) -> RuleStep[S, M, R]:
+    def start_ballot(self, local: S) -> RuleStep:
         """Phase 1a: start the next ballot and send Prepare to all acceptors."""
         bal = min(self.ballots_left(local))
         asking = evolve(local, tried=bal, last=None, proposed=None, heard=frozenset())
         return asking, (*self.to_all(Prepare(bal)), SetTimer(Timer.RETRY))
 
-    def on_promise(self, local: S, sender: Acceptor, m: Promise) -> RuleStep[S, M, R]:
+    def on_promise(self, local: S, sender: Acceptor, m: Promise) -> RuleStep:
         """Phase 2a: once a majority has promised, propose."""
         if local.wants is None or m.bal != local.tried or local.proposed is not None:
             return local, ()
@@ -172,7 +174,7 @@ class PaxosRules(NodeProtocol[Acceptor, S, Message | M, Timer, C, R], Generic[S,
         """The value of the highest vote reported, or the client's value if none was reported."""
         return wanted if last is None else last.val
 
-    def on_accepted(self, local: S, sender: Acceptor, m: Accepted) -> RuleStep[S, M, R]:
+    def on_accepted(self, local: S, sender: Acceptor, m: Accepted) -> RuleStep:
         """Count a vote, and learn the value once a majority has voted for it."""
         if local.proposed is None or m.bal != local.tried:
             return local, ()
@@ -184,13 +186,13 @@ class PaxosRules(NodeProtocol[Acceptor, S, Message | M, Timer, C, R], Generic[S,
 
     # acceptors
 
-    def on_prepare(self, local: S, sender: Acceptor, m: Prepare) -> RuleStep[S, M, R]:
+    def on_prepare(self, local: S, sender: Acceptor, m: Prepare) -> RuleStep:
         """Phase 1b: promise, and report the last vote."""
         if m.bal <= local.promised:
             return local, ()
         return evolve(local, promised=m.bal), (Send(sender, Promise(m.bal, local.voted)),)
 
-    def on_accept(self, local: S, sender: Acceptor, m: Accept) -> RuleStep[S, M, R]:
+    def on_accept(self, local: S, sender: Acceptor, m: Accept) -> RuleStep:
         """Phase 2b: vote, unless the acceptor has promised a higher ballot."""
         if m.bal < local.promised:
             return local, ()

@@ -35,10 +35,11 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Formula,
+    Given,
     Map,
     World,
     always,
@@ -56,8 +57,7 @@ from checker.lang import (
     tolerates,
     weakly_fair,
 )
-from checker.lang.world import Given
-from specs.consensus import pictures
+
 from specs.consensus.consensus import Acceptor, Ballot, Quorum, Value, Vote
 from specs.consensus.paxos import Message as PaxosMessage
 from specs.consensus.paxos import OneA, OneB, Paxos, PaxosState, TwoA, TwoB
@@ -147,7 +147,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         return len(self.chosen(w)) <= 1
 
     @always
-    def only_what_is_chosen_is_learned(self, w: State) -> bool:
+    def learned_values_are_chosen(self, w: State) -> bool:
         """A node learns only a value that is chosen."""
         return all(w.nodes[n].learned is None or w.nodes[n].learned in self.chosen(w) for n in w.nodes)
 
@@ -167,7 +167,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         return all(after.nodes[n].promised >= before.nodes[n].promised for n in before.nodes)
 
     @always
-    def last_vote_is_remembered(self, w: State) -> bool:
+    def last_vote_is_highest(self, w: State) -> bool:
         """A node's recorded last vote is the highest that it has cast."""
         return all(self.last_ballot(w, m.acc) >= m.bal for m in w.history.msgs if isinstance(m, TwoB))
 
@@ -177,7 +177,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         return -1 if last is None else last.bal
 
     @always
-    def ballots_stay_with_their_owners(self, before: State, after: State) -> bool:
+    def ballot_ownership_is_fixed(self, before: State, after: State) -> bool:
         """Which ballots a node may start never changes, even across a crash."""
         return all(after.nodes[n].mine == before.nodes[n].mine for n in before.nodes)
 
@@ -202,7 +202,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         )
 
     @always
-    def only_who_is_asked_proposes(self, w: State) -> bool:
+    def proposers_have_pending_requests(self, w: State) -> bool:
         """A node counts replies only for a pending request, and has none once it has learned a value."""
         return all(
             len(w.nodes[n].heard) == 0 if w.nodes[n].wants is None else w.nodes[n].learned is None
@@ -210,30 +210,30 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         )
 
     @sometimes
-    def something_is_learned(self, w: State) -> bool:
+    def a_value_is_learned(self, w: State) -> bool:
         return any(w.nodes[n].learned is not None for n in w.nodes)
 
     @sometimes
-    def something_is_chosen_and_nobody_knows(self, w: State) -> bool:
+    def a_chosen_value_is_not_yet_learned(self, w: State) -> bool:
         """A value is chosen, but no node has learned it: the replies are lost or in flight."""
         return len(self.chosen(w)) > 0 and all(w.nodes[n].learned is None for n in w.nodes)
 
     @sometimes
-    def another_value_than_wanted_is_proposed(self, w: State) -> bool:
+    def a_reported_value_is_adopted(self, w: State) -> bool:
         """A proposer adopts a reported value instead of its client's: the heart of Paxos."""
         return any(
             w.nodes[n].proposed is not None and w.nodes[n].proposed != w.nodes[n].wants for n in w.nodes
         )
 
     @sometimes
-    def whoever_tries_again_succeeds(self, w: State) -> bool:
+    def a_retry_succeeds(self, w: State) -> bool:
         """A proposer times out, starts its next ballot, and learns the chosen value there."""
         return w.requests == 1 and any(
             w.nodes[n].learned is not None and w.nodes[n].tried > b for n in w.nodes for b in w.nodes[n].mine
         )
 
     @sometimes
-    def two_nodes_propose_at_a_time(self, w: State) -> bool:
+    def proposers_compete(self, w: State) -> bool:
         return any(
             a != b and w.nodes[a].proposed is not None and w.nodes[b].proposed is not None
             for a in w.nodes
@@ -241,7 +241,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         )
 
     @final
-    def nobody_waits(self, w: State) -> bool:
+    def is_quiescent(self, w: State) -> bool:
         """No message is in flight, and no proposer will try again.
 
         Requests may be unanswered, because the model's ballots are used up or a crash made a node forget its
@@ -293,7 +293,7 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
         )
 
     @lemma
-    def owners_know_their_proposals(self, w: State) -> bool:
+    def proposals_end_phase_1(self, w: State) -> bool:
         """A ballot with a proposal has been started, and its owner is not in its phase 1."""
         return all(
             m.bal < local.tried
@@ -405,10 +405,6 @@ class PaxosNodes(PaxosNode, Cluster[Acceptor, Local, Message, Timer, Value, Neve
                 return f"{type(value).__name__} b{bal}"
         return None
 
-    picture = pictures.draw_paxos_nodes
-    caption = pictures.describe_paxos_node_step
-    message_label = pictures.label_paxos_message
-
 
 @tolerates()
 @frozen
@@ -430,14 +426,14 @@ class PaxosNodesReliable(PaxosNodes):
         return weakly_fair(self.network_delivers)
 
     @temporal
-    def something_is_chosen_in_the_end(self) -> Formula[State]:
+    def a_value_is_eventually_chosen(self) -> Formula[State]:
         """After a client's request, some value is eventually chosen."""
         return leads_to(lambda w: w.requests > 0, lambda w: len(self.chosen(w)) > 0)
 
     @temporal
-    def what_is_chosen_is_learned(self) -> Formula[State]:
+    def a_value_is_eventually_learned(self) -> Formula[State]:
         """After a client's request, some node eventually learns the chosen value."""
-        return leads_to(lambda w: w.requests > 0, self.something_is_learned)
+        return leads_to(lambda w: w.requests > 0, self.a_value_is_learned)
 
 
 # -- broken variants ------------------------------------------------------------------------------

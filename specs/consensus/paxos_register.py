@@ -20,8 +20,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Reply, Size, World, always, frozen, sometimes, tolerates
-from specs.consensus import pictures
+from quorate import Between, Reply, Size, World, always, frozen, sometimes, tolerates
+
 from specs.consensus.consensus import Acceptor, Value
 from specs.consensus.paxos_node import Timer
 from specs.consensus.paxos_register_node import (
@@ -52,7 +52,7 @@ class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Time
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
     @always
-    def one_written_value(self, w: State) -> bool:
+    def register_is_write_once(self, w: State) -> bool:
         """All replies with a value have the same one, and a client has proposed it."""
         values = frozenset(answer.value for answer in w.replies if answer.value is not None)
         written = frozenset(call.command.value for call in w.history.calls if isinstance(call.command, Put))
@@ -68,7 +68,7 @@ class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Time
         )
 
     @sometimes
-    def a_write_is_read_elsewhere(self, w: State) -> bool:
+    def a_write_is_read_at_another_node(self, w: State) -> bool:
         """A read has returned a value that was proposed through another node."""
         return any(
             Answer(read.command.id, write.command.value) in w.replies
@@ -78,13 +78,9 @@ class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Time
         )
 
     @sometimes
-    def a_read_finds_nothing(self, w: State) -> bool:
+    def a_read_returns_none(self, w: State) -> bool:
         """A read has returned None."""
         return any(answer.value is None for answer in w.replies)
-
-    picture = pictures.draw_paxos_nodes
-    caption = pictures.describe_paxos_node_step
-    message_label = pictures.label_paxos_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from checker.lang import CancelTimer, Reply, Send, SetTimer, Size, Sort, Volatile, evolve, extend, frozen
+from quorate import CancelTimer, Reply, Send, SetTimer, Size, Sort, Volatile, evolve, extend, frozen
+
 from specs.consensus import paxos_node
 from specs.consensus.consensus import Acceptor, Ballot, Value
 from specs.consensus.paxos_node import Local, PaxosRules, Prepare, RuleStep, Timer

@@ -5,7 +5,8 @@ It cannot refine `paxos`, where an acceptor raises its promise only with a messa
 
 from __future__ import annotations
 
-from checker.lang import Map, RecordingCluster, Size, World, always, evolve, frozen, refines, tolerates
+from quorate import Map, RecordingCluster, Size, World, always, evolve, frozen, refines, tolerates
+
 from specs.consensus.consensus import Acceptor, Value, Vote, Voting, VotingState
 from specs.consensus.paxos_node import Timer
 from specs.consensus.paxos_register import PaxosRegister

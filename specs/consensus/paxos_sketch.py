@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from checker.lang import (
+from quorate import (
     Formula,
     LaneEvent,
     Map,
@@ -44,6 +44,7 @@ from checker.lang import (
     variant_of,
     weakly_fair,
 )
+
 from specs.consensus.consensus import Acceptor, Value
 from specs.consensus.paxos_nodes import PaxosNodes
 
@@ -108,7 +109,7 @@ class PaxosSketch(Model[State]):
         return frozenset(v for v in self.every(Value) if len([n for n in s.votes if v in s.votes[n]]) >= most)
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         """Nodes pick, leaders decide, votes are cast."""
         return all_of(
             weakly_fair(self.node_picks_leader),
@@ -122,12 +123,12 @@ class PaxosSketch(Model[State]):
         return len(self.chosen(s)) <= 1
 
     @temporal
-    def something_is_chosen_in_the_end(self) -> Formula[State]:
+    def a_value_is_eventually_chosen(self) -> Formula[State]:
         """Some value is eventually chosen."""
         return eventually(lambda s: len(self.chosen(s)) > 0)
 
     @sometimes
-    def something_is_chosen(self, s: State) -> bool:
+    def a_value_is_chosen(self, s: State) -> bool:
         return len(self.chosen(s)) > 0
 
     @final

@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for Raft, Zab and Paxos. No protocol or property depends on them.
 
-The specs import this module, so it recognises their messages by class name and treats their states as `Any`.
+The specs get these hooks when they are defined, so this module recognises their messages by class name and treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from checker.lang import evolve
+from quorate import evolve
+
 from checker.lang.views import (
     Banner,
     Cell,
@@ -461,3 +462,27 @@ def draw_abstract_raft(model: Any, s: Any) -> Picture:
         for n, term in s.current_term.items()
     }
     return [Grid(rows)]
+
+
+HOOKS = {
+    "AbstractZab": {"picture": draw_abstract_zab},
+    "Consensus": {"picture": draw_consensus, "caption": describe_paxos_step},
+    "Voting": {"picture": draw_voting, "caption": describe_paxos_step},
+    "Paxos": {"picture": draw_paxos, "caption": describe_paxos_step},
+    "PaxosNodes": {
+        "picture": draw_paxos_nodes,
+        "caption": describe_paxos_node_step,
+        "message_label": label_paxos_message,
+    },
+    "PaxosRegister": {
+        "picture": draw_paxos_nodes,
+        "caption": describe_paxos_node_step,
+        "message_label": label_paxos_message,
+    },
+    "AbstractRaft": {"picture": draw_abstract_raft},
+    "RaftWords": {"picture": draw_raft, "caption": describe_raft_step, "message_label": label_raft_message},
+    "Zab": {"picture": draw_zab, "caption": describe_zab_step, "message_label": label_zab_message},
+    "ZabSettled": {"picture": draw_zab, "caption": describe_zab_step, "message_label": label_zab_message},
+    "ZabClients": {"picture": draw_zab, "caption": describe_zab_step, "message_label": label_zab_message},
+}
+"""The methods that each spec of this family gets, by class name."""

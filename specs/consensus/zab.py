@@ -43,8 +43,8 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Never
 
-from checker.lang import Between, Cluster, LaneEvent, Send, Size, always, evolve, frozen, sometimes, tolerates
-from specs.consensus import pictures
+from quorate import Between, Cluster, LaneEvent, Send, Size, always, evolve, frozen, sometimes, tolerates
+
 from specs.consensus.zab_messages import History, Message, NewLeader, Node, Value
 from specs.consensus.zab_server import Next, Oracle, Phase, Server, ZabServer
 from specs.consensus.zab_world import Broadcast, Past, Primary, State, server_drawn
@@ -173,7 +173,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
     # -- supporting invariants --
 
     @always
-    def one_primary_in_an_epoch(self, w: State) -> bool:
+    def one_primary_per_epoch(self, w: State) -> bool:
         """No epoch is established twice."""
         return all(
             p.leader == q.leader
@@ -193,7 +193,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         )
 
     @always
-    def what_is_delivered_stays(self, before: State, after: State) -> bool:
+    def deliveries_are_irrevocable(self, before: State, after: State) -> bool:
         """A server never changes what it has delivered."""
         return all(
             after.nodes[n].history[: before.nodes[n].delivered]
@@ -207,7 +207,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         return all(after.nodes[n].accepted_epoch >= before.nodes[n].accepted_epoch for n in before.nodes)
 
     @always
-    def nobody_takes_part_in_an_earlier_epoch(self, w: State) -> bool:
+    def no_participation_in_stale_epochs(self, w: State) -> bool:
         """A server in synchronisation or broadcast has promised no epoch later than its current one."""
         return all(
             w.nodes[n].accepted_epoch == w.nodes[n].current_epoch
@@ -253,7 +253,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         return all(w.nodes[n].delivered > 0 for n in w.nodes)
 
     @sometimes
-    def everybody_takes_part(self, w: State) -> bool:
+    def a_late_follower_delivers(self, w: State) -> bool:
         """A server that joins an established epoch is admitted, and delivers too."""
         return all(
             w.nodes[a].phase is Phase.BROADCAST
@@ -294,7 +294,7 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         )
 
     @sometimes
-    def two_servers_broadcast(self, w: State) -> bool:
+    def a_stale_primary_broadcasts(self, w: State) -> bool:
         """A primary does not know yet that a later epoch is established."""
         return any(
             w.nodes[a].leader == a
@@ -330,10 +330,6 @@ class Zab(ZabServer, Cluster[Node, Server, Message, Oracle, Value, Never, Past])
         if action == "timer_fires":
             return arguments["node"], ("its oracle names ", arguments["timer"].leader)
         return super().lane_event(action, arguments, after)
-
-    picture = pictures.draw_zab
-    caption = pictures.describe_zab_step
-    message_label = pictures.label_zab_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

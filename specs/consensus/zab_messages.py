@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, MaxLen, Sort, frozen
+from quorate import Between, MaxLen, Sort, frozen
 
 
 class Node(Sort, label="n"):

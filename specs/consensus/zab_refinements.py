@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Map,
@@ -22,6 +22,7 @@ from checker.lang import (
     refines,
     tolerates,
 )
+
 from specs.consensus import zab_messages, zab_snapshot_server, zab_store_server
 from specs.consensus.abstract_zab import AbstractZab, Epochs, Promise, precedes
 from specs.consensus.zab import Zab

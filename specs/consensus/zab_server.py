@@ -11,9 +11,9 @@ See `specs.consensus.zab` for the modelling decisions.
 from __future__ import annotations
 
 from enum import Enum
-from typing import Annotated, Generic, Never, cast
+from typing import Annotated, Any, Generic, Never, cast
 
-from checker.lang import (
+from quorate import (
     Between,
     Durable,
     Map,
@@ -27,6 +27,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.consensus.zab_messages import (
     Ack,
     AckEpoch,
@@ -84,12 +85,13 @@ class Server:
     stored: Volatile[Map[Node, Count]]  # the length of the leader's history that each follower has stored
 
 
-S = TypeVar("S", bound=Server)
-M = TypeVar("M")
-T = TypeVar("T")
-C = TypeVar("C")
-R = TypeVar("R")
+S = TypeVar("S", bound=Server, default=Any)
+M = TypeVar("M", default=Any)
+T = TypeVar("T", default=Any)
+C = TypeVar("C", default=Any)
+R = TypeVar("R", default=Any)
 
+# The parameters are for servers that extend these rules. Handlers leave them out: they are those of their class.
 RuleStep = Step[S, Node, Message | M, T, R]
 Next = Step[Server, Node, Message, Oracle]
 
@@ -118,14 +120,14 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
             stored=Map.fill(self.every(Node), 0),
         )
 
-    def begin_iteration(self, me: Node, server: S, leader: Node) -> RuleStep[S, M, T, R]:
+    def begin_iteration(self, me: Node, server: S, leader: Node) -> RuleStep:
         """Start a new iteration with the given leader (step f.1.1)."""
         looking = evolve(self.looking(me, server), phase=Phase.DISCOVERY, leader=leader)
         if leader != me:
             return looking, (Send(leader, CEpoch(server.accepted_epoch)),)
         return evolve(looking, followers=frozenset({me}), highest=server.accepted_epoch), ()
 
-    def receive(self, me: Node, server: S, sender: Node, message: Message | M) -> RuleStep[S, M, T, R]:
+    def receive(self, me: Node, server: S, sender: Node, message: Message | M) -> RuleStep:
         """Handle a message: a leader accepts those of followers, a follower only those of its leader."""
         if server.leader == me:
             return self.as_leader(me, server, sender, message)
@@ -133,7 +135,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
             return self.as_follower(server, sender, message)
         return server, ()
 
-    def as_leader(self, me: Node, server: S, sender: Node, message: Message | M) -> RuleStep[S, M, T, R]:
+    def as_leader(self, me: Node, server: S, sender: Node, message: Message | M) -> RuleStep:
         match message:
             case CEpoch():
                 return self.on_cepoch(me, server, sender, message)
@@ -146,7 +148,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
             case _:
                 return server, ()
 
-    def as_follower(self, server: S, sender: Node, message: Message | M) -> RuleStep[S, M, T, R]:
+    def as_follower(self, server: S, sender: Node, message: Message | M) -> RuleStep:
         match message:
             case NewEpoch():
                 return self.on_new_epoch(server, sender, message)
@@ -161,7 +163,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
 
     # phase 1, discovery
 
-    def on_cepoch(self, me: Node, leader: S, sender: Node, m: CEpoch) -> RuleStep[S, M, T, R]:
+    def on_cepoch(self, me: Node, leader: S, sender: Node, m: CEpoch) -> RuleStep:
         """On a quorum, propose a later epoch than any reported (l.1.2); bring a late follower up to date (l.3.5)."""
         if leader.phase is Phase.BROADCAST:
             joined = evolve(
@@ -188,14 +190,14 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
         )
         return proposing, self.to_followers(me, proposing, NewEpoch(proposing.accepted_epoch))
 
-    def on_new_epoch(self, follower: S, sender: Node, m: NewEpoch) -> RuleStep[S, M, T, R]:
+    def on_new_epoch(self, follower: S, sender: Node, m: NewEpoch) -> RuleStep:
         """Promise a later epoch, and report the current epoch and the history (f.1.3)."""
         if follower.phase is not Phase.DISCOVERY or m.epoch <= follower.accepted_epoch:
             return follower, ()
         promised = evolve(follower, accepted_epoch=m.epoch)
         return promised, (Send(sender, AckEpoch(promised.current_epoch, promised.history)),)
 
-    def on_ack_epoch(self, me: Node, leader: S, sender: Node, m: AckEpoch) -> RuleStep[S, M, T, R]:
+    def on_ack_epoch(self, me: Node, leader: S, sender: Node, m: AckEpoch) -> RuleStep:
         """Once all followers have promised, choose the best history as the initial one (l.1.4, l.2.1)."""
         if leader.phase is not Phase.DISCOVERY or sender not in leader.followers:
             return leader, ()
@@ -222,7 +224,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
 
     # phase 2, synchronisation
 
-    def on_new_leader(self, follower: S, sender: Node, m: NewLeader) -> RuleStep[S, M, T, R]:
+    def on_new_leader(self, follower: S, sender: Node, m: NewLeader) -> RuleStep:
         """Adopt the epoch and the history atomically, if this is the promised epoch (f.2.2)."""
         if not self.is_promised(follower, m):
             return follower, ()
@@ -233,7 +235,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
         """True if the follower has promised the message's epoch in this iteration."""
         return follower.phase is Phase.DISCOVERY and follower.accepted_epoch == m.epoch
 
-    def on_ack_new_leader(self, me: Node, leader: S, sender: Node, m: AckNewLeader) -> RuleStep[S, M, T, R]:
+    def on_ack_new_leader(self, me: Node, leader: S, sender: Node, m: AckNewLeader) -> RuleStep:
         """Establish the epoch on a quorum (l.2.3); tell late followers what is committed (l.3.6)."""
         if m.epoch != leader.current_epoch or sender not in leader.followers:
             return leader, ()
@@ -251,7 +253,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
 
     # phase 3, broadcast
 
-    def broadcast(self, me: Node, server: S, command: Value) -> RuleStep[S, M, T, R] | None:
+    def broadcast(self, me: Node, server: S, command: Value) -> RuleStep | None:
         """The primary appends a transaction to its history and proposes it to the followers (l.3.1)."""
         if server.leader != me or not self.may_broadcast(server):
             return None
@@ -264,19 +266,19 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
         """True if the leader's epoch is established (l.2.3)."""
         return leader.phase is Phase.BROADCAST
 
-    def on_propose(self, follower: S, sender: Node, m: Propose) -> RuleStep[S, M, T, R]:
+    def on_propose(self, follower: S, sender: Node, m: Propose) -> RuleStep:
         """Store the transaction and acknowledge it (f.3.2)."""
         if not self.takes_part(follower, m.epoch):
             return follower, ()
         appended = evolve(follower, history=(*follower.history, m.transaction))
         return appended, (Send(sender, Ack(m.epoch, len(appended.history))),)
 
-    def on_ack(self, me: Node, leader: S, sender: Node, m: Ack) -> RuleStep[S, M, T, R]:
+    def on_ack(self, me: Node, leader: S, sender: Node, m: Ack) -> RuleStep:
         if leader.phase is not Phase.BROADCAST or m.epoch != leader.current_epoch:
             return leader, ()
         return self.advance(me, evolve(leader, stored=leader.stored.set(sender, m.length)))
 
-    def advance(self, me: Node, leader: S) -> RuleStep[S, M, T, R]:
+    def advance(self, me: Node, leader: S) -> RuleStep:
         """Commit what a quorum has stored, and deliver it (l.3.3)."""
         length = max(
             [n for n in range(leader.delivered, len(leader.history) + 1) if self.is_stored(leader, n)],
@@ -291,7 +293,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
         """True if a quorum, the leader included, has stored the first `length` transactions."""
         return 2 * (len([n for n in leader.stored if leader.stored[n] >= length > 0]) + 1) > self.nodes
 
-    def on_commit(self, follower: S, m: Commit) -> RuleStep[S, M, T, R]:
+    def on_commit(self, follower: S, m: Commit) -> RuleStep:
         """Deliver the committed transactions in history order (f.2.4, f.3.4)."""
         if not self.takes_part(follower, m.epoch):
             return follower, ()

@@ -19,7 +19,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Formula,
@@ -35,7 +35,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.consensus import pictures
+
 from specs.consensus.zab_messages import AckNewLeader, CEpoch, Message, Node, Value
 from specs.consensus.zab_server import Next, Oracle, Phase, Server, ZabServer
 from specs.consensus.zab_world import server_drawn
@@ -69,7 +69,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         return all(len(w.links[link]) == 0 for link in w.links)
 
     @fairness
-    def all_goes_on(self) -> Formula[State]:
+    def fair_oracles_and_network(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.oracles_speak())
 
     def messages_arrive(self) -> Formula[State]:
@@ -88,7 +88,7 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         return eventually(self.somebody_leads)
 
     @temporal
-    def what_is_broadcast_is_delivered(self) -> Formula[State]:
+    def broadcasts_are_eventually_delivered(self) -> Formula[State]:
         """Every server, even one that joins late, delivers all that the primary broadcasts."""
         return leads_to(lambda w: w.requests > 0, self.all_is_delivered)
 
@@ -99,14 +99,14 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         return all(w.nodes[n].delivered == w.requests for n in w.nodes)
 
     @sometimes
-    def somebody_comes_late(self, w: State) -> bool:
+    def a_server_joins_late(self, w: State) -> bool:
         """A transaction is delivered before a server takes part."""
         return any(w.nodes[n].delivered > 0 for n in w.nodes) and any(
             w.nodes[n].phase is Phase.ELECTION for n in w.nodes
         )
 
     @sometimes
-    def somebody_is_turned_away(self, w: State) -> bool:
+    def a_join_request_is_ignored(self, w: State) -> bool:
         """A server's request to join was ignored, so its oracle must name the leader again."""
         return self.is_quiet(w) and any(
             w.nodes[a].phase is Phase.DISCOVERY and a not in w.nodes[b].followers
@@ -129,10 +129,6 @@ class ZabSettled(ZabServer, Cluster[Node, Server, Message, Oracle, Value]):
         if action == "timer_fires":
             return arguments["node"], ("its oracle names ", arguments["timer"].leader)
         return super().lane_event(action, arguments, after)
-
-    picture = pictures.draw_zab
-    caption = pictures.describe_zab_step
-    message_label = pictures.label_zab_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Capacity, Durable, Send, Step, evolve, extend, frozen
+from quorate import Between, Capacity, Durable, Send, Step, evolve, extend, frozen
+
 from specs.consensus import zab_messages, zab_store_server
 from specs.consensus.zab_messages import (
     Ack,

@@ -15,7 +15,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, RecordingCluster, World, always, evolve, frozen, sometimes, tolerates
+from quorate import Between, RecordingCluster, World, always, evolve, frozen, sometimes, tolerates
+
 from specs.consensus.zab_messages import History, Node, Value
 from specs.consensus.zab_server import Phase
 from specs.consensus.zab_snapshot_server import Compacted, Message, Positioned, ZabSnapshotServer
@@ -65,7 +66,7 @@ class SnapshotClients(
         return evolve(history, executed=executed) if len(executed) > len(history.executed) else history
 
     @always
-    def one_order(self, w: State) -> bool:
+    def executions_are_prefixes(self, w: State) -> bool:
         """All servers execute prefixes of one sequence."""
         return all(
             s.discarded + s.applied <= len(w.history.executed)

@@ -20,8 +20,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Annotated
 
-from checker.lang import Between, World, always, frozen, sometimes, tolerates
-from specs.consensus import pictures
+from quorate import Between, World, always, frozen, sometimes, tolerates
+
 from specs.consensus.zab_messages import Node, Propose, Value
 from specs.consensus.zab_store_server import (
     Command,
@@ -47,7 +47,7 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
         """The state of a new server, from the protocol that is checked."""
 
     @always
-    def one_order(self, w: State) -> bool:
+    def executions_are_prefixes(self, w: State) -> bool:
         """All servers execute prefixes of one sequence."""
         return all(
             a.history[: a.applied] == b.history[: a.applied]
@@ -62,13 +62,9 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
         return all(len(frozenset(t.value for t in s.history)) == len(s.history) for s in w.nodes.values())
 
     @sometimes
-    def a_write_is_read_elsewhere(self, w: State) -> bool:
+    def a_write_is_read_at_another_node(self, w: State) -> bool:
         """A read has returned a value that was written through another server."""
         return self.has_remote_read(w)
-
-    picture = pictures.draw_zab
-    caption = pictures.describe_zab_step
-    message_label = pictures.label_zab_message
 
 
 @tolerates(crashes=1)

@@ -14,7 +14,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Capacity,
     Durable,
@@ -28,6 +28,7 @@ from checker.lang import (
     extend,
     frozen,
 )
+
 from specs.consensus import zab_messages
 from specs.consensus.zab_messages import (
     Ack,

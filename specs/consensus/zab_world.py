@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import Between, Capacity, MaxLen, World, frozen
+from quorate import Between, Capacity, MaxLen, World, frozen
+
 from specs.consensus.zab_messages import Epoch, History, Message, Node, Transaction
 from specs.consensus.zab_server import Oracle, Server
 

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     Model,
@@ -28,7 +28,7 @@ from checker.lang import (
     lemma,
     sometimes,
 )
-from specs.consistency import pictures
+
 from specs.consistency.histories import Key, Replica
 
 Count = Annotated[int, Between(0, "writes")]
@@ -125,7 +125,7 @@ class AbstractCausalStore(Model[Store]):
     # -- properties --
 
     @always
-    def causes_come_first(self, s: Store) -> bool:
+    def causal_ordering(self, s: Store) -> bool:
         """A replica that has applied a write has applied everything that its writer had applied."""
         return all(
             s.causes[w.timestamp][q] <= vector[q]
@@ -204,8 +204,6 @@ class AbstractCausalStore(Model[Store]):
             self.supersedes(s.visible[r], frozenset(w for w in s.written if includes(s.vectors[r], w)))
             for r in s.visible
         )
-
-    picture = pictures.draw_abstract_causal_store
 
 
 # -- broken variants ------------------------------------------------------------------------------

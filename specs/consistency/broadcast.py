@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -301,7 +301,7 @@ class TotalOrderBroadcast(CausalBroadcast):
         return all(a[: len(b)] == b[: len(a)] for a in s.delivered.values() for b in s.delivered.values())
 
     @fairness
-    def the_sequencer_works(self) -> Formula[State]:
+    def fair_sequencer(self) -> Formula[State]:
         """The sequencer eventually orders each message."""
         return weakly_fair(self.sequencer_orders)
 

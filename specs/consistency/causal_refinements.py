@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from checker.lang import Map, frozen, refines, tolerates
+from quorate import Map, frozen, refines, tolerates
+
 from specs.consistency import causal_replica, causal_replicas, timestamp_replica, timestamp_replicas
 from specs.consistency.abstract_causal_store import AbstractCausalStore, Store, Write
 from specs.consistency.causal_replicas import CausalReplicas

@@ -16,7 +16,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Durable,
     Map,
@@ -30,6 +30,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.consistency.histories import Key, Replica
 
 

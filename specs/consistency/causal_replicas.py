@@ -43,10 +43,11 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Formula,
+    Given,
     Map,
     Packet,
     Reply,
@@ -68,8 +69,7 @@ from checker.lang import (
     tolerates,
     weakly_fair,
 )
-from checker.lang.world import Given
-from specs.consistency import pictures
+
 from specs.consistency.causal_replica import (
     Answer,
     CausalReplica,
@@ -144,7 +144,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     # -- safety --
 
     @always
-    def causes_come_first(self, w: State) -> bool:
+    def causal_ordering(self, w: State) -> bool:
         """A replica that has applied a write has applied everything that its writer had applied."""
         return all(
             self.applied(w, n)[r] >= u.vector[r]
@@ -180,7 +180,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     @always
-    def nobody_waits(self, w: State) -> bool:
+    def availability(self, w: State) -> bool:
         """Every replica answers every request at once, even if other replicas are down or cut off."""
         return all(
             self.is_answered(self.request(n, w.nodes[n], command))
@@ -193,7 +193,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         return step is not None and any(isinstance(effect, Reply) for effect in step[1])
 
     @always
-    def answers_come_in_pieces(self, before: State, after: State) -> bool:
+    def catch_up_is_batched(self, before: State, after: State) -> bool:
         """A replica that has missed much is sent no more than `batch` writes of each replica at a time."""
         sent = frozenset(p for p in after.in_flight if p not in before.in_flight)
         return all(
@@ -204,7 +204,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     @always
-    def clients_are_told_what_is_there(self, before: State, after: State) -> bool:
+    def replies_match_replica_values(self, before: State, after: State) -> bool:
         """Every reply is a value that some replica holds for some key."""
         return all(
             any(
@@ -217,7 +217,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     @always
-    def nobody_keeps_what_all_have(self, w: State) -> bool:
+    def stable_writes_are_garbage_collected(self, w: State) -> bool:
         """A replica drops a write from its log once it knows that all replicas have it."""
         return all(
             update is None or update.vector[update.by] > self.common(w.nodes[n].known, update.by)
@@ -226,7 +226,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     @always
-    def what_is_known_stays_known(self, before: State, after: State) -> bool:
+    def peer_vectors_are_monotonic(self, before: State, after: State) -> bool:
         """A replica's record of a peer's version vector never decreases, even across a crash."""
         return all(
             after.nodes[n].known[r][q] >= before.nodes[n].known[r][q]
@@ -236,7 +236,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     @temporal
-    def every_write_arrives(self) -> Formula[State]:
+    def eventual_delivery(self) -> Formula[State]:
         """Eventually all live replicas have applied the same writes."""
         return eventually_always(
             lambda w: all(
@@ -258,7 +258,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     # -- liveness --
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.timers_fire(), self.replicas_come_back())
 
     def messages_arrive(self) -> Formula[State]:
@@ -287,12 +287,12 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     # -- reachability --
 
     @sometimes
-    def a_write_waits_for_another(self, w: State) -> bool:
+    def a_write_is_held_back(self, w: State) -> bool:
         """A write has arrived before one that must come first."""
         return any(u is not None and not self.has(w, n, u) for n in w.nodes for u in w.nodes[n].log.values())
 
     @sometimes
-    def concurrent_writes_meet(self, w: State) -> bool:
+    def concurrent_writes_are_merged(self, w: State) -> bool:
         """Two replicas have written a key concurrently, and all replicas have both writes."""
         return any(
             u.key == v.key and u.by != v.by and u.vector[v.by] == v.vector[u.by] == 0
@@ -302,16 +302,12 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
         )
 
     @sometimes
-    def a_deletion_leaves_nothing(self, w: State) -> bool:
+    def a_tombstone_is_collected(self, w: State) -> bool:
         """A key was written and deleted, and no replica keeps any record of it."""
         return len(w.history) > 1 and all(
             self.is_log_empty(w, n) and all(copy is None for copy in w.nodes[n].copies.values())
             for n in w.nodes
         )
-
-    picture = pictures.draw_causal_replicas
-    caption = pictures.describe_causal_step
-    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Capacity, NodeProtocol, Send, Step, evolve, frozen
+from quorate import Between, Capacity, NodeProtocol, Send, Step, evolve, frozen
+
 from specs.consistency import causal_replica
 from specs.consistency.causal_replica import (
     Answer,

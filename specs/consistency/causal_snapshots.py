@@ -8,7 +8,8 @@ one message, and installed atomically.
 
 from __future__ import annotations
 
-from checker.lang import Cluster, Formula, World, all_of, always, frozen, sometimes, tolerates
+from quorate import Cluster, Formula, World, all_of, always, frozen, sometimes, tolerates
+
 from specs.consistency.causal_replica import Answer, Command, Local, Timer, Update, Vector
 from specs.consistency.causal_replicas import CausalReplicas, Writes
 from specs.consistency.causal_snapshot_replica import CausalSnapshotReplica, Message, Snapshot

@@ -34,7 +34,8 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Map, Size, frozen, lemma, sometimes
+from quorate import Map, Size, frozen, lemma, sometimes
+
 from specs.consistency.models import Causal, Linearizable
 from specs.consistency.replicated_store import (
     Clock,
@@ -86,7 +87,7 @@ class CausalStore(Causal[State], ReplicatedStore):
     # -- reachability --
 
     @sometimes
-    def replicas_stay_different(self, s: State) -> bool:
+    def replicas_diverge(self, s: State) -> bool:
         """Two replicas have applied the same writes, and hold different values."""
         return not self.same_if_same_writes(s)
 

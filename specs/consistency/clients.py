@@ -14,7 +14,8 @@ from __future__ import annotations
 
 from typing import Annotated, Generic, Protocol, TypeVar
 
-from checker.lang import Between, Capacity, Map, Packet, RecordingCluster, World, evolve, final, frozen
+from quorate import Between, Capacity, Map, Packet, RecordingCluster, World, evolve, final, frozen
+
 from specs.consistency.histories import Key
 from specs.consistency.requests import Answer, Data, Get, Id, Put
 

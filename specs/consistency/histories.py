@@ -27,7 +27,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Generic, Protocol, TypeVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -185,7 +185,7 @@ class Store(Model[S], Generic[S]):
     # -- liveness --
 
     @temporal
-    def every_operation_ends(self) -> Formula[S]:
+    def every_operation_completes(self) -> Formula[S]:
         """Every client eventually completes all its operations."""
         return eventually(lambda s: self.all_asked(s.history))
 

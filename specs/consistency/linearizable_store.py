@@ -19,7 +19,8 @@ Modelling decisions are those of `sequential-store`, of which this is the versio
 
 from __future__ import annotations
 
-from checker.lang import evolve, frozen, sometimes
+from quorate import evolve, frozen, sometimes
+
 from specs.consistency.models import Linearizable
 from specs.consistency.ordered_store import History, Item, Key, OrderedStore, Replica, State, Value
 
@@ -34,7 +35,7 @@ class LinearizableStore(Linearizable[State], OrderedStore):
     # -- reachability --
 
     @sometimes
-    def a_read_sees_a_write_that_is_not_over(self, s: State) -> bool:
+    def a_read_sees_a_pending_write(self, s: State) -> bool:
         """A client has read the value of a write that is still pending."""
         return any(
             not o.writes and o.over and o.value is not None and not self.written(s.history, o.value).over

@@ -7,7 +7,8 @@ from __future__ import annotations
 
 from typing import Generic
 
-from checker.lang import always, frozen
+from quorate import always, frozen
+
 from specs.consistency.histories import S, Store
 
 

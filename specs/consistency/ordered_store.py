@@ -10,7 +10,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -28,7 +28,7 @@ from checker.lang import (
     sometimes,
     weakly_fair,
 )
-from specs.consistency import pictures
+
 from specs.consistency.histories import History, Key, Operation, Replica, Store, Value
 
 __all__ = ["History", "Item", "Key", "OrderedStore", "Replica", "State", "Value"]
@@ -170,7 +170,7 @@ class OrderedStore(Store[State], ABC):
         )
 
     @always
-    def nothing_crosses_the_cut(self, before: State, after: State) -> bool:
+    def no_delivery_across_the_partition(self, before: State, after: State) -> bool:
         """A partitioned replica gets none of its requests ordered, and applies no more items."""
         return all(
             after.applied[r] == before.applied[r]
@@ -181,7 +181,7 @@ class OrderedStore(Store[State], ABC):
     # -- lemmas --
 
     @lemma
-    def copies_follow_the_order(self, s: State) -> bool:
+    def copies_match_the_applied_prefix(self, s: State) -> bool:
         """A replica's copy is the result of applying its prefix of the order to an empty store."""
         # So a read returns the last write before some position in the order.
         return all(
@@ -199,7 +199,7 @@ class OrderedStore(Store[State], ABC):
         return value
 
     @lemma
-    def clients_ask_one_thing_at_a_time(self, s: State) -> bool:
+    def one_pending_operation_per_client(self, s: State) -> bool:
         """Only a client's last operation can be pending, none is recorded as after it, and values are unique."""
         # So a reply completes the right operation, and a value identifies its write.
         return all(
@@ -211,7 +211,7 @@ class OrderedStore(Store[State], ABC):
         )
 
     @lemma
-    def the_order_has_what_clients_have_asked(self, s: State) -> bool:
+    def ordered_items_match_operations(self, s: State) -> bool:
         """A replica's items match its client's ordered operations, each complete once applied there."""
         # This ties the history, which the properties are about, to what the replicas do.
         return all(self.has_its_items(s, r) for r in s.history)
@@ -238,7 +238,7 @@ class OrderedStore(Store[State], ABC):
         return Item(r, operation.key, operation.value if operation.writes else None)
 
     @lemma
-    def the_order_explains_each_operation(self, s: State) -> bool:
+    def order_respects_dependencies(self, s: State) -> bool:
         """A client's operations have increasing positions in the order, and depend only on earlier items."""
         # The order, with the reads at these positions, is the sequence that the consistency models ask for.
         return all(self.is_in_order(s, r) for r in s.history)
@@ -279,7 +279,7 @@ class OrderedStore(Store[State], ABC):
     # -- liveness --
 
     @fairness
-    def everybody_goes_on(self) -> Formula[State]:
+    def fair_participants(self) -> Formula[State]:
         return all_of(self.clients_ask(), self.the_order_grows())
 
     def clients_ask(self) -> Formula[State]:
@@ -301,13 +301,10 @@ class OrderedStore(Store[State], ABC):
     # -- reachability --
 
     @sometimes
-    def a_replica_is_behind(self, s: State) -> bool:
+    def a_replica_lags(self, s: State) -> bool:
         """A write has completed, but some replica has not executed it yet."""
         return any(
             item.value is not None and self.written(s.history, item.value).over
             for r in s.applied
             for item in s.order[s.applied[r] :]
         )
-
-    picture = pictures.draw_ordered_store
-    caption = pictures.describe_store_step

@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for replicated stores. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -238,3 +238,26 @@ def draw_abstract_causal_store(model: Any, s: Any) -> Picture:
         for r, vector in s.vectors.items()
     }
     return [Grid(rows)]
+
+
+HOOKS = {
+    "AbstractCausalStore": {"picture": draw_abstract_causal_store},
+    "CausalReplicas": {
+        "picture": draw_causal_replicas,
+        "caption": describe_causal_step,
+        "message_label": label_message,
+    },
+    "OrderedStore": {"picture": draw_ordered_store, "caption": describe_store_step},
+    "ReplicatedStore": {"picture": draw_replicated_store, "caption": describe_store_step},
+    "TimestampReplicas": {
+        "picture": draw_timestamp_replicas,
+        "caption": describe_gossip,
+        "message_label": label_message,
+    },
+    "TimestampSnapshots": {
+        "picture": draw_timestamp_replicas,
+        "caption": describe_gossip,
+        "message_label": label_message,
+    },
+}
+"""The methods that each spec of this family gets, by class name."""

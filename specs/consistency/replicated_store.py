@@ -12,7 +12,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Capacity,
     Formula,
@@ -32,7 +32,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.consistency import pictures
+
 from specs.consistency.histories import Count, History, Key, Replica, Store, Value
 
 __all__ = [
@@ -213,7 +213,7 @@ class ReplicatedStore(Store[State], ABC):
     # -- safety --
 
     @always
-    def nobody_waits(self, s: State) -> bool:
+    def availability(self, s: State) -> bool:
         """The store is available: every read and write completes at once, even during a partition."""
         return all(o.over for r in s.history for o in s.history[r]) and all(
             self.client_writes(s, r, key) is not None and self.client_reads(s, r, key) is not None
@@ -223,7 +223,7 @@ class ReplicatedStore(Store[State], ABC):
         )
 
     @always
-    def nothing_crosses_the_cut(self, before: State, after: State) -> bool:
+    def no_delivery_across_the_partition(self, before: State, after: State) -> bool:
         """A replica learns of a write only from a replica on its side of the partition."""
         return all(
             r == q
@@ -290,7 +290,7 @@ class ReplicatedStore(Store[State], ABC):
         )
 
     @lemma
-    def vectors_cover_the_past(self, s: State) -> bool:
+    def vectors_cover_the_causal_past(self, s: State) -> bool:
         """A replica has applied its client's causal past, and an update's vector includes its write's past."""
         # The replicas know only vectors, while the properties are about causal order.
         return all(
@@ -317,7 +317,7 @@ class ReplicatedStore(Store[State], ABC):
     # -- liveness --
 
     @fairness
-    def everybody_goes_on(self) -> Formula[State]:
+    def fair_participants(self) -> Formula[State]:
         return all_of(self.clients_ask(), self.updates_arrive())
 
     def clients_ask(self) -> Formula[State]:
@@ -329,7 +329,7 @@ class ReplicatedStore(Store[State], ABC):
         return weakly_fair(self.replica_applies)
 
     @temporal
-    def every_write_arrives(self) -> Formula[State]:
+    def eventual_delivery(self) -> Formula[State]:
         """Eventually all connected replicas have applied the same writes."""
         return eventually(lambda s: self.all_asked(s.history) and self.all_applied(s))
 
@@ -347,7 +347,7 @@ class ReplicatedStore(Store[State], ABC):
     # -- reachability --
 
     @sometimes
-    def an_update_waits_for_another(self, s: State) -> bool:
+    def an_update_is_held_back(self, s: State) -> bool:
         """An update has arrived before one that it may depend on, and has to wait."""
         return any(
             u.vector[u.value.by] > s.vectors[r][u.value.by] and not self.may_apply(s.vectors[r], u)
@@ -356,9 +356,6 @@ class ReplicatedStore(Store[State], ABC):
         )
 
     @sometimes
-    def a_write_is_cut_off(self, s: State) -> bool:
+    def a_write_is_partitioned_away(self, s: State) -> bool:
         """A client has made a write that the other replicas will never receive."""
         return not self.partitions or any(self.reached(s, r) < s.vectors[r][r] for r in s.cut)
-
-    picture = pictures.draw_replicated_store
-    caption = pictures.describe_store_step

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar, Generic, TypeVar
 
-from checker.lang import Between, Sort, frozen
+from quorate import Between, Sort, frozen
+
 from specs.consistency.histories import Key
 
 

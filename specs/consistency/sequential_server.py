@@ -6,7 +6,8 @@ reads in the same way. See `specs.consistency.sequential_servers` for the guaran
 
 from __future__ import annotations
 
-from checker.lang import Reply, frozen
+from quorate import Reply, frozen
+
 from specs.consensus.zab_messages import Node
 from specs.consensus.zab_store_server import Command, Next, StoreServer, ZabStoreServer
 from specs.consistency.requests import Answer, Get

@@ -13,7 +13,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Reply, always, evolve, frozen, sometimes, tolerates
+from quorate import Between, Reply, always, evolve, frozen, sometimes, tolerates
+
 from specs.consensus.zab_messages import Node
 from specs.consensus.zab_store import State, ZabClients
 from specs.consensus.zab_store_server import Command, Next, StoreServer

@@ -29,7 +29,8 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import always, evolve, frozen
+from quorate import always, evolve, frozen
+
 from specs.consistency.histories import Operation
 from specs.consistency.models import Linearizable, Sequential
 from specs.consistency.ordered_store import History, Item, Key, OrderedStore, Replica, State, Value
@@ -45,7 +46,7 @@ class SequentialStore(Sequential[State], OrderedStore):
     # -- safety --
 
     @always
-    def nobody_waits_to_read(self, s: State) -> bool:
+    def reads_never_block(self, s: State) -> bool:
         """Every read completes at once, even during a partition."""
         return all(o.writes or o.over for r in s.history for o in s.history[r]) and all(
             self.client_reads(s, r, key) is not None

@@ -12,7 +12,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Durable,
     Map,
@@ -26,6 +26,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.consistency.histories import Key, Replica
 from specs.consistency.requests import Answer, Data, Get, Number, Put
 

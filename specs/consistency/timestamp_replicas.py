@@ -16,8 +16,8 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Send, World, always, frozen, sometimes, tolerates
-from specs.consistency import pictures
+from quorate import Send, World, always, frozen, sometimes, tolerates
+
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Key, Replica
 from specs.consistency.requests import Answer, Get, Number, Put
@@ -48,7 +48,7 @@ class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, 
         )
 
     @always
-    def causes_come_first(self, w: State) -> bool:
+    def causal_ordering(self, w: State) -> bool:
         """A write is applied after all that its replica had applied before it, and has a later timestamp."""
         return all(
             cause in local.log[:position] and self.is_later(effect, cause)
@@ -60,7 +60,7 @@ class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, 
         )
 
     @always
-    def writes_are_kept(self, w: State) -> bool:
+    def accepted_writes_are_durable(self, w: State) -> bool:
         """A replica has every write that it has accepted, even after a crash."""
         return all(
             call.command in self.applied(w.nodes[call.node])
@@ -103,7 +103,7 @@ class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, 
         )
 
     @sometimes
-    def a_write_is_read_elsewhere(self, w: State) -> bool:
+    def a_write_is_read_at_another_node(self, w: State) -> bool:
         """A read has returned a value that was written through another replica."""
         return self.has_remote_read(w)
 
@@ -115,10 +115,6 @@ class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, 
             for a in w.nodes.values()
             for b in w.nodes.values()
         )
-
-    picture = pictures.draw_timestamp_replicas
-    caption = pictures.describe_gossip
-    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Capacity, Durable, Map, NodeProtocol, Send, Step, evolve, extend, frozen
+from quorate import Capacity, Durable, Map, NodeProtocol, Send, Step, evolve, extend, frozen
+
 from specs.consistency import timestamp_replica
 from specs.consistency.histories import Key, Replica
 from specs.consistency.requests import Answer, Data, Number

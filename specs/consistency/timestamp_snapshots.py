@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Capacity,
     Map,
     RecordingCluster,
@@ -23,7 +23,7 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
-from specs.consistency import pictures
+
 from specs.consistency.abstract_causal_store import AbstractCausalStore, Store, Write
 from specs.consistency.clients import Calls, StoreClients
 from specs.consistency.histories import Replica
@@ -88,7 +88,7 @@ class TimestampSnapshots(
         )
 
     @always
-    def writes_are_kept(self, w: State) -> bool:
+    def accepted_writes_are_durable(self, w: State) -> bool:
         """A replica has applied every write that it has accepted, even after a crash."""
         return all(
             any(u.write == call.command for u in self.applied(w, w.nodes[call.node].vector))
@@ -159,10 +159,6 @@ class TimestampSnapshots(
             > len(p.message.updates)
             for p in w.in_flight
         )
-
-    picture = pictures.draw_timestamp_replicas
-    caption = pictures.describe_gossip
-    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -25,7 +25,8 @@ Modelling decisions are those of `causal-store`.
 
 from __future__ import annotations
 
-from checker.lang import Map, Size, always, frozen, lemma, sometimes
+from quorate import Map, Size, always, frozen, lemma, sometimes
+
 from specs.consistency.models import Linearizable, TimestampOrdered
 from specs.consistency.replicated_store import (
     Clock,
@@ -75,7 +76,7 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
         return self.same_if_same_writes(s)
 
     @always
-    def causes_come_first(self, s: State) -> bool:
+    def causal_ordering(self, s: State) -> bool:
         """A write has a later timestamp than all writes that its client knew of (Lamport 1978, the clock condition)."""
         return all(
             self.is_later(effect.time, cause.time)
@@ -87,7 +88,7 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
     # -- lemmas --
 
     @lemma
-    def timestamps_differ(self, s: State) -> bool:
+    def timestamps_are_unique(self, s: State) -> bool:
         """Ranks are unique, an update carries its replica's rank, and no two updates share a timestamp."""
         # So all replicas agree on which update is the latest.
         return (
@@ -112,7 +113,7 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
         return copy is not None and self.is_later(update.time, copy.time)
 
     @lemma
-    def reads_return_the_latest_that_they_know(self, s: State) -> bool:
+    def reads_return_the_latest_known_write(self, s: State) -> bool:
         """A read returns a write, and no write of that key in its past is later."""
         # So the timestamps are the one order that explains all reads.
         return all(
@@ -132,7 +133,7 @@ class TimestampStore(TimestampOrdered[State], ReplicatedStore):
     # -- reachability --
 
     @sometimes
-    def a_write_loses(self, s: State) -> bool:
+    def a_concurrent_write_is_overwritten(self, s: State) -> bool:
         """A write is superseded, in timestamp order, by a write whose client never saw it."""
         return any(
             u.key == v.key

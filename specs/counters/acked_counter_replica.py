@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from enum import Enum
 
-from checker.lang import NodeProtocol, Send, SetTimer, Step, Volatile, evolve, extend, frozen
+from quorate import NodeProtocol, Send, SetTimer, Step, Volatile, evolve, extend, frozen
+
 from specs.counters.counter_replica import Answer, Command, CounterReplica, Local, Timer
 from specs.counters.plus_minus_counter import Counts
 from specs.counters.state_based import Replica

@@ -8,7 +8,8 @@ acknowledging only the entries that it repeats.
 
 from __future__ import annotations
 
-from checker.lang import World, always, frozen, lemma, sometimes, tolerates
+from quorate import World, always, frozen, lemma, sometimes, tolerates
+
 from specs.consistency.clients import Calls, Clients
 from specs.counters.acked_counter_replica import AckedCounterReplica, Next, Retry, Tracking
 from specs.counters.counter_replica import Answer, Command, Timer
@@ -32,7 +33,7 @@ class AckedCounterReplicas(
     """PN-Counter replicas that gossip only until their peers acknowledge."""
 
     @always
-    def gossip_goes_on(self, w: State) -> bool:
+    def gossip_timer_is_set(self, w: State) -> bool:
         """A running replica has a timer set for as long as a peer has not acknowledged its entries."""
         return all(
             len(w.timers[n]) > 0 or w.nodes[n].acked | {n} == self.every(Replica)
@@ -48,7 +49,7 @@ class AckedCounterReplicas(
         )
 
     @always
-    def repeated_entries_die_out(self, w: State) -> bool:
+    def redundant_gossip_terminates(self, w: State) -> bool:
         """Two messages in a row that bring no news cause at most one effect, so an exchange of them ends."""
         return all(
             self.count_effects(n, w.nodes[n], peer) <= 1 for n in w.nodes for peer in w.nodes if peer != n

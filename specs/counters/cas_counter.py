@@ -30,7 +30,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -51,7 +51,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.counters import pictures
+
 from specs.counters.linearizable import Client, Linearizable, Way
 
 
@@ -183,7 +183,7 @@ class CasCounter(Linearizable[Value], Model[State]):
         return len(s.ways) > 0
 
     @lemma
-    def what_has_happened_is_a_way(self, s: State) -> bool:
+    def swaps_extend_a_linearization(self, s: State) -> bool:
         """The swaps since the last return lead from some linearization to the current state."""
         # Otherwise no linearization might be left when the next client returns.
         return any(self.leads_here(s, way) for way in s.ways)
@@ -204,7 +204,7 @@ class CasCounter(Linearizable[Value], Model[State]):
     # -- liveness --
 
     @temporal
-    def increments_return(self) -> Formula[State]:
+    def lock_freedom(self) -> Formula[State]:
         """Increments return infinitely often: the counter is lock-free."""
         return implies(self.somebody_never_stops(), infinitely_often(taken(self.client_returns)))
 
@@ -232,9 +232,6 @@ class CasCounter(Linearizable[Value], Model[State]):
     def all_have_swapped(self, s: State) -> bool:
         """Every client's increment has taken effect, and none has returned."""
         return all(s.local[c].phase is Phase.RETURNING for c in s.local)
-
-    picture = pictures.draw_cas_counter
-    caption = pictures.describe_cas_step
 
 
 # -- broken variants ------------------------------------------------------------------------------
@@ -272,6 +269,6 @@ class CasCounterIsWaitFree(CasCounter):
     """
 
     @temporal
-    def everybody_returns(self, c: Client) -> Formula[State]:
+    def wait_freedom(self, c: Client) -> Formula[State]:
         """Each client that keeps taking steps completes infinitely many increments."""
         return implies(self.takes_steps(c), infinitely_often(taken(self.client_returns, c)))

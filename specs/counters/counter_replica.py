@@ -9,7 +9,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Durable,
     Map,
@@ -23,6 +23,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.counters.grow_only_counter import higher
 from specs.counters.plus_minus_counter import Counts
 from specs.counters.state_based import Replica

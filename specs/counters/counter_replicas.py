@@ -14,9 +14,9 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Send, World, always, evolve, frozen, lemma, sometimes, tolerates
+from quorate import Send, World, always, evolve, frozen, lemma, sometimes, tolerates
+
 from specs.consistency.clients import Calls, Clients
-from specs.counters import pictures
 from specs.counters.counter_replica import Add, Answer, Command, CounterReplica, Local, Next, Timer
 from specs.counters.plus_minus_counter import Counts
 from specs.counters.state_based import Replica
@@ -30,7 +30,7 @@ class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Com
     """PN-Counter replicas that crash and restart on a lossy network."""
 
     @always
-    def one_round_counts_everything(self, w: State) -> bool:
+    def converges_in_one_gossip_round(self, w: State) -> bool:
         """After one more message from each other replica, a replica's value is the sum of all amounts."""
         total = sum(call.command.amount for call in w.history.calls if isinstance(call.command, Add))
         return all(self.value(self.after_round(w, n).counts) == total for n in w.nodes)
@@ -45,7 +45,7 @@ class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Com
         return local
 
     @always
-    def gossip_goes_on(self, w: State) -> bool:
+    def gossip_timer_is_set(self, w: State) -> bool:
         """The gossip timer of a running replica is always set."""
         return all(Timer.GOSSIP in w.timers[n] for n in w.nodes if n not in w.down)
 
@@ -83,10 +83,6 @@ class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Com
             counts.ups[n] <= w.nodes[n].counts.ups[n] and counts.downs[n] <= w.nodes[n].counts.downs[n]
             for n in w.nodes
         )
-
-    picture = pictures.draw_counter_replicas
-    caption = pictures.describe_replica_step
-    message_label = pictures.label_counts
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -24,7 +24,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Map, action, always, frozen, lemma
+from quorate import Between, Map, action, always, frozen, lemma
+
 from specs.counters.state_based import Replica, Replicas, StateBased
 
 Count = Annotated[int, Between(0, "updates")]
@@ -79,12 +80,12 @@ class GrowOnlyCounter(StateBased[Entries, Increment]):
     # -- safety --
 
     @always
-    def counts_what_it_has_heard_of(self, s: State) -> bool:
+    def value_counts_observed_updates(self, s: State) -> bool:
         """A replica's value is the number of increments that it has seen: none is lost or counted twice."""
         return all(self.value(copy.payload) == len(copy.heard) for copy in s.copies.values())
 
     @always
-    def never_goes_down(self, before: State, after: State) -> bool:
+    def monotonic_reads(self, before: State, after: State) -> bool:
         """A value that was read is never followed by a lower one at the same replica."""
         return all(
             self.value(before.copies[r].payload) <= self.value(after.copies[r].payload) for r in before.copies
@@ -103,7 +104,7 @@ class GrowOnlyCounter(StateBased[Entries, Increment]):
         )
 
     @lemma
-    def a_replica_knows_its_own_entry_best(self, s: State) -> bool:
+    def own_entry_is_highest(self, s: State) -> bool:
         """A replica's current copy is among those it has sent, and no copy has a higher entry for it."""
         # So its next increment gets the next number. This depends on the replica's disk.
         return all(s.copies[r] in s.sent[r] for r in s.copies) and all(

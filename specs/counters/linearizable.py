@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from typing import Generic, TypeVar
 
-from checker.lang import Map, Sort, evolve, frozen
+from quorate import Map, Sort, evolve, frozen
 
 
 class Client(Sort, label="c"):

@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for counters. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -231,3 +231,17 @@ def describe_replicated_cas_step(model: Any, step: TraceStep) -> str | None:
         case "acceptor_fails":
             return f"{a} fails"
     return None
+
+
+HOOKS = {
+    "CasCounter": {"picture": draw_cas_counter, "caption": describe_cas_step},
+    "CounterReplicas": {
+        "picture": draw_counter_replicas,
+        "caption": describe_replica_step,
+        "message_label": label_counts,
+    },
+    "ReplicatedCasCounter": {"picture": draw_replicated_cas_counter, "caption": describe_replicated_cas_step},
+    "StateBased": {"picture": draw_state_based, "caption": describe_state_based_step},
+    "TaggedCounter": {"picture": draw_tagged_counter, "caption": describe_tagged_step},
+}
+"""The methods that each spec of this family gets, by class name."""

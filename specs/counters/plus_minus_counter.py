@@ -19,7 +19,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Map, action, always, evolve, frozen, refines, sometimes
+from quorate import Between, Map, action, always, evolve, frozen, refines, sometimes
+
 from specs.counters.grow_only_counter import Entries, GrowOnlyCounter, Increment, higher
 from specs.counters.grow_only_counter import State as GrowOnlyState
 from specs.counters.state_based import Copy, Replica, Replicas, StateBased
@@ -102,7 +103,7 @@ class PlusMinusCounter(StateBased[Counts, Increment | Decrement]):
     # -- safety --
 
     @always
-    def counts_what_it_has_heard_of(self, s: State) -> bool:
+    def value_counts_observed_updates(self, s: State) -> bool:
         """A replica's value is the number of increments that it has seen minus the number of decrements."""
         return all(
             self.value(copy.payload) == len(self.ups(copy.heard)) - len(self.downs(copy.heard))

@@ -42,7 +42,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -64,7 +64,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.counters import pictures
+
 from specs.counters.linearizable import Client, Linearizable
 from specs.counters.replicated_cas_counter_lemmas import ReplicatedCasCounterLemmas
 from specs.counters.replicated_cas_counter_world import (
@@ -256,7 +256,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         return len(s.ways) > 0
 
     @always
-    def what_has_returned_stays(self, s: State) -> bool:
+    def completed_increments_survive(self, s: State) -> bool:
         """A proposal of a higher ballot contains every increment that has returned."""
         return all(
             self.contains(s.proposals[b], c)
@@ -273,7 +273,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         return s.clients[c].phase is Phase.RETURNED
 
     @always
-    def nobody_is_counted_twice(self, s: State) -> bool:
+    def increments_are_counted_once(self, s: State) -> bool:
         """Every proposal's value is the number of clients that it has counted."""
         return all(
             proposal is None or proposal.value == len([c for c in s.clients if proposal.told[c] > 0])
@@ -281,12 +281,12 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         )
 
     @always
-    def the_failed_do_nothing(self, before: State, after: State) -> bool:
+    def failed_acceptors_are_silent(self, before: State, after: State) -> bool:
         """An acceptor that has failed neither promises nor accepts."""
         return all(after.copies[a] == before.copies[a] for a in before.down)
 
     @lemma
-    def the_highest_ballot_can_go_on(self, s: State) -> bool:
+    def highest_ballot_can_progress(self, s: State) -> bool:
         """A client owns the highest ballot and has every promise for it, and at most `failures` are down."""
         # So there is always a next step.
         highest = max(local.ballot for local in s.clients.values())
@@ -305,7 +305,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
     # -- liveness --
 
     @fairness
-    def those_that_work_go_on(self) -> Formula[State]:
+    def fair_live_nodes(self) -> Formula[State]:
         return all_of(self.acceptors_answer(), self.clients_go_on())
 
     def acceptors_answer(self) -> Formula[State]:
@@ -326,7 +326,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         return any(self.has_returned(s, c) for c in s.clients)
 
     @temporal
-    def somebody_returns(self) -> Formula[State]:
+    def an_increment_eventually_returns(self) -> Formula[State]:
         """Some increment eventually returns."""
         return eventually(self.an_increment_has_returned)
 
@@ -337,7 +337,7 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         return all(self.has_returned(s, c) for c in s.clients)
 
     @sometimes
-    def somebody_is_counted_by_another(self, s: State) -> bool:
+    def a_client_is_helped(self, s: State) -> bool:
         """A client is still waiting, although another client's accepted proposal includes its increment."""
         return any(
             self.has_returned(s, c)
@@ -348,15 +348,12 @@ class ReplicatedCasCounter(Linearizable[Value], ReplicatedCasCounterLemmas, Mode
         )
 
     @sometimes
-    def somebody_finds_itself_counted(self, s: State) -> bool:
+    def a_retry_finds_its_increment(self, s: State) -> bool:
         """A client retries, and finds that its increment has already taken effect."""
         return any(
             local.phase is Phase.PREPARING and local.best.register.told[c] > 0
             for c, local in s.clients.items()
         )
-
-    picture = pictures.draw_replicated_cas_counter
-    caption = pictures.describe_replicated_cas_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

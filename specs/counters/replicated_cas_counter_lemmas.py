@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 
-from checker.lang import (
+from quorate import (
     Map,
     frozen,
     lemma,
 )
+
 from checker.lang.model import Universe
 from specs.counters.linearizable import Client, Way
 from specs.counters.replicated_cas_counter_world import (
@@ -81,7 +82,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         return vote == self.zero() or s.proposals[vote.ballot] == vote.register
 
     @lemma
-    def answers_are_true(self, s: State) -> bool:
+    def replies_are_accurate(self, s: State) -> bool:
         """Every acceptor that a client has heard from has really promised, or accepted in, its ballot."""
         # An acceptor that has promised accepts nothing earlier; one that has accepted reports it to later
         # ballots.
@@ -102,7 +103,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     @lemma
-    def a_majority_passes_on_what_has_returned(self, s: State) -> bool:
+    def a_majority_reports_completed_ballots(self, s: State) -> bool:
         """Once a client returns, a majority reports its ballot, or a later one, to every later ballot."""
         # The client has forgotten which acceptors replied. Every later client hears from one of them.
         return all(
@@ -122,7 +123,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     @lemma
-    def later_proposals_extend_what_may_return(self, s: State) -> bool:
+    def later_proposals_extend_choosable_ones(self, s: State) -> bool:
         """If a client has returned in its ballot, or still can, all later proposals keep its proposal's results."""
         # This is the invariant of Paxos, with "extends" in place of "equals".
         return all(
@@ -147,7 +148,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     @lemma
-    def proposals_put_calls_in_a_row(self, s: State) -> bool:
+    def proposals_order_the_calls(self, s: State) -> bool:
         """A proposal gives distinct results up to its value, to its own client and only to clients that called."""
         # These results give the order in which the increments take effect.
         return all(self.contains(s.proposals[s.clients[c].ballot], c) for c in s.clients) and all(
@@ -160,7 +161,7 @@ class ReplicatedCasCounterLemmas(Universe, ABC):
         )
 
     @lemma
-    def the_row_explains_what_has_returned(self, s: State) -> bool:
+    def proposal_order_is_a_linearization(self, s: State) -> bool:
         """One linearization is the order of a proposal's results, up to the highest that has returned."""
         # The mere existence of a linearization would not show that it extends to the next result.
         return self.explanation(s) in s.ways

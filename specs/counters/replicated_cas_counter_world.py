@@ -5,12 +5,13 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     Sort,
     frozen,
 )
+
 from specs.counters.linearizable import Client, Way
 
 

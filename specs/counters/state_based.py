@@ -30,7 +30,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, ClassVar, Generic, Protocol, TypeVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Capacity,
     Formula,
@@ -53,7 +53,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.counters import pictures
 
 
 class Replica(Sort, label="r"):
@@ -212,7 +211,7 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
     # -- reachability --
 
     @sometimes
-    def two_update_at_the_same_time(self, s: Replicas[P, U]) -> bool:
+    def updates_are_concurrent(self, s: Replicas[P, U]) -> bool:
         """Each of two replicas has seen an update that the other has not."""
         return any(
             not a.heard <= b.heard and not b.heard <= a.heard
@@ -221,9 +220,6 @@ class StateBased(Model[Replicas[P, U]], Generic[P, U]):
         )
 
     @sometimes
-    def all_have_heard_of_all(self, s: Replicas[P, U]) -> bool:
+    def all_updates_are_delivered(self, s: Replicas[P, U]) -> bool:
         """Every update was made, and has reached every replica."""
         return all(len(copy.heard) == self.replicas * self.updates for copy in s.copies.values())
-
-    picture = pictures.draw_state_based
-    caption = pictures.describe_state_based_step

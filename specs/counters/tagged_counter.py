@@ -32,7 +32,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -55,7 +55,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.counters import pictures
 
 
 class Client(Sort, label="c"):
@@ -200,7 +199,7 @@ class TaggedCounter(Model[State]):
         return s.cells[s.pointer.cell] == sum(s.local[c].done for c in s.local)
 
     @always
-    def nobody_takes_what_is_counted(self, s: State) -> bool:
+    def current_cell_is_not_reused(self, s: State) -> bool:
         """No client has taken the cell that holds the count."""
         return all(s.local[c].taken != s.pointer.cell for c in s.local)
 
@@ -216,7 +215,7 @@ class TaggedCounter(Model[State]):
         return s.pointer.tag == sum(local.done for local in s.local.values())
 
     @lemma
-    def what_was_read_under_this_tag_holds(self, s: State) -> bool:
+    def current_tag_implies_current_reads(self, s: State) -> bool:
         """A client that has read the current tag has the current pointer, and the current count if it read one."""
         # Only such a client's swap succeeds.
         return all(
@@ -227,7 +226,7 @@ class TaggedCounter(Model[State]):
         )
 
     @lemma
-    def a_cell_that_was_taken_holds_one_more(self, s: State) -> bool:
+    def new_cells_hold_the_successor(self, s: State) -> bool:
         """A client that has taken a cell has written one more than it has read."""
         # This is what the counter holds after the swap.
         return all(
@@ -237,7 +236,7 @@ class TaggedCounter(Model[State]):
         )
 
     @lemma
-    def clients_go_step_by_step(self, s: State) -> bool:
+    def reads_follow_program_order(self, s: State) -> bool:
         """A client reads the count only after the pointer, and the pointer only if it has an increment left."""
         # Otherwise it might read a new pointer and pair it with the old count.
         return all(
@@ -247,7 +246,7 @@ class TaggedCounter(Model[State]):
         )
 
     @lemma
-    def nobody_shares_a_cell(self, s: State) -> bool:
+    def cells_have_one_owner(self, s: State) -> bool:
         """No two clients have taken the same cell."""
         # Otherwise one might overwrite the cell that the other is about to install.
         return all(
@@ -259,7 +258,7 @@ class TaggedCounter(Model[State]):
     # -- liveness --
 
     @fairness
-    def somebody_takes_steps(self) -> Formula[State]:
+    def fair_clients(self) -> Formula[State]:
         """As long as any client can take a step, some client does."""
         return weakly_fair(
             taken(self.client_reads_pointer)
@@ -269,7 +268,7 @@ class TaggedCounter(Model[State]):
         )
 
     @temporal
-    def all_is_counted_in_the_end(self) -> Formula[State]:
+    def all_increments_complete(self) -> Formula[State]:
         """All clients make all their increments."""
         return eventually(self.all_have_incremented)
 
@@ -280,7 +279,7 @@ class TaggedCounter(Model[State]):
     # -- reachability --
 
     @sometimes
-    def the_pointer_comes_back(self, s: State) -> bool:
+    def aba_occurs(self, s: State) -> bool:
         """A client is about to swap, and the cell that it read is current again but holds a different count."""
         return any(
             local.taken is not None
@@ -297,9 +296,6 @@ class TaggedCounter(Model[State]):
             local.seen is not None and local.count is None and local.seen.cell != s.pointer.cell
             for local in s.local.values()
         )
-
-    picture = pictures.draw_tagged_counter
-    caption = pictures.describe_tagged_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -30,7 +30,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from checker.lang import Between, Capacity, Map, action, always, frozen, lemma, refines, sometimes
+from quorate import Between, Capacity, Map, action, always, frozen, lemma, refines, sometimes
+
 from specs.counters.grow_only_counter import Entries, GrowOnlyCounter, Increment
 from specs.counters.grow_only_counter import State as GrowOnlyState
 from specs.counters.state_based import Copy, Replica, Replicas, StateBased
@@ -94,7 +95,7 @@ class VersionedCounter(StateBased[Values, Increment]):
     # -- safety --
 
     @always
-    def conflicts_are_found_exactly(self, s: State) -> bool:
+    def conflict_detection_is_exact(self, s: State) -> bool:
         """A merge changes a replica's payload if and only if it brings a new increment."""
         return all(
             (self.merged(a.payload, b.payload) == a.payload) == (b.heard <= a.heard)
@@ -103,7 +104,7 @@ class VersionedCounter(StateBased[Values, Increment]):
         )
 
     @always
-    def counts_what_it_has_heard_of(self, s: State) -> bool:
+    def value_counts_observed_updates(self, s: State) -> bool:
         """A replica's value is the number of increments that it has seen: none is lost or counted twice."""
         return all(self.value(copy.payload) == len(copy.heard) for copy in s.copies.values())
 
@@ -122,7 +123,7 @@ class VersionedCounter(StateBased[Values, Increment]):
     # -- lemmas --
 
     @lemma
-    def payloads_are_conflicts(self, s: State) -> bool:
+    def siblings_are_concurrent(self, s: State) -> bool:
         """A payload has at least one value, none newer than another, and each is the sum of its version."""
         # The refinement mapping is undefined for an empty payload.
         return all(

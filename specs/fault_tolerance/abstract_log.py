@@ -15,8 +15,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Model, action, always, evolve, frozen, initial, lemma, sometimes
-from specs.fault_tolerance import pictures
+from quorate import Between, Model, action, always, evolve, frozen, initial, lemma, sometimes
 
 
 @frozen
@@ -143,8 +142,6 @@ class AbstractLog(Model[Files]):
         return s.durable_checkpoint <= s.checkpoint and s.acknowledged <= s.durable_checkpoint | (
             s.log & s.durable_log
         )
-
-    picture = pictures.draw_abstract_log
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     Model,
@@ -32,9 +32,9 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
+
 from specs.consistency.histories import Replica
 from specs.consistency.requests import Data, Number
-from specs.fault_tolerance import pictures
 
 Timestamp = Annotated[int, Between(0, "max_timestamp")]
 
@@ -235,8 +235,6 @@ class AbstractRegister(Model[Register]):
             for number in s.returned_at_start
             for c in s.returned_at_start[number]
         )
-
-    picture = pictures.draw_abstract_register
 
 
 # -- broken variants ------------------------------------------------------------------------------

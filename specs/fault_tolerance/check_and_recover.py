@@ -44,7 +44,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -68,7 +68,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.fault_tolerance import pictures
 
 
 class Command(Sort, label="c"):
@@ -308,24 +307,24 @@ class CheckAndRecover(Model[State]):
         return before.up or after.memory == before.done[: len(after.memory)]
 
     @always
-    def recovery_finds_what_is_acknowledged(self, s: State) -> bool:
+    def durability(self, s: State) -> bool:
         """At any moment, checkpoint and log on the disk hold everything that was acknowledged."""
         return self.replayed(s)[: len(s.acknowledged)] == s.acknowledged
 
     @always
-    def clients_are_not_told_otherwise(self, before: State, after: State) -> bool:
+    def acknowledgements_are_irrevocable(self, before: State, after: State) -> bool:
         """An acknowledged command stays acknowledged."""
         return after.acknowledged[: len(before.acknowledged)] == before.acknowledged
 
     @always
-    def a_checkpoint_is_whole(self, s: State) -> bool:
+    def an_intact_checkpoint_exists(self, s: State) -> bool:
         """There is always an intact checkpoint to recover from."""
         return s.checkpoint is not None
 
     # -- lemmas --
 
     @lemma
-    def checkpoints_are_of_what_was_done(self, s: State) -> bool:
+    def checkpoint_is_a_prefix(self, s: State) -> bool:
         """The checkpoint is forced, and holds the first commands that were executed."""
         # Recovery begins with it.
         return s.checkpoint_is_forced and s.checkpoint == s.done[: self.covered(s)]
@@ -335,7 +334,7 @@ class CheckAndRecover(Model[State]):
         return 0 if s.checkpoint is None else len(s.checkpoint)
 
     @lemma
-    def drafts_are_of_what_was_done(self, s: State) -> bool:
+    def draft_is_a_prefix(self, s: State) -> bool:
         """A draft holds the first commands that were executed, and no fewer than the checkpoint."""
         # It replaces the checkpoint, and the log may have lost what that covers.
         return s.draft is None or (
@@ -345,7 +344,7 @@ class CheckAndRecover(Model[State]):
         )
 
     @lemma
-    def records_are_of_what_was_done(self, s: State) -> bool:
+    def intact_records_match_commands(self, s: State) -> bool:
         """The records before the first damage are in order, correct, and all reached by recovery."""
         # A record that recovery skips stays in the log, and must not be revived when its number is reused.
         records = [record for record in self.usable(s.log) if isinstance(record, Record)]
@@ -358,7 +357,7 @@ class CheckAndRecover(Model[State]):
         )
 
     @lemma
-    def memory_is_the_disk_and_what_is_unforced(self, s: State) -> bool:
+    def memory_equals_disk_plus_unsynced_records(self, s: State) -> bool:
         """The unforced records are those of the last commands in memory; recovery would find all earlier ones."""
         # Forcing them leaves no gap, so the machine may acknowledge all that is forced.
         forced = len(s.memory) - len(s.unforced)
@@ -377,7 +376,7 @@ class CheckAndRecover(Model[State]):
     # -- liveness --
 
     @fairness
-    def the_machine_goes_on(self) -> Formula[State]:
+    def fair_execution(self) -> Formula[State]:
         return all_of(self.it_works(), self.it_comes_back())
 
     def it_works(self) -> Formula[State]:
@@ -393,19 +392,19 @@ class CheckAndRecover(Model[State]):
         return weakly_fair(self.machine_recovers)
 
     @temporal
-    def all_is_acknowledged(self) -> Formula[State]:
+    def commands_are_eventually_acknowledged(self) -> Formula[State]:
         """All `max_commands` commands are eventually acknowledged."""
         return eventually(self.all_is_done)
 
     # -- reachability --
 
     @sometimes
-    def a_torn_record_is_cut_off(self, s: State) -> bool:
+    def recovery_finds_a_torn_write(self, s: State) -> bool:
         """Recovery finds half of a record after a whole one."""
         return not s.up and len(self.usable(s.log)) > 0 and Damage.TORN in s.log
 
     @sometimes
-    def a_record_lies_beyond_a_hole(self, s: State) -> bool:
+    def disk_writes_are_reordered(self, s: State) -> bool:
         """A later write is on the disk, and an earlier one is not."""
         return any(
             s.log[place] is Damage.HOLE and isinstance(s.log[place + 1], Record)
@@ -418,7 +417,7 @@ class CheckAndRecover(Model[State]):
         return not s.up and len(self.replayed(s)) > len(s.acknowledged)
 
     @sometimes
-    def something_is_lost(self, s: State) -> bool:
+    def an_unacknowledged_command_is_lost(self, s: State) -> bool:
         """A command that was executed but not acknowledged will not be recovered."""
         return not s.up and len(self.replayed(s)) < len(s.done)
 
@@ -433,7 +432,7 @@ class CheckAndRecover(Model[State]):
         return not s.up and any(self.is_covered(s, record) for record in s.log)
 
     @sometimes
-    def both_are_needed(self, s: State) -> bool:
+    def recovery_uses_checkpoint_and_log(self, s: State) -> bool:
         """One part is recovered from the checkpoint, another from the log."""
         return not s.up and s.checkpoint is not None and 0 < len(s.checkpoint) < len(self.replayed(s))
 
@@ -462,6 +461,3 @@ class CheckAndRecover(Model[State]):
             case "machine_recovers":
                 return Part.MEMORY, ("recovers ", after.memory), Part.DISK
         return Part.DISK, ("a crash leaves the checkpoint ", after.checkpoint, " and the log ", after.log)
-
-    picture = pictures.draw_check_and_recover
-    caption = pictures.describe_step

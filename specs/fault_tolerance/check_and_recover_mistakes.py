@@ -13,7 +13,8 @@ Each variant of `specs.fault_tolerance.check_and_recover` drops one rule:
 
 from __future__ import annotations
 
-from checker.lang import action, evolve, frozen
+from quorate import action, evolve, frozen
+
 from specs.fault_tolerance.check_and_recover import CheckAndRecover, Commands, Damage, Draft, Record, State
 
 

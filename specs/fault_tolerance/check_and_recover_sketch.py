@@ -25,7 +25,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     LaneEvent,
     Map,
@@ -41,6 +41,7 @@ from checker.lang import (
     sometimes,
     variant_of,
 )
+
 from specs.fault_tolerance.check_and_recover import CheckAndRecover
 
 
@@ -122,19 +123,19 @@ class CheckAndRecoverSketch(Model[State]):
     # -- safety --
 
     @always
-    def it_is_done_at_most_once(self, s: State) -> bool:
+    def executed_at_most_once(self, s: State) -> bool:
         """The operation takes effect at most once, however often it is requested."""
         return s.effects <= 1
 
     @always
-    def what_is_answered_was_done(self, s: State) -> bool:
+    def replies_follow_execution(self, s: State) -> bool:
         """No request is answered before the operation has taken effect."""
         return s.effects > 0 or all(s.stage[r] is not Stage.ANSWERED for r in s.stage)
 
     # -- reachability --
 
     @sometimes
-    def all_goes_well(self, s: State) -> bool:
+    def executed_exactly_once(self, s: State) -> bool:
         """All requests are answered, and the operation was done once."""
         return self.all_are_answered(s) and s.effects == 1
 

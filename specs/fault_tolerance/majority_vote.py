@@ -27,7 +27,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -52,7 +52,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.fault_tolerance import pictures
 
 
 class Run(Sort, label="r"):
@@ -143,7 +142,7 @@ class MajorityVote(Model[State]):
     # -- safety --
 
     @always
-    def what_is_accepted_is_right(self, s: State) -> bool:
+    def accepted_result_is_correct(self, s: State) -> bool:
         """No wrong result is accepted."""
         return s.accepted in {None, s.right}
 
@@ -151,19 +150,19 @@ class MajorityVote(Model[State]):
     # correct run, whose result is right (the second).
 
     @lemma
-    def few_go_wrong(self, s: State) -> bool:
+    def faulty_runs_are_bounded(self, s: State) -> bool:
         """At most `faults` runs are faulty."""
         return len(s.wrong) <= self.faults
 
     @lemma
-    def the_others_are_right(self, s: State) -> bool:
+    def correct_runs_have_the_correct_result(self, s: State) -> bool:
         """A correct run produces only the right result."""
         return all(s.results[run] in {None, s.right} for run in s.results if run not in s.wrong)
 
     # -- liveness --
 
     @fairness
-    def the_rest_goes_on(self) -> Formula[State]:
+    def fair_correct_runs(self) -> Formula[State]:
         return all_of(self.right_runs_end(), self.votes_are_counted())
 
     def right_runs_end(self) -> Formula[State]:
@@ -175,7 +174,7 @@ class MajorityVote(Model[State]):
         return weakly_fair(self.voter_accepts)
 
     @temporal
-    def the_vote_ends(self) -> Formula[State]:
+    def vote_terminates(self) -> Formula[State]:
         """Some result is accepted."""
         return eventually(self.a_result_is_accepted)
 
@@ -187,7 +186,7 @@ class MajorityVote(Model[State]):
         return s.accepted is not None and any(s.results[run] not in {None, s.accepted} for run in s.results)
 
     @sometimes
-    def one_run_is_not_waited_for(self, s: State) -> bool:
+    def a_majority_decides_early(self, s: State) -> bool:
         """A result was accepted before all runs had finished."""
         return s.accepted is not None and None in s.results.values()
 
@@ -211,9 +210,6 @@ class MajorityVote(Model[State]):
         if action == "run_ends":
             return arguments["run"], ("comes to ", *judged)
         return Party.VOTER, ("accepts ", *judged)
-
-    picture = pictures.draw_majority_vote
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

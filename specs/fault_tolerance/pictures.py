@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for retries, redundancy and recovery. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -290,3 +290,16 @@ def draw_abstract_log(model: Any, s: Any) -> Picture:
         for name in fields
     }
     return [Grid(rows)]
+
+
+HOOKS = {
+    "AbstractLog": {"picture": draw_abstract_log},
+    "AbstractRegister": {"picture": draw_abstract_register},
+    "CheckAndRecover": {"picture": draw_check_and_recover, "caption": describe_step},
+    "MajorityVote": {"picture": draw_majority_vote, "caption": describe_step},
+    "QuorumRegister": {"picture": draw_quorum_register, "caption": describe_step},
+    "QuorumReplicas": {"picture": draw_quorum_replicas, "message_label": label_quorum_message},
+    "Retry": {"picture": draw_retry, "caption": describe_retry_step},
+    "WriteAheadLog": {"picture": draw_write_ahead_log},
+}
+"""The methods that each spec of this family gets, by class name."""

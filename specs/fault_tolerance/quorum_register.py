@@ -36,7 +36,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -61,7 +61,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.fault_tolerance import pictures
 
 
 class Replica(Sort, label="r"):
@@ -225,22 +224,22 @@ class QuorumRegister(Model[State]):
     # -- safety --
 
     @always
-    def reads_what_was_written(self, s: State) -> bool:
+    def read_validity(self, s: State) -> bool:
         """A read returns only a version whose write has begun."""
         return all(s.reads[c].best <= s.sent for c in s.reads)
 
     @always
-    def reads_the_last_write(self, s: State) -> bool:
+    def regularity(self, s: State) -> bool:
         """A read is no older than the last write that completed before it began: a regular register."""
         return all(s.reads[c].best >= s.reads[c].written for c in s.reads if s.reads[c].phase is Phase.DONE)
 
     @always
-    def never_reads_backwards(self, s: State) -> bool:
+    def no_new_old_inversion(self, s: State) -> bool:
         """A read is no older than any read that completed before it began: an atomic register."""
         return all(s.reads[c].best >= s.reads[c].returned for c in s.reads if s.reads[c].phase is Phase.DONE)
 
     @always
-    def what_was_returned_is_kept(self, s: State) -> bool:
+    def completed_versions_are_on_a_quorum(self, s: State) -> bool:
         """Every version written or returned is on a write quorum, which is why the next read finds it."""
         return self.is_stored(s, s.written) and all(
             self.is_stored(s, s.reads[c].best) for c in s.reads if s.reads[c].phase is Phase.DONE
@@ -251,19 +250,19 @@ class QuorumRegister(Model[State]):
     # lemma).
 
     @lemma
-    def replicas_hold_what_was_sent(self, s: State) -> bool:
+    def stored_versions_were_sent(self, s: State) -> bool:
         """No replica holds a version that was never sent."""
         # What a replica holds is what a read may return.
         return all(s.held[r] <= s.sent for r in s.held)
 
     @lemma
-    def the_highest_return_is_kept(self, s: State) -> bool:
+    def highest_read_is_on_a_quorum(self, s: State) -> bool:
         """The highest version that a read has returned is on a write quorum."""
         # A read that begins now must find it.
         return self.is_stored(s, s.returned)
 
     @lemma
-    def who_asks_will_find_it(self, s: State) -> bool:
+    def pending_reads_can_find_their_version(self, s: State) -> bool:
         """A pending read has found the version that it needs, or a write quorum with it has yet to reply."""
         # A read quorum cannot answer without one of them.
         return all(
@@ -278,7 +277,7 @@ class QuorumRegister(Model[State]):
         return read.best >= version or len(holders) >= self.write_quorum
 
     @lemma
-    def who_has_asked_has_found_it(self, s: State) -> bool:
+    def read_quorums_find_their_version(self, s: State) -> bool:
         """Once a read quorum has replied, the reader has the version that it needs."""
         # It returns this when it has written it back.
         return all(
@@ -290,7 +289,7 @@ class QuorumRegister(Model[State]):
     # -- liveness --
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.the_writer_goes_on(), self.readers_go_on())
 
     def messages_arrive(self) -> Formula[State]:
@@ -313,12 +312,12 @@ class QuorumRegister(Model[State]):
         )
 
     @temporal
-    def every_write_ends(self) -> Formula[State]:
+    def writes_terminate(self) -> Formula[State]:
         """The last write eventually completes."""
         return eventually(lambda s: s.written == self.max_writes)
 
     @temporal
-    def reads_go_on(self) -> Formula[State]:
+    def reads_keep_completing(self) -> Formula[State]:
         """Infinitely often some read returns; not one of each reader, since fairness is to all together."""
         return infinitely_often(taken(self.reader_returns))
 
@@ -330,7 +329,7 @@ class QuorumRegister(Model[State]):
         return s.returned > s.written
 
     @sometimes
-    def readers_know_different_versions(self, s: State) -> bool:
+    def readers_see_different_versions(self, s: State) -> bool:
         """Two readers have finished reads that returned different versions."""
         return any(
             s.reads[a].phase is Phase.DONE
@@ -341,7 +340,7 @@ class QuorumRegister(Model[State]):
         )
 
     @sometimes
-    def a_replica_is_not_needed(self, s: State) -> bool:
+    def a_write_skips_a_replica(self, s: State) -> bool:
         """The last write has completed although one replica has received no write."""
         return s.written == self.max_writes and 0 in s.held.values()
 
@@ -368,9 +367,6 @@ class QuorumRegister(Model[State]):
             case _:
                 done = "takes" if action == "reader_writes_back" else "returns"
                 return c, (done, " version ", after.reads[arguments["c"]].best)
-
-    picture = pictures.draw_quorum_register
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -13,7 +13,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     Durable,
@@ -27,6 +27,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.consistency.histories import Key, Replica
 from specs.consistency.requests import Answer, Data, Get, Number, Put
 

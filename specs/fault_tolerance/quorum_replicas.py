@@ -17,11 +17,11 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, World, always, frozen, sometimes, tolerates
+from quorate import Between, World, always, frozen, sometimes, tolerates
+
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Replica
 from specs.consistency.requests import Answer, Get, Number
-from specs.fault_tolerance import pictures
 from specs.fault_tolerance.quorum_replica import Command, Copy, Local, Message, Next, QuorumReplica, Timer
 
 State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica, Number]]
@@ -46,12 +46,9 @@ class QuorumReplicas(QuorumReplica, StoreClients[Replica, Local, Message, Timer,
         return all((w.nodes[n].pending is not None) == (Timer.RETRY in w.timers[n]) for n in w.nodes)
 
     @sometimes
-    def a_write_is_read_elsewhere(self, w: State) -> bool:
+    def a_write_is_read_at_another_node(self, w: State) -> bool:
         """A read has returned a value that was written through another replica."""
         return self.has_remote_read(w)
-
-    picture = pictures.draw_quorum_replicas
-    message_label = pictures.label_quorum_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     RecordingCluster,
@@ -18,6 +18,7 @@ from checker.lang import (
     refines,
     tolerates,
 )
+
 from specs.consistency.clients import Calls
 from specs.consistency.histories import Replica
 from specs.consistency.requests import Answer, Number, Put

@@ -32,7 +32,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Bag,
     Between,
     Formula,
@@ -60,7 +60,6 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.fault_tolerance import pictures
 
 
 class Client(Sort, label="c"):
@@ -244,17 +243,17 @@ class Retry(Model[State]):
         return len(s.effects) == s.effects.total()
 
     @always
-    def only_calls_are_carried_out(self, s: State) -> bool:
+    def no_spurious_execution(self, s: State) -> bool:
         """Only calls that a client has made take effect."""
         return all(0 < call.number <= s.clients[call.client].number for call in s.effects)
 
     @always
-    def an_answered_call_was_carried_out(self, s: State) -> bool:
+    def answered_calls_were_executed(self, s: State) -> bool:
         """Every answered call has taken effect."""
         return all(s.effects[call] > 0 for call in s.answered)
 
     @always
-    def answers_are_to_ones_own_call(self, before: State, after: State) -> bool:
+    def replies_match_pending_calls(self, before: State, after: State) -> bool:
         """A client accepts only the reply to its pending call."""
         return all(
             before.clients[call.client].waits
@@ -264,7 +263,7 @@ class Retry(Model[State]):
         )
 
     @always
-    def only_a_crash_ends_a_call_without_answer(self, s: State) -> bool:
+    def only_crashes_leave_calls_unanswered(self, s: State) -> bool:
         """Every finished call was answered, except at most one per crash."""
         over = sum(local.number - int(local.waits) for local in s.clients.values())
         return over <= len(s.answered) + s.crashes
@@ -272,7 +271,7 @@ class Retry(Model[State]):
     # -- lemmas --
 
     @lemma
-    def ids_are_the_true_numbers(self, s: State) -> bool:
+    def ids_are_sequence_numbers(self, s: State) -> bool:
         """The id of a client's last call is its number, and a waiting client has called."""
         # So no id is used twice. This depends on the client's disk.
         return all(
@@ -280,7 +279,7 @@ class Retry(Model[State]):
         )
 
     @lemma
-    def messages_are_about_calls_that_were_made(self, s: State) -> bool:
+    def messages_match_issued_calls(self, s: State) -> bool:
         """A message has the id of its call, and the client has made that call."""
         # The server sees only the id, while the properties are about the call.
         return all(m.id == m.call.number and 0 < m.id <= s.clients[m.call.client].number for m in s.sent)
@@ -292,7 +291,7 @@ class Retry(Model[State]):
         return all(s.effects[answer.call] > 0 for answer in self.answers(s))
 
     @lemma
-    def the_record_is_of_an_effect(self, s: State) -> bool:
+    def cached_replies_were_executed(self, s: State) -> bool:
         """The server's record for a client is the reply to a call of that client that has taken effect."""
         # The server resends it without checking.
         return all(
@@ -301,7 +300,7 @@ class Retry(Model[State]):
         )
 
     @lemma
-    def no_effect_lies_beyond_the_record(self, s: State) -> bool:
+    def executed_calls_are_deduplicated(self, s: State) -> bool:
         """The server never treats a call that has taken effect as new."""
         # This is why it needs only the last id. It depends on the server's disk.
         return all(self.is_covered(call, s.record[call.client]) for call in s.effects)
@@ -311,7 +310,7 @@ class Retry(Model[State]):
         return last is not None and call.number <= last.id
 
     @lemma
-    def nobody_waits_for_what_is_answered(self, s: State) -> bool:
+    def answered_calls_are_not_pending(self, s: State) -> bool:
         """An answered call is no longer pending."""
         # So a reply that completes a call is the first for that call.
         return all(
@@ -322,7 +321,7 @@ class Retry(Model[State]):
     # -- liveness --
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         return all_of(self.clients_go_on(), self.requests_get_through(), self.answers_get_through())
 
     def clients_go_on(self) -> Formula[State]:
@@ -348,7 +347,7 @@ class Retry(Model[State]):
         return local.waits and local.id == message.id
 
     @temporal
-    def every_call_is_over_in_the_end(self) -> Formula[State]:
+    def every_call_terminates(self) -> Formula[State]:
         """Every client makes all its calls, and waits for none of them forever."""
         return eventually(self.all_calls_are_over)
 
@@ -419,9 +418,6 @@ class Retry(Model[State]):
     def named(self, message: Message) -> tuple[Any, ...]:
         """Format the call that a message belongs to."""
         return ("call ", message.call.number, ", with id ", message.id)
-
-    picture = pictures.draw_retry
-    caption = pictures.describe_retry_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

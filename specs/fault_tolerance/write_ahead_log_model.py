@@ -12,8 +12,8 @@ Modelling decisions.
   record that survives from an earlier boot differs from the one that replaces it.
 """
 
-from checker.lang import Model, Service, Shared, always, choose, frozen, process, sometimes
-from specs.fault_tolerance import pictures
+from quorate import Model, Service, Shared, always, choose, frozen, process, sometimes
+
 from specs.fault_tolerance.write_ahead_log import Checkpoint, CorruptLog, Log, Record
 
 
@@ -167,8 +167,6 @@ class WriteAheadLog(Model[State]):
     def corruption_is_reported(self, s: State) -> bool:
         """Recovery can detect bit rot."""
         return s.reported
-
-    picture = pictures.draw_write_ahead_log
 
 
 # -- broken variants ------------------------------------------------------------------------------

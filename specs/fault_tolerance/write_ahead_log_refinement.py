@@ -1,6 +1,7 @@
 """Refinement of `specs.fault_tolerance.abstract_log` by the code of `quorate.WriteAheadLog`."""
 
-from checker.lang import frozen, refines
+from quorate import frozen, refines
+
 from specs.fault_tolerance.abstract_log import AbstractLog, Entries, Entry, Files
 from specs.fault_tolerance.write_ahead_log import Checkpoint, Record
 from specs.fault_tolerance.write_ahead_log_model import State, WriteAheadLog

@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Between, Model, Size, action, always, evolve, frozen, initial, lemma, sometimes
-from specs.locks import pictures
+from quorate import Between, Model, Size, action, always, evolve, frozen, initial, lemma, sometimes
+
 from specs.locks.mutex import Client
 
 Time = Annotated[int, Between(0, "max_time")]
@@ -117,8 +117,6 @@ class AbstractLease(Model[Leases]):
         return (s.record is None or s.record in s.held) and all(
             lease == s.record and lease.token == s.last_token for lease in s.held
         )
-
-    picture = pictures.draw_abstract_lease
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -15,7 +15,8 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Generic, Protocol, TypeVar
 
-from checker.lang import Model, always, final, frozen, sometimes
+from quorate import Model, always, final, frozen, sometimes
+
 from specs.locks.serialisation import History, Transaction
 
 
@@ -44,7 +45,7 @@ class ConcurrencyControl(Model[S], ABC, Generic[S]):
         return self.committed(s) == self.every(Transaction)
 
     @always
-    def committed_transactions_are_serialisable(self, s: S) -> bool:
+    def serializability(self, s: S) -> bool:
         """The serialization graph of the committed transactions has no cycle."""
         return s.history.is_serialisable(self.committed(s))
 
@@ -63,7 +64,7 @@ class StrictConcurrencyControl(ConcurrencyControl[S], ABC, Generic[S]):
     """Strict schedules: transactions use only committed data, so each can be undone by itself."""
 
     @always
-    def nothing_uncommitted_is_used(self, before: S, after: S) -> bool:
+    def no_dirty_reads_or_writes(self, before: S, after: S) -> bool:
         """No transaction reads or overwrites another's uncommitted write."""
         return not after.history.uses_uncommitted(before.history, self.committed(before))
 

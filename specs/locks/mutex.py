@@ -14,8 +14,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import Model, Size, Sort, action, always, frozen, initial, sometimes
-from specs.locks import pictures
+from quorate import Model, Size, Sort, action, always, frozen, initial, sometimes
 
 
 class Client(Sort, label="c"):
@@ -53,16 +52,13 @@ class Mutex(Model[Holders]):
         return Holders(s.holders - {c})
 
     @always
-    def no_two_hold(self, s: Holders) -> bool:
+    def mutual_exclusion(self, s: Holders) -> bool:
         """At most one client has the lock."""
         return len(s.holders) <= 1
 
     @sometimes
-    def somebody_holds(self, s: Holders) -> bool:
+    def the_lock_is_acquired(self, s: Holders) -> bool:
         return len(s.holders) > 0
-
-    picture = pictures.draw_mutex
-    caption = pictures.describe_step
 
 
 @frozen

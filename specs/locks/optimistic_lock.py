@@ -33,7 +33,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -52,7 +52,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.locks import pictures
+
 from specs.locks.concurrency_control import ConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
@@ -198,12 +198,12 @@ class OptimisticLock(ConcurrencyControl[State]):
     # -- safety, in addition to that of `ConcurrencyControl` --
 
     @always
-    def commits_are_complete(self, s: State) -> bool:
+    def commits_install_the_write_set(self, s: State) -> bool:
         """A committed transaction has installed what it has written, and nothing else."""
         return all(s.history.written(t) == s.local[t].writes for t in self.committed(s))
 
     @always
-    def only_commits_make_others_begin_again(self, before: State, after: State) -> bool:
+    def restarts_need_a_conflict(self, before: State, after: State) -> bool:
         """A transaction restarts only if another has written an item since it read it."""
         return all(
             after.local[t] != self.begun()
@@ -213,7 +213,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @always
-    def nobody_reads_behind_its_own_write(self, before: State, after: State) -> bool:
+    def read_your_writes(self, before: State, after: State) -> bool:
         """A transaction that has written an item does not read the shared version afterwards."""
         return all(
             after.local[t].seen[x] == before.local[t].seen[x]
@@ -222,12 +222,12 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     # Proof outline. A transaction that has installed nothing and precedes another has read an item that has
-    # changed since (`whoever_comes_first_is_done_or_out_of_date`). So it fails validation, and a valid
+    # changed since (`predecessors_are_installed_or_stale`). So it fails validation, and a valid
     # transaction follows all committed ones. The other lemmas say that the versions, the latch and the
     # history are consistent.
 
     @lemma
-    def what_is_seen_was_read(self, s: State) -> bool:
+    def read_set_matches_history(self, s: State) -> bool:
         """A transaction remembers the versions of the items that it has read, and of no others."""
         # Properties read the history, while transactions read the versions.
         return all(
@@ -237,7 +237,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @lemma
-    def what_is_installed_was_written(self, s: State) -> bool:
+    def installed_writes_match_history(self, s: State) -> bool:
         """The history has a transaction's write if and only if the transaction has installed it."""
         # A transaction in its read phase has installed nothing yet.
         return all(
@@ -252,7 +252,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         return Operation(x, Use.WRITE) in s.history.done[t]
 
     @lemma
-    def only_who_installs_has_something_left(self, s: State) -> bool:
+    def pending_writes_imply_write_phase(self, s: State) -> bool:
         """Only a transaction in its write phase has writes left to install, all from its write set."""
         # So nothing is installed once a transaction has committed, or before its validation.
         return all(
@@ -261,13 +261,13 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @lemma
-    def who_installs_has_the_latch(self, s: State) -> bool:
+    def write_phase_holds_the_latch(self, s: State) -> bool:
         """The transaction that has the latch is the one in its write phase."""
         # So no other transaction validates or installs meanwhile.
         return all((s.latch == t) == (s.local[t].phase is Phase.INSTALLING) for t in s.local)
 
     @lemma
-    def versions_only_rise(self, s: State) -> bool:
+    def read_versions_are_bounded(self, s: State) -> bool:
         """No transaction has read a version higher than the current one."""
         # Otherwise an item might later reach the version that a transaction has read.
         return all(
@@ -282,7 +282,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         return seen is not None and seen < s.version[x]
 
     @lemma
-    def whoever_comes_first_is_done_or_out_of_date(self, s: State) -> bool:
+    def predecessors_are_installed_or_stale(self, s: State) -> bool:
         """A transaction that used an item before another has installed it, or has read a stale version."""
         # A transaction that is out of date does not pass its validation.
         return all(
@@ -292,7 +292,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @lemma
-    def who_installs_is_up_to_date(self, s: State) -> bool:
+    def write_phase_reads_are_current(self, s: State) -> bool:
         """In its write phase, a transaction has read the present version of each item that it has not written yet."""
         # This held at validation, and no other transaction has installed anything since.
         return all(
@@ -304,13 +304,13 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @lemma
-    def nobody_writes_between_read_and_write(self, s: State) -> bool:
+    def no_single_item_cycle(self, s: State) -> bool:
         """The conflicts on a single item never order two transactions both ways."""
         # This is `no_update_is_lost` of all transactions, also of those that have not committed.
         return not any((b, a) in pairs for pairs in s.history.order.values() for a, b in pairs)
 
     @lemma
-    def who_installs_comes_last(self, s: State) -> bool:
+    def write_phase_follows_committed(self, s: State) -> bool:
         """A transaction in its write phase comes before none that has committed."""
         # So its commit closes no cycle.
         return not any(
@@ -320,7 +320,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @lemma
-    def a_change_has_an_author(self, s: State) -> bool:
+    def stale_reads_have_a_writer(self, s: State) -> bool:
         """A transaction with a stale read precedes another transaction that has written the item."""
         # So a restart is always caused by another transaction's commit.
         return all(
@@ -334,24 +334,24 @@ class OptimisticLock(ConcurrencyControl[State]):
     # -- liveness --
 
     @fairness
-    def somebody_goes_on(self) -> Formula[State]:
+    def fair_transactions(self) -> Formula[State]:
         """As long as some transaction can do something, some transaction does something."""
         return weakly_fair(taken(where=lambda s: True))
 
     @temporal
-    def everybody_commits(self) -> Formula[State]:
+    def every_transaction_commits(self) -> Formula[State]:
         """Every transaction eventually commits."""
         return eventually(self.all_have_committed)
 
     # -- reachability --
 
     @sometimes
-    def a_transaction_is_out_of_date(self, s: State) -> bool:
+    def a_read_set_is_stale(self, s: State) -> bool:
         """A transaction has read an item that has since changed, and has not yet validated."""
         return any(s.local[t].phase is Phase.READING and not self.is_valid(s, t) for t in s.local)
 
     @sometimes
-    def half_of_a_commit_is_seen(self, s: State) -> bool:
+    def a_fractured_read_occurs(self, s: State) -> bool:
         """A transaction has read one item from another one's commit, and a second one from before it."""
         return any(
             (b, a) in s.history.order[x] and (a, b) in s.history.order[y]
@@ -362,7 +362,7 @@ class OptimisticLock(ConcurrencyControl[State]):
         )
 
     @sometimes
-    def transactions_commit_side_by_side(self, s: State) -> bool:
+    def disjoint_writers_commit(self, s: State) -> bool:
         """Two transactions that wrote have committed, and neither precedes the other."""
         return any(
             a != b
@@ -395,9 +395,6 @@ class OptimisticLock(ConcurrencyControl[State]):
         local = s.local[lane]
         reads = tuple(f"{x} v{seen}" for x, seen in local.seen.items() if seen is not None)
         return local.phase.value, reads, tuple(f"{x}=" for x in local.seen if x in local.writes)
-
-    picture = pictures.draw_optimistic_lock
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -20,7 +20,8 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import Between, LaneEvent, Map, Size, action, evolve, frozen, initial, sometimes, variant_of
+from quorate import Between, LaneEvent, Map, Size, action, evolve, frozen, initial, sometimes, variant_of
+
 from specs.locks.concurrency_control import ConcurrencyControl
 from specs.locks.optimistic_lock import OptimisticLock
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done

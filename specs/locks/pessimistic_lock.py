@@ -43,7 +43,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -67,7 +67,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.locks import pictures
+
 from specs.locks.mutex import Client, Holders, Mutex
 
 
@@ -264,19 +264,19 @@ class PessimisticLock(Model[State]):
         return token >= s.fence
 
     @final
-    def no_lease_is_left(self, s: State) -> bool:
+    def leases_are_exhausted(self, s: State) -> bool:
         """All `max_leases` leases have been granted."""
         return s.leases == self.max_leases
 
     # -- safety --
 
     @always
-    def writes_never_go_back(self, before: State, after: State) -> bool:
+    def stale_writes_are_fenced(self, before: State, after: State) -> bool:
         """Once the resource has a write of a later lease, it applies none of an earlier one."""
         return before.applied <= after.applied
 
     @always
-    def at_most_one_believes_it_holds(self, s: State) -> bool:
+    def at_most_one_valid_lease(self, s: State) -> bool:
         """No two clients have an unexpired lease by their own clocks."""
         return len([c for c in s.local if self.believes(s, c)]) <= 1
 
@@ -290,7 +290,7 @@ class PessimisticLock(Model[State]):
         return s.local[c].phase in {Phase.HOLDING, Phase.WRITING} and s.local[c].left > 0
 
     @always
-    def whoever_begins_to_write_holds_the_lock(self, before: State, after: State) -> bool:
+    def writes_start_under_the_latest_lease(self, before: State, after: State) -> bool:
         """A client starts a write only with the latest lease, though a later one may precede its arrival."""
         return all(
             before.local[c].number == before.leases or before.local[c].phase is Phase.WRITING
@@ -299,7 +299,7 @@ class PessimisticLock(Model[State]):
         )
 
     @always
-    def the_lock_goes_to_who_has_asked(self, before: State, after: State) -> bool:
+    def grants_match_requests(self, before: State, after: State) -> bool:
         """The lock is granted only to a client that is waiting for it."""
         return all(
             after.local[c].phase is not Phase.GRANTED
@@ -308,13 +308,13 @@ class PessimisticLock(Model[State]):
         )
 
     @always
-    def what_is_given_back_stays_free(self, before: State, after: State) -> bool:
+    def released_lock_stays_free(self, before: State, after: State) -> bool:
         """A released lock stays free until the next grant, unless the service crashes."""
         taken = after.held and not before.held
         return not taken or after.leases > before.leases or after.crashes > before.crashes
 
     @always
-    def the_last_holder_is_not_refused(self, s: State) -> bool:
+    def latest_token_is_accepted(self, s: State) -> bool:
         """The resource accepts the write of a client that has the last lease."""
         return all(
             self.accepts(s, local.token)
@@ -337,7 +337,7 @@ class PessimisticLock(Model[State]):
         )
 
     @lemma
-    def no_token_is_from_the_future(self, s: State) -> bool:
+    def tokens_were_issued(self, s: State) -> bool:
         """No client, resource or release has a token that has not been issued yet."""
         # So a new token is higher than all existing ones.
         return (
@@ -362,13 +362,13 @@ class PessimisticLock(Model[State]):
         )
 
     @lemma
-    def what_is_given_back_is_not_used(self, s: State) -> bool:
+    def released_leases_are_not_held(self, s: State) -> bool:
         """No client holds a lease whose release is in flight."""
         # The service gives the lock to another client when the release arrives.
         return all(local.token not in s.releases for local in s.local.values() if self.has_lease(local))
 
     @lemma
-    def clients_count_from_the_request(self, s: State) -> bool:
+    def leases_are_timed_from_the_request(self, s: State) -> bool:
         """No client expects its lease to outlast one granted now, less the margin."""
         # The service may grant it at any moment. Each missed tick uses up one tick of the margin.
         return all(
@@ -377,7 +377,7 @@ class PessimisticLock(Model[State]):
         )
 
     @lemma
-    def the_lock_is_lent_to_who_believes_it(self, s: State) -> bool:
+    def service_lease_outlasts_client_lease(self, s: State) -> bool:
         """A client with time left has the latest lease, and the service reserves the lock at least as long."""
         # So no other client gets the lock earlier.
         return all(
@@ -389,19 +389,19 @@ class PessimisticLock(Model[State]):
     # -- liveness --
 
     @fairness
-    def time_goes_on(self) -> Formula[State]:
+    def clocks_keep_ticking(self) -> Formula[State]:
         """Time passes, however much happens meanwhile."""
         return weakly_fair(self.time_passes)
 
     @temporal
-    def the_lock_is_free_again(self) -> Formula[State]:
+    def lock_is_eventually_free(self) -> Formula[State]:
         """The lock is free infinitely often, whatever happens to its holders."""
         return infinitely_often(lambda s: not s.held)
 
     # -- reachability --
 
     @sometimes
-    def a_lease_ends_unnoticed(self, s: State) -> bool:
+    def a_lease_expires_while_held(self, s: State) -> bool:
         """The service has given the lock to another client before the first one has released it."""
         return any(
             s.local[a].phase is Phase.HOLDING
@@ -417,12 +417,12 @@ class PessimisticLock(Model[State]):
         return s.left == 1 and any(self.believes(s, c) for c in s.local)
 
     @sometimes
-    def two_have_written(self, s: State) -> bool:
+    def two_holders_write(self, s: State) -> bool:
         """The second holder has written, and gives the lock back."""
         return s.applied == 2 and s.token in s.releases
 
     @sometimes
-    def the_lock_is_given_back_early(self, s: State) -> bool:
+    def the_lock_is_released_early(self, s: State) -> bool:
         """The lock is free before the last lease would have ended."""
         return not s.held and s.left > 0
 
@@ -475,6 +475,3 @@ class PessimisticLock(Model[State]):
             return (f"fence {s.fence}",)
         (local,) = (s.local[c] for c in s.local if c == lane)
         return local.phase.value, f"{local.left} left", f"token {local.token}" if local.token else ""
-
-    picture = pictures.draw_leases
-    caption = pictures.describe_lease_step

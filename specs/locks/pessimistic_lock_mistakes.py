@@ -16,7 +16,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from checker.lang import LaneEvent, action, always, evolve, frozen
+from quorate import LaneEvent, action, always, evolve, frozen
+
 from specs.locks.pessimistic_lock import Lease, Local, Party, PessimisticLock, Span, State
 
 

@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for locks and concurrency control. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -294,3 +294,14 @@ def draw_abstract_lease(model: Any, s: Any) -> Picture:
         "held": [draw(lease) for lease in sorted(s.held, key=str)],
     }
     return [Grid(rows, title=f"Time {s.now}")]
+
+
+HOOKS = {
+    "AbstractLease": {"picture": draw_abstract_lease},
+    "Mutex": {"picture": draw_mutex, "caption": describe_step},
+    "OptimisticLock": {"picture": draw_optimistic_lock, "caption": describe_step},
+    "PessimisticLock": {"picture": draw_leases, "caption": describe_lease_step},
+    "TimestampOrdering": {"picture": draw_timestamp_ordering, "caption": describe_step},
+    "TwoPhaseLocking": {"picture": draw_two_phase_locking, "caption": describe_step},
+}
+"""The methods that each spec of this family gets, by class name."""

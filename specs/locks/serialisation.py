@@ -16,7 +16,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import ClassVar
 
-from checker.lang import Map, Sort, frozen
+from quorate import Map, Sort, frozen
 
 
 class Item(Sort, label="x"):

@@ -34,7 +34,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -55,7 +55,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.locks import pictures
+
 from specs.locks.concurrency_control import StrictConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
@@ -186,7 +186,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
     # -- safety, in addition to that of `StrictConcurrencyControl` --
 
     @always
-    def conflicts_are_in_order(self, s: State) -> bool:
+    def conflicts_follow_timestamp_order(self, s: State) -> bool:
         """Of two transactions that conflict, the one with the lower timestamp was first."""
         return all(
             s.local[a].timestamp < s.local[b].timestamp
@@ -195,12 +195,12 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         )
 
     @always
-    def commits_are_for_good(self, before: State, after: State) -> bool:
+    def commits_are_irrevocable(self, before: State, after: State) -> bool:
         """A committed transaction is never aborted."""
         return self.committed(before) <= self.committed(after)
 
     @always
-    def nobody_begins_again_in_time(self, before: State, after: State) -> bool:
+    def only_late_transactions_abort(self, before: State, after: State) -> bool:
         """A transaction that is not too late is not aborted: it waits, or its request is executed."""
         return all(
             local.request is None
@@ -211,7 +211,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         )
 
     @always
-    def waits_for_older_ones_only(self, s: State) -> bool:
+    def waits_only_for_older_transactions(self, s: State) -> bool:
         """A transaction waits only for transactions with lower timestamps, so there is no deadlock."""
         return all(
             s.local[other].timestamp < s.local[t].timestamp or self.is_too_late(s, t)
@@ -223,19 +223,19 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
     # -- lemmas --
 
     @lemma
-    def timestamps_differ(self, s: State) -> bool:
+    def timestamps_are_unique(self, s: State) -> bool:
         """No two transactions have the same timestamp."""
         # So a transaction that is not too late is strictly younger than those that it follows.
         return all(a == b or s.local[a].timestamp != s.local[b].timestamp for a in s.local for b in s.local)
 
     @lemma
-    def operations_leave_their_timestamps(self, s: State) -> bool:
+    def item_timestamps_bound_operations(self, s: State) -> bool:
         """The latest timestamp of an operation is at least that of each transaction that has done it."""
         # The scheduler checks this timestamp, not the history.
         return all(s.latest[done] >= s.local[t].timestamp for t in s.local for done in s.history.done[t])
 
     @lemma
-    def transactions_know_what_they_have_done(self, s: State) -> bool:
+    def access_sets_match_history(self, s: State) -> bool:
         """A transaction remembers its operations in the history until it commits, and none after that."""
         # Others wait for the writes that it remembers.
         return all(
@@ -244,7 +244,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         )
 
     @lemma
-    def requests_are_for_something_new(self, s: State) -> bool:
+    def requests_are_not_redundant(self, s: State) -> bool:
         """A transaction with a request has not committed, and the request is not redundant."""
         # So it does not wait for itself, and a rejection undoes no commit.
         return all(
@@ -255,7 +255,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
     # -- liveness --
 
     @fairness
-    def everybody_goes_on(self) -> Formula[State]:
+    def fair_participants(self) -> Formula[State]:
         return all_of(self.transactions_end(), self.requests_are_answered())
 
     def transactions_end(self) -> Formula[State]:
@@ -267,7 +267,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         return all_of(weakly_fair(self.scheduler_executes), weakly_fair(self.scheduler_rejects))
 
     @temporal
-    def whoever_is_left_alone_commits(self) -> Formula[State]:
+    def last_transaction_commits(self) -> Formula[State]:
         """Once all other transactions have committed, the last one eventually does."""
         return leads_to(self.one_is_left, self.all_have_committed)
 
@@ -288,7 +288,7 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
         return any(self.waits_for(s, t, u) and not self.is_too_late(s, t) for t in s.local for u in s.local)
 
     @sometimes
-    def readers_need_no_order(self, s: State) -> bool:
+    def reads_occur_out_of_timestamp_order(self, s: State) -> bool:
         """A transaction may read what a later one has read before it."""
         return any(
             local.request is not None
@@ -314,9 +314,6 @@ class TimestampOrdering(StrictConcurrencyControl[State]):
 
     def lane_state(self, lane: Transaction, s: State) -> tuple[object, ...]:
         return (f"timestamp {s.local[lane].timestamp}",)
-
-    picture = pictures.draw_timestamp_ordering
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------
@@ -378,6 +375,6 @@ class TimestampOrderingGetsOn(TimestampOrdering):
     """
 
     @temporal
-    def somebody_commits(self) -> Formula[State]:
+    def some_transaction_commits(self) -> Formula[State]:
         """Some transaction eventually commits."""
         return eventually(lambda s: len(self.committed(s)) > 0)

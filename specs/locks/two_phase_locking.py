@@ -38,7 +38,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -57,7 +57,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.locks import pictures
+
 from specs.locks.concurrency_control import StrictConcurrencyControl
 from specs.locks.serialisation import History, Item, Operation, Transaction, Use, nothing_done
 
@@ -223,7 +223,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     @always
-    def a_deadlock_needs_a_victim(self, before: State, after: State) -> bool:
+    def deadlocked_transactions_are_blocked(self, before: State, after: State) -> bool:
         """A deadlocked transaction takes no step, unless it is aborted as the victim."""
         return all(
             after.local[t] in {before.local[t], self.begun(before.local[t].age)}
@@ -232,7 +232,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     @always
-    def a_victim_needs_a_deadlock(self, before: State, after: State) -> bool:
+    def only_deadlocked_transactions_abort(self, before: State, after: State) -> bool:
         """Only a deadlocked transaction is aborted."""
         return all(
             after.local[t] != self.begun(before.local[t].age)
@@ -242,7 +242,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     @always
-    def a_deadlock_has_a_victim(self, s: State) -> bool:
+    def deadlocks_are_detected(self, s: State) -> bool:
         """Whenever there is a deadlock, some deadlocked transaction can be aborted at once."""
         waiting = [t for t in s.local if self.is_deadlocked(s, t)]
         return len(waiting) == 0 or any(self.is_victim(s, t) for t in waiting)
@@ -250,19 +250,19 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
     # -- lemmas --
 
     @lemma
-    def only_who_grows_asks(self, s: State) -> bool:
+    def lock_requests_imply_growing_phase(self, s: State) -> bool:
         """A transaction that waits for a lock has released none, and has not committed."""
         # The scheduler does not check the phase when it grants a lock.
         return all(local.request is None or local.phase is Phase.GROWING for local in s.local.values())
 
     @lemma
-    def the_committed_hold_no_locks(self, s: State) -> bool:
+    def commits_release_all_locks(self, s: State) -> bool:
         """A commit releases all locks."""
         # A transaction that releases a lock is shrinking, and that would undo a commit.
         return all(len(s.local[t].locks) == 0 for t in self.committed(s))
 
     @lemma
-    def what_is_done_stays_locked(self, s: State) -> bool:
+    def accessed_items_stay_locked(self, s: State) -> bool:
         """A transaction holds all its locks while growing, and its write locks until it commits."""
         # So an operation that conflicts with it has to wait.
         return all(
@@ -273,7 +273,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     @lemma
-    def whoever_comes_first_grows_no_more(self, s: State) -> bool:
+    def predecessors_are_shrinking(self, s: State) -> bool:
         """Of two transactions in a conflict, the first has released a lock."""
         # Only a growing transaction gains predecessors, and it has no successors, so it closes no cycle.
         return all(
@@ -291,7 +291,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
     # -- liveness --
 
     @fairness
-    def everybody_goes_on(self) -> Formula[State]:
+    def fair_participants(self) -> Formula[State]:
         return all_of(self.transactions_end(), self.locks_are_granted(), self.deadlocks_are_looked_for())
 
     def transactions_end(self) -> Formula[State]:
@@ -307,19 +307,19 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         return weakly_fair(self.scheduler_aborts)
 
     @temporal
-    def everybody_commits(self) -> Formula[State]:
+    def every_transaction_commits(self) -> Formula[State]:
         """Every transaction eventually commits, however often it restarts."""
         return eventually(self.all_have_committed)
 
     # -- reachability --
 
     @sometimes
-    def two_read_at_once(self, s: State) -> bool:
+    def a_lock_is_shared(self, s: State) -> bool:
         """Two transactions have a lock for the same operation."""
         return any(a != b and len(s.local[a].locks & s.local[b].locks) > 0 for a in s.local for b in s.local)
 
     @sometimes
-    def two_wait_for_each_other(self, s: State) -> bool:
+    def a_write_deadlock_occurs(self, s: State) -> bool:
         """Each of two transactions has written an item that the other one wants."""
         return any(
             self.waits_for(s, a, b)
@@ -330,7 +330,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     @sometimes
-    def two_readers_want_to_write(self, s: State) -> bool:
+    def an_upgrade_deadlock_occurs(self, s: State) -> bool:
         """Two transactions have read an item, and each waits until the other has released it."""
         return any(
             a != b
@@ -342,7 +342,7 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         )
 
     @sometimes
-    def an_older_one_waits(self, s: State) -> bool:
+    def an_older_transaction_waits(self, s: State) -> bool:
         """A transaction waits for a younger one whose own request can be granted."""
         return any(
             self.waits_for(s, a, b)
@@ -371,6 +371,3 @@ class TwoPhaseLocking(StrictConcurrencyControl[State]):
         """The phase of a transaction, and the locks that it holds."""
         local = s.local[lane]
         return local.phase.value, tuple(sorted(local.locks, key=repr))
-
-    picture = pictures.draw_two_phase_locking
-    caption = pictures.describe_step

@@ -13,7 +13,8 @@ Each variant of `specs.locks.two_phase_locking` drops one rule, except for the s
 
 from __future__ import annotations
 
-from checker.lang import frozen
+from quorate import frozen
+
 from specs.locks.serialisation import Operation, Transaction, Use
 from specs.locks.two_phase_locking import Local, Phase, State, TwoPhaseLocking
 

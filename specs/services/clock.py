@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from checker.lang import Shared, step, until
+from quorate import Shared, step, until
 
 
 class Clock(Shared):

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from checker.lang import Service, choose
+from quorate import Service, choose
 
 
 class ResponseError(Exception):

@@ -2,7 +2,7 @@
 
 from typing import Any, NamedTuple
 
-from checker.lang import Service, choose, until
+from quorate import Service, choose, until
 
 
 class Delivery(NamedTuple):

@@ -5,7 +5,8 @@ Source: the Amazon S3 User Guide, on conditional writes and conditional deletes.
 
 from typing import Any, NamedTuple
 
-from checker.lang import Service, choose
+from quorate import Service, choose
+
 from checker.lang.processes import snapshot
 
 

@@ -15,7 +15,8 @@ from __future__ import annotations
 from enum import Enum
 from typing import Any, Literal, NamedTuple
 
-from checker.lang import Service, choose, until
+from quorate import Service, choose, until
+
 from checker.lang.processes import snapshot
 
 NO_SESSION = -1

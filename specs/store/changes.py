@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from checker.lang import frozen
+from quorate import frozen
+
 from specs.store.leases import TICK_MS
 from specs.store.machine import State
 

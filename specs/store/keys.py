@@ -9,8 +9,9 @@ A watcher receives the changes of each request as they are derived; retaining an
 
 from enum import Enum, auto
 
-from checker.lang import Model, action, always, evolve, final, frozen, initial, one_of, sometimes
-from specs.store import machine, pictures
+from quorate import Model, action, always, evolve, final, frozen, initial, one_of, sometimes
+
+from specs.store import machine
 from specs.store import operations as op
 from specs.store.changes import Change, diff_states
 from specs.store.leases import TICK_MS
@@ -228,7 +229,7 @@ class Keys(Model[State]):
         return s.writes == self.writes and bool(committed_writes(s.reply))
 
     @always
-    def no_gap_in_a_watch(self, s: State) -> bool:
+    def watches_are_gapless(self, s: State) -> bool:
         """A watcher gets every expiry and every write once and in order, and can resume after any revision.
 
         Each expiry has its own revision. The writes of a request share the one in its answer.
@@ -247,7 +248,7 @@ class Keys(Model[State]):
         return s.reply.events == tuple(expected) and committed_at(s.reply) in (None, revision)
 
     @always
-    def answers_match_the_keys(self, s: State) -> bool:
+    def replies_match_sequential_semantics(self, s: State) -> bool:
         """A request succeeds exactly if its conditions hold and there is room. It reads the keys as they were before."""
         if s.reply is None:
             return True
@@ -279,9 +280,6 @@ class Keys(Model[State]):
     def size_is_accurate(self, s: State) -> bool:
         """The store's running total equals the size of its contents, and is within the limit."""
         return s.store.size == measure(s.store) <= self.rules().max_size
-
-    picture = pictures.draw_store
-    caption = pictures.describe_step
 
 
 @frozen

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from checker.lang import evolve, frozen
+from quorate import evolve, frozen
+
 from specs.store.tables import Table
 
 TICK_MS = 100

@@ -11,8 +11,9 @@ granted, or one that never was.
 from enum import Enum
 from typing import Annotated
 
-from checker.lang import Between, Model, action, always, evolve, final, frozen, initial, one_of, sometimes
-from specs.store import machine, pictures
+from quorate import Between, Model, action, always, evolve, final, frozen, initial, one_of, sometimes
+
+from specs.store import machine
 from specs.store import operations as op
 from specs.store.machine import Machine, Outcome
 from specs.store.world import (
@@ -195,7 +196,7 @@ class StoreLocks(Model[State]):
         return len(self.leases_after(s)) <= 1
 
     @always
-    def tokens_only_grow(self, s: State) -> bool:
+    def fencing_tokens_increase(self, s: State) -> bool:
         """A new lease has a higher token than all before it. Renewing an unexpired lease keeps its token."""
         match s.reply:
             case Reply(Acquire(owner), op.Granted(token)):
@@ -268,9 +269,6 @@ class StoreLocks(Model[State]):
             case Reply(Write(token, Also.NOTHING), Transacted(revision=None)):
                 return token in s.tokens and bool(s.leases)
         return False
-
-    picture = pictures.draw_store
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

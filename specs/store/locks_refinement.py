@@ -1,6 +1,7 @@
 """Refinement of `specs.locks.abstract_lease` by the store's state machine."""
 
-from checker.lang import frozen, refines
+from quorate import frozen, refines
+
 from specs.locks.abstract_lease import AbstractLease, Lease, Leases
 from specs.locks.mutex import Client
 from specs.store.locks import LOCK, Reply, State, StoreLocks, Write

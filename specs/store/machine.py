@@ -17,7 +17,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from checker.lang import evolve, frozen
+from quorate import evolve, frozen
+
 from specs.store import operations as op
 from specs.store.leases import Leases, list_expired
 from specs.store.tables import Table

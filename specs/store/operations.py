@@ -8,7 +8,8 @@ Class and field names are part of the disk and wire formats.
 
 from __future__ import annotations
 
-from checker.lang import frozen
+from quorate import frozen
+
 from specs.store.tables import Table
 
 # -- operations -----------------------------------------------------------------------------------

@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for the models of the store. No protocol or property depends on them.
 
-The specs import this module, so it treats their states as `Any`.
+The specs get these hooks when they are defined, so this module treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -78,3 +78,11 @@ def describe_step(model: Any, step: TraceStep) -> str | None:
     }
     timing = f"; it is received {words['timing']}" if "timing" in words else ""
     return captions[step.action].format(**words) + timing if step.action in captions else None
+
+
+HOOKS = {
+    "Keys": {"picture": draw_store, "caption": describe_step},
+    "StoreLocks": {"picture": draw_store, "caption": describe_step},
+    "StoreSessions": {"picture": draw_store, "caption": describe_step},
+}
+"""The methods that each spec of this family gets, by class name."""

@@ -10,8 +10,9 @@ evicted, the counter overflows and the store fills up.
 
 from enum import Enum
 
-from checker.lang import Model, action, always, evolve, final, frozen, initial, one_of, sometimes
-from specs.store import machine, pictures
+from quorate import Model, action, always, evolve, final, frozen, initial, one_of, sometimes
+
+from specs.store import machine
 from specs.store import operations as op
 from specs.store.machine import Machine, Outcome
 from specs.store.world import Answer, Image, Transacted, answer_to_image, load, measure, to_image
@@ -179,9 +180,6 @@ class StoreSessions(Model[State]):
     @sometimes
     def the_store_is_full(self, s: State) -> bool:
         return s.reply is not None and isinstance(s.reply.answer, op.Full)
-
-    picture = pictures.draw_store
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, Generic, TypeVar
 
-from checker.lang import frozen
+from quorate import frozen
 
 K = TypeVar("K")
 V = TypeVar("V")

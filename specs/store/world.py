@@ -8,7 +8,8 @@ each `Table`, which is the only difference from a running store.
 from enum import Enum, StrEnum
 from typing import Annotated, Any
 
-from checker.lang import Between, evolve, frozen
+from quorate import Between, evolve, frozen
+
 from specs.store import machine
 from specs.store import operations as op
 from specs.store.small_tables import SmallTable

@@ -12,7 +12,8 @@ from __future__ import annotations
 
 from typing import Generic, Never, Protocol, TypeVar
 
-from checker.lang import Cluster, Formula, Map, Packet, World, always, frozen, refines, weakly_fair
+from quorate import Cluster, Formula, Map, Packet, World, always, frozen, refines, weakly_fair
+
 from specs.transactions.transaction_commit import RM, Outcome, Phase, TransactionCommit, TransactionState
 
 Site = RM

@@ -32,7 +32,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Between,
     LaneEvent,
     Map,
@@ -47,7 +47,7 @@ from checker.lang import (
     lemma,
     sometimes,
 )
-from specs.transactions import pictures
+
 from specs.transactions.atomic_commitment import Decision, Site
 from specs.transactions.transaction_commit import Outcome, Phase
 from specs.transactions.two_phase_commit import Prepared
@@ -171,39 +171,39 @@ class ForgottenOutcomes(Model[State]):
     # -- safety --
 
     @always
-    def money_moves_once(self, s: State) -> bool:
+    def transfers_apply_at_most_once(self, s: State) -> bool:
         """Each site moves its money at most once, however often and wherever a client asks."""
         return all(s.moved[n] <= 1 for n in s.moved)
 
     @always
-    def money_moves_at_all_sites_or_at_none(self, s: State) -> bool:
+    def transfers_are_atomic(self, s: State) -> bool:
         """If one site has committed, no site has aborted, or forgotten without committing."""
         return all(s.moved[n] == 0 for n in s.moved) or not any(
             s.moved[n] == 0 and (s.log[n] is Outcome.ABORT or self.is_over(s, n)) for n in s.moved
         )
 
     @always
-    def nobody_forgets_what_another_waits_for(self, s: State) -> bool:
+    def awaited_decisions_are_not_forgotten(self, s: State) -> bool:
         """Once a site has forgotten, no site waits for the decision, and none begins to."""
         return not any(self.is_over(s, n) for n in s.end) or not any(
             isinstance(s.log[n], Record) for n in s.log
         )
 
     @always
-    def what_is_forgotten_stays_so(self, s: State) -> bool:
+    def forgotten_transactions_stay_forgotten(self, s: State) -> bool:
         """A forgotten transaction never gets a record again, whatever arrives late."""
         return all(s.log[n] is None for n in s.log if self.is_over(s, n))
 
     # -- lemmas --
 
     @lemma
-    def whoever_acknowledges_waits_for_nothing(self, s: State) -> bool:
+    def acknowledging_sites_are_not_waiting(self, s: State) -> bool:
         """A site that has acknowledged the end neither coordinates nor is uncertain."""
         # The others may forget as soon as all have acknowledged.
         return not any(self.refuses(s, n) and isinstance(s.log[n], Record) for n in s.log)
 
     @lemma
-    def all_have_acknowledged_what_one_forgets(self, s: State) -> bool:
+    def forgetting_needs_all_acknowledgements(self, s: State) -> bool:
         """Once a site has forgotten, all have acknowledged the end."""
         # So no site restarts the transaction, and no site acts on a presumed abort.
         return not self.is_forgotten(s) or all(self.refuses(s, n) for n in s.end)
@@ -213,7 +213,7 @@ class ForgottenOutcomes(Model[State]):
         return any(self.is_over(s, n) for n in s.end)
 
     @lemma
-    def money_moves_by_a_commit(self, s: State) -> bool:
+    def applied_transfers_were_committed(self, s: State) -> bool:
         """Where money has moved, a commit was announced, and it is in the log or forgotten."""
         # Such a site is not uncertain, so it does not commit again.
         return all(
@@ -223,7 +223,7 @@ class ForgottenOutcomes(Model[State]):
         )
 
     @lemma
-    def a_commit_leaves_nobody_out(self, s: State) -> bool:
+    def commits_reach_every_site(self, s: State) -> bool:
         """After a commit each site has moved its money, or is uncertain."""
         # A site that is uncertain neither aborts by itself nor acknowledges.
         return Decision(Outcome.COMMIT) not in s.sent or all(
@@ -231,7 +231,7 @@ class ForgottenOutcomes(Model[State]):
         )
 
     @lemma
-    def a_yes_is_in_the_log(self, s: State) -> bool:
+    def yes_votes_are_logged(self, s: State) -> bool:
         """A site that has voted yes is uncertain, has learnt a decision, or has forgotten."""
         # The coordinator sees the votes, and not the logs.
         return all(
@@ -245,7 +245,7 @@ class ForgottenOutcomes(Model[State]):
         return any(s.log[n] is outcome and Decision(outcome) in s.sent for outcome in self.every(Outcome))
 
     @lemma
-    def an_abort_begins_without_a_yes(self, s: State) -> bool:
+    def aborts_originate_without_a_yes_vote(self, s: State) -> bool:
         """Until a site forgets, every abort originates at a site that has not voted yes."""
         # That vote never comes, so no site commits.
         return (
@@ -265,7 +265,7 @@ class ForgottenOutcomes(Model[State]):
         return all(self.is_over(s, n) and s.moved[n] == 0 for n in s.end)
 
     @sometimes
-    def one_forgets_what_another_still_has(self, s: State) -> bool:
+    def one_site_forgets_before_another(self, s: State) -> bool:
         return any(self.is_over(s, n) for n in s.end) and any(s.log[n] is Outcome.COMMIT for n in s.log)
 
     @final
@@ -305,9 +305,6 @@ class ForgottenOutcomes(Model[State]):
         """The last record, and how often the money has moved."""
         log = s.log[lane]
         return (f"log: {'empty' if log is None else log.value}", f"moved: {s.moved[lane]}")
-
-    picture = pictures.draw_forgotten_outcomes
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

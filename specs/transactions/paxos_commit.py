@@ -37,7 +37,7 @@ from __future__ import annotations
 
 from typing import Annotated, Any, ClassVar
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     LaneEvent,
@@ -61,7 +61,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.transactions import pictures
+
 from specs.transactions.paxos_commit_lemmas import PaxosCommitLemmas
 from specs.transactions.paxos_commit_messages import (
     Acceptor,
@@ -230,7 +230,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
     # -- safety --
 
     @always
-    def no_disagreement(self, s: State) -> bool:
+    def consistency(self, s: State) -> bool:
         """No resource manager has committed while another has aborted."""
         return not any(
             s.phase[a] is Phase.COMMITTED and s.phase[b] is Phase.ABORTED for a in s.phase for b in s.phase
@@ -244,12 +244,12 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
         )
 
     @always
-    def one_decision(self, s: State) -> bool:
+    def decisions_agree(self, s: State) -> bool:
         """Commit and abort are never both decided."""
         return not (Decided(Outcome.COMMIT) in s.msgs and Decided(Outcome.ABORT) in s.msgs)
 
     @always
-    def commits_only_what_all_prepared(self, s: State) -> bool:
+    def commit_validity(self, s: State) -> bool:
         """No commit is decided unless every RM has proposed that it is prepared."""
         return Decided(Outcome.COMMIT) not in s.msgs or all(
             Phase2a(rm, 0, Value.PREPARED) in s.msgs for rm in s.phase
@@ -263,7 +263,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
     # -- liveness --
 
     @fairness
-    def those_that_work_go_on(self) -> Formula[State]:
+    def fair_live_nodes(self) -> Formula[State]:
         return all_of(self.acceptors_answer(), self.a_leader_works(), self.decisions_arrive())
 
     def acceptors_answer(self) -> Formula[State]:
@@ -297,7 +297,7 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
         return all_of(weakly_fair(self.rm_learns_commit), weakly_fair(self.rm_learns_abort))
 
     @temporal
-    def everybody_decides(self) -> Formula[State]:
+    def termination(self) -> Formula[State]:
         """Every resource manager eventually commits or aborts, even if some never send a message."""
         return eventually(self.all_have_decided)
 
@@ -355,9 +355,6 @@ class PaxosCommit(PaxosCommitLemmas, Model[State]):
                 return rm, after.phase[arguments["rm"]].value, Leader()
             case _:
                 return rm, f"{after.phase[arguments['rm']].value}, and proposes this"
-
-    picture = pictures.draw_paxos_commit
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -7,7 +7,8 @@ instance; the second part is about the transaction.
 
 from __future__ import annotations
 
-from checker.lang import frozen, lemma, majorities
+from quorate import frozen, lemma, majorities
+
 from checker.lang.model import Universe
 from specs.transactions.paxos_commit_messages import (
     Acceptor,
@@ -56,25 +57,25 @@ class PaxosCommitLemmas(Universe):
         )
 
     @lemma
-    def whoever_works_has_proposed_nothing(self, s: State) -> bool:
+    def working_rms_have_no_proposal(self, s: State) -> bool:
         """A resource manager that is still working has no proposal in ballot 0."""
         # It proposes there only once, when it prepares or aborts.
         return all(m.bal > 0 or s.phase[m.ins] is not Phase.WORKING for m in s.msgs if isinstance(m, Phase2a))
 
     @lemma
-    def only_proposals_get_votes(self, s: State) -> bool:
+    def votes_match_proposals(self, s: State) -> bool:
         """Every vote is for the value proposed in its ballot."""
         # So invariants about proposals carry over to votes.
         return all(Phase2a(m.ins, m.bal, m.val) in s.msgs for m in s.msgs if isinstance(m, Phase2b))
 
     @lemma
-    def last_vote_is_remembered(self, s: State) -> bool:
+    def last_vote_is_highest(self, s: State) -> bool:
         """An acceptor's recorded last vote is the highest that it has cast."""
         # This is the vote that it will report.
         return all(m.bal <= s.cast[m.acc][m.ins].bal for m in s.msgs if isinstance(m, Phase2b))
 
     @lemma
-    def last_votes_lie_behind(self, s: State) -> bool:
+    def no_vote_above_promise(self, s: State) -> bool:
         """No acceptor has voted in a ballot above its `mbal`."""
         # Otherwise a new vote might be lower than the one remembered, which it replaces.
         return all(s.cast[a][rm].bal <= s.cast[a][rm].mbal for a in s.cast for rm in s.phase)
@@ -104,7 +105,7 @@ class PaxosCommitLemmas(Universe):
         return all(self.was_cast(s, m.acc, m.ins, m.bal, m.val) for m in s.msgs if isinstance(m, Phase1b))
 
     @lemma
-    def reports_leave_no_vote_out(self, s: State) -> bool:
+    def promises_report_the_highest_vote(self, s: State) -> bool:
         """An acceptor has cast no vote between the one it reports and the ballot it promises."""
         # So nothing was chosen there: the leader need not look further back than the last vote.
         return not any(
@@ -116,7 +117,7 @@ class PaxosCommitLemmas(Universe):
         )
 
     @lemma
-    def no_majority_chooses_another(self, s: State) -> bool:
+    def earlier_ballots_are_blocked(self, s: State) -> bool:
         """For every proposal, each majority has a member that blocks the other value in each earlier ballot."""
         # This is what a leader learns from a majority, and why one value is chosen.
         return all(
@@ -150,7 +151,7 @@ class PaxosCommitLemmas(Universe):
         )
 
     @lemma
-    def only_the_prepared_are_proposed_as_such(self, s: State) -> bool:
+    def prepared_proposals_come_from_rms(self, s: State) -> bool:
         """A leader proposes "prepared" for a resource manager only if the RM itself has proposed it."""
         # So a commit needs a message from every RM.
         return all(
@@ -160,13 +161,13 @@ class PaxosCommitLemmas(Universe):
         )
 
     @lemma
-    def only_the_decision_commits(self, s: State) -> bool:
+    def commits_follow_the_decision(self, s: State) -> bool:
         """No resource manager has committed unless that is the decision."""
         # Otherwise others might still abort.
         return Decided(Outcome.COMMIT) in s.msgs or all(s.phase[rm] is not Phase.COMMITTED for rm in s.phase)
 
     @lemma
-    def whoever_aborts_says_so_or_was_told(self, s: State) -> bool:
+    def aborts_are_proposed_or_decided(self, s: State) -> bool:
         """A resource manager has aborted because of the decision, or has proposed that in its ballot 0."""
         # So "prepared" cannot be chosen for a resource manager that aborts of its own accord.
         return all(

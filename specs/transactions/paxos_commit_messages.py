@@ -5,7 +5,8 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated
 
-from checker.lang import Between, Map, Sort, frozen
+from quorate import Between, Map, Sort, frozen
+
 from specs.transactions.transaction_commit import RM, Outcome, Phase
 
 

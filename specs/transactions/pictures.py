@@ -1,6 +1,6 @@
 """The explorer's pictures and captions for atomic commitment. No protocol or property depends on them.
 
-The specs import this module, so it recognises their messages by class name and treats their states as `Any`.
+The specs get these hooks when they are defined, so this module recognises their messages by class name and treats their states as `Any`.
 """
 
 from __future__ import annotations
@@ -306,3 +306,23 @@ def draw_paxos_commit(model: Any, s: Any) -> Picture:
         Grid({**rows, **accepted}, [f"vote of {rm}" for rm in s.phase]),
         draw_verdict(statuses) or announced,
     ]
+
+
+HOOKS = {
+    "ForgottenOutcomes": {"picture": draw_forgotten_outcomes, "caption": describe_step},
+    "PaxosCommit": {"picture": draw_paxos_commit, "caption": describe_step},
+    "ThreePhaseCommit": {"picture": draw_three_phase_commit, "caption": describe_step},
+    "ThreePhaseCommitSites": {
+        "picture": draw_three_phase_sites,
+        "caption": describe_site_step,
+        "message_label": label_message,
+    },
+    "TransactionCommit": {"picture": draw_transaction_commit, "caption": describe_step},
+    "TwoPhaseCommit": {"picture": draw_two_phase_commit, "caption": describe_step},
+    "TwoPhaseCommitSites": {
+        "picture": draw_two_phase_sites,
+        "caption": describe_site_step,
+        "message_label": label_message,
+    },
+}
+"""The methods that each spec of this family gets, by class name."""

@@ -42,7 +42,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Any
 
-from checker.lang import (
+from quorate import (
     Formula,
     LaneEvent,
     Map,
@@ -68,7 +68,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.transactions import pictures
+
 from specs.transactions.transaction_commit import RM, Phase, TransactionCommit, TransactionState
 
 Site = RM  # as `specs.transactions.transaction_commit` calls it
@@ -230,17 +230,17 @@ class ThreePhaseCommit(Model[State]):
         return Phase.COMMITTED not in s.phase.values() or Phase.WORKING not in s.phase.values()
 
     @always
-    def nobody_commits_while_one_is_uncertain(self, s: State) -> bool:
+    def no_commit_while_a_site_is_uncertain(self, s: State) -> bool:
         """No site commits while an operational site is uncertain; two-phase commit lacks this property."""
         return Phase.COMMITTED not in s.phase.values() or self.up(s) <= s.committable
 
     @always
-    def nobody_aborts_while_one_is_committable(self, s: State) -> bool:
+    def no_abort_while_a_site_is_committable(self, s: State) -> bool:
         """No site aborts while an operational site is committable."""
         return Phase.ABORTED not in s.phase.values() or len(s.committable & self.up(s)) == 0
 
     @always
-    def only_who_is_up_speaks(self, before: State, after: State) -> bool:
+    def failed_coordinators_send_nothing(self, before: State, after: State) -> bool:
         """A failed coordinator sends no new messages."""
         return all(
             after.told[n] in {None, before.told[n]} or after.coordinator[n] in self.up(after)
@@ -248,7 +248,7 @@ class ThreePhaseCommit(Model[State]):
         )
 
     @always
-    def only_who_is_up_hears(self, s: State) -> bool:
+    def no_messages_to_failed_sites(self, s: State) -> bool:
         """No message is in flight to a failed site."""
         return all(s.told[n] is None or n in self.up(s) for n in s.told)
 
@@ -265,13 +265,13 @@ class ThreePhaseCommit(Model[State]):
     # committable, and ABORT while none of them is (the next four). The last two lemmas rule out deadlock.
 
     @lemma
-    def all_that_are_up_have_one_coordinator(self, s: State) -> bool:
+    def live_sites_share_a_coordinator(self, s: State) -> bool:
         """All sites that are up listen to the same coordinator."""
         # So a coordinator that has heard from all that listen has heard from all that are up.
         return all(s.coordinator[a] == s.coordinator[b] for a in self.up(s) for b in self.up(s))
 
     @lemma
-    def one_thing_is_said_at_a_time(self, s: State) -> bool:
+    def messages_in_flight_agree(self, s: State) -> bool:
         """All messages in flight are the same."""
         # So no site receives ABORT while others receive PRE-COMMIT.
         return all(s.told[a] is s.told[b] or None in {s.told[a], s.told[b]} for a in s.told for b in s.told)
@@ -285,31 +285,31 @@ class ThreePhaseCommit(Model[State]):
         )
 
     @lemma
-    def the_committable_know_of_every_yes(self, s: State) -> bool:
+    def committable_implies_all_voted(self, s: State) -> bool:
         """Once a site is committable, all sites have voted."""
         # A site that has not voted may abort by itself.
         return len(s.committable) == 0 or Phase.WORKING not in s.phase.values()
 
     @lemma
-    def only_the_committable_are_told_to_commit(self, s: State) -> bool:
+    def commit_is_sent_when_all_are_committable(self, s: State) -> bool:
         """COMMIT is sent only when every site that is up is committable."""
         # A site that hears it commits.
         return Message.COMMIT not in s.told.values() or self.up(s) <= s.committable
 
     @lemma
-    def only_the_uncertain_are_told_to_abort(self, s: State) -> bool:
+    def abort_is_sent_when_none_is_committable(self, s: State) -> bool:
         """ABORT is sent only when no site that is up is committable."""
         # A site that hears it aborts.
         return Message.ABORT not in s.told.values() or len(s.committable & self.up(s)) == 0
 
     @lemma
-    def somebody_is_up(self, s: State) -> bool:
+    def no_total_failure(self, s: State) -> bool:
         """Not all sites have failed."""
         # Otherwise there is no site to elect, or to ask for the decision.
         return len(self.up(s)) > 0
 
     @lemma
-    def all_are_asked_or_all_are_told(self, s: State) -> bool:
+    def broadcasts_reach_all_live_sites(self, s: State) -> bool:
         """Either all operational sites have a request or have replied, or all are being told the decision."""
         # So a coordinator that lacks a site's reply either will get it, or has nothing left to send.
         return all(n in s.answered or self.is_asked(s, n) for n in self.up(s)) or all(
@@ -327,7 +327,7 @@ class ThreePhaseCommit(Model[State]):
     # -- liveness --
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         return all_of(self.sites_go_on(), self.failures_are_noticed(), self.sites_come_back())
 
     def sites_go_on(self) -> Formula[State]:
@@ -343,13 +343,13 @@ class ThreePhaseCommit(Model[State]):
         return weakly_fair(self.site_comes_back)
 
     @temporal
-    def ac4_a_yes_of_all_commits(self) -> Formula[State]:
+    def ac4_all_yes_commits(self) -> Formula[State]:
         """AC4: if no site fails and all vote yes, all commit."""
         failure_or_no = taken(self.site_fails) | taken(self.site_chooses_to_abort)
         return implies(~eventually(failure_or_no), eventually(self.all_commit))
 
     @temporal
-    def nobody_is_blocked(self) -> Formula[State]:
+    def non_blocking(self) -> Formula[State]:
         """Every site that is up decides, whether or not the others come back."""
         return eventually(lambda s: all(self.has_decided(s, n) for n in self.up(s)))
 
@@ -369,18 +369,18 @@ class ThreePhaseCommit(Model[State]):
         return all(s.phase[n] is Phase.COMMITTED for n in s.phase)
 
     @sometimes
-    def the_last_one_commits(self, s: State) -> bool:
+    def the_last_live_site_commits(self, s: State) -> bool:
         """The last operational site commits, after all others failed before committing."""
         up = self.up(s)
         return len(up) == 1 and all((s.phase[n] is Phase.COMMITTED) == (n in up) for n in s.phase)
 
     @sometimes
-    def a_no_aborts_all(self, s: State) -> bool:
+    def a_no_vote_aborts_all(self, s: State) -> bool:
         """No site has failed, and all abort because one voted no."""
         return all(s.phase[n] is Phase.ABORTED and n in self.up(s) for n in s.phase)
 
     @sometimes
-    def they_abort_though_all_voted_yes(self, s: State) -> bool:
+    def abort_despite_all_yes_votes(self, s: State) -> bool:
         """All voted yes, but the committable sites failed before telling the others, which abort."""
         return len(s.committable) > 0 and Phase.ABORTED in s.phase.values()
 
@@ -412,9 +412,6 @@ class ThreePhaseCommit(Model[State]):
         if s.phase[n] is Phase.PREPARED:
             return "committable" if n in s.committable else "uncertain"
         return s.phase[n].value
-
-    picture = pictures.draw_three_phase_commit
-    caption = pictures.describe_step
 
 
 # -- broken variants ------------------------------------------------------------------------------

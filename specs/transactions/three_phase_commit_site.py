@@ -13,7 +13,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, ClassVar
 
-from checker.lang import (
+from quorate import (
     CancelTimer,
     Durable,
     MaxLen,
@@ -26,6 +26,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.transactions.atomic_commitment import Decision, DecisionReq, Site
 from specs.transactions.transaction_commit import Outcome
 

@@ -42,7 +42,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Bag,
     Between,
     Formula,
@@ -62,7 +62,7 @@ from checker.lang import (
     tolerates,
     weakly_fair,
 )
-from specs.transactions import pictures
+
 from specs.transactions.atomic_commitment import AtomicCommitment, Site
 from specs.transactions.three_phase_commit_site import (
     HowFar,
@@ -126,17 +126,17 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
     # -- properties, in addition to those of `AtomicCommitment` --
 
     @always
-    def nobody_commits_while_one_is_uncertain(self, w: State) -> bool:
+    def no_commit_while_a_site_is_uncertain(self, w: State) -> bool:
         """No site commits while an operational site is uncertain; two-phase commit lacks this property."""
         return Outcome.COMMIT not in self.logs(w) or not self.somebody_is(w, HowFar.UNCERTAIN)
 
     @always
-    def nobody_aborts_while_one_is_committable(self, w: State) -> bool:
+    def no_abort_while_a_site_is_committable(self, w: State) -> bool:
         """No site aborts while an operational site is committable."""
         return Outcome.ABORT not in self.logs(w) or not self.somebody_is(w, HowFar.COMMITTABLE)
 
     @always
-    def only_the_crashed_drop_out(self, before: State, after: State) -> bool:
+    def only_crashed_sites_drop_out(self, before: State, after: State) -> bool:
         """A site that has voted yes takes part until it decides or crashes."""
         return all(
             n in before.down | after.down or self.has_crashed(before.nodes[n])
@@ -145,13 +145,13 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
         )
 
     @temporal
-    def ac4_a_yes_of_all_commits(self) -> Formula[State]:
+    def ac4_all_yes_commits(self) -> Formula[State]:
         """AC4: if no site crashes, one site is asked, and all vote yes, all commit."""
         nothing_happens = always(lambda w: w.crashes == 0 and w.requests <= 1)
         return implies(nothing_happens & eventually(self.all_vote_yes), eventually(self.all_commit))
 
     @temporal
-    def nobody_is_blocked(self) -> Formula[State]:
+    def non_blocking(self) -> Formula[State]:
         """Every site that does not crash decides, whether or not the others come back."""
         return eventually_always(self.only_the_crashed_are_undecided)
 
@@ -176,7 +176,7 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
     # -- liveness --
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.timers_end(), self.sites_come_back())
 
     def messages_arrive(self) -> Formula[State]:
@@ -194,18 +194,18 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
         return self.logs(w) == {Outcome.COMMIT}
 
     @sometimes
-    def the_last_one_commits(self, w: State) -> bool:
+    def the_last_live_site_commits(self, w: State) -> bool:
         """The last operational site commits, after all others crashed before committing."""
         last = w.nodes.keys() - w.down
         return len(last) == 1 and all((w.nodes[n].log is Outcome.COMMIT) == (n in last) for n in w.nodes)
 
     @sometimes
-    def a_no_aborts_all(self, w: State) -> bool:
+    def a_no_vote_aborts_all(self, w: State) -> bool:
         """No site has crashed, and all abort because one voted no."""
         return w.crashes == 0 and w.requests == 1 and self.logs(w) == {Outcome.ABORT}
 
     @sometimes
-    def they_will_abort_though_all_voted_yes(self, w: State) -> bool:
+    def abort_is_due_despite_all_yes_votes(self, w: State) -> bool:
         """All voted yes, but the only site that knew this crashed before telling the others."""
         nobody_knows = len(w.in_flight) == 0 and not self.somebody_is(w, HowFar.COMMITTABLE)
         return self.all_vote_yes(w) and nobody_knows and len(w.down) == 1
@@ -226,10 +226,6 @@ class ThreePhaseCommitSites(ThreePhaseCommitSite, AtomicCommitment[Local, Messag
         local = w.nodes[lane]
         how_far = self.how_far(lane, local) if local.log is Record.YES else self.phase(local)
         return (how_far.value,)
-
-    picture = pictures.draw_three_phase_sites
-    caption = pictures.describe_site_step
-    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

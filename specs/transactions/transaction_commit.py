@@ -20,8 +20,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from checker.lang import Map, Model, Size, Sort, action, always, evolve, final, frozen, initial, sometimes
-from specs.transactions import pictures
+from quorate import Map, Model, Size, Sort, action, always, evolve, final, frozen, initial, sometimes
 
 
 class RM(Sort):
@@ -88,14 +87,14 @@ class TransactionCommit(Model[TransactionState]):
         return all(s.phase[rm] is not Phase.COMMITTED for rm in s.phase)
 
     @always
-    def no_disagreement(self, s: TransactionState) -> bool:
+    def consistency(self, s: TransactionState) -> bool:
         """No resource manager has committed while another has aborted."""
         return not any(
             s.phase[a] is Phase.COMMITTED and s.phase[b] is Phase.ABORTED for a in s.phase for b in s.phase
         )
 
     @always
-    def decisions_are_kept(self, before: TransactionState, after: TransactionState) -> bool:
+    def decisions_are_irrevocable(self, before: TransactionState, after: TransactionState) -> bool:
         """A resource manager that has decided keeps its decision."""
         return all(
             after.phase[rm] is before.phase[rm]
@@ -112,7 +111,7 @@ class TransactionCommit(Model[TransactionState]):
         return all(s.phase[rm] is Phase.ABORTED for rm in s.phase)
 
     @sometimes
-    def the_prepared_abort(self, s: TransactionState) -> bool:
+    def a_prepared_rm_must_abort(self, s: TransactionState) -> bool:
         """One resource manager has aborted while another is prepared: preparing does not guarantee a commit."""
         phases = frozenset(s.phase[rm] for rm in s.phase)
         return Phase.PREPARED in phases and Phase.ABORTED in phases
@@ -120,9 +119,6 @@ class TransactionCommit(Model[TransactionState]):
     @final
     def everybody_has_decided(self, s: TransactionState) -> bool:
         return all(s.phase[rm] in {Phase.COMMITTED, Phase.ABORTED} for rm in s.phase)
-
-    picture = pictures.draw_transaction_commit
-    caption = pictures.describe_step
 
 
 @frozen

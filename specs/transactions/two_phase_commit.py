@@ -20,7 +20,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from checker.lang import (
+from quorate import (
     Formula,
     Map,
     Model,
@@ -40,7 +40,7 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.transactions import pictures
+
 from specs.transactions.transaction_commit import RM, Outcome, Phase, TransactionCommit, TransactionState
 
 __all__ = [
@@ -138,19 +138,19 @@ class TwoPhaseCommit(Model[State]):
         return evolve(s, phase=s.phase.set(rm, Phase.ABORTED))
 
     @always
-    def no_disagreement(self, s: State) -> bool:
+    def consistency(self, s: State) -> bool:
         """No resource manager has committed while another has aborted."""
         return not any(
             s.phase[a] is Phase.COMMITTED and s.phase[b] is Phase.ABORTED for a in s.phase for b in s.phase
         )
 
     @always
-    def commits_only_what_all_prepared(self, s: State) -> bool:
+    def commit_validity(self, s: State) -> bool:
         """The transaction manager commits only once every resource manager was prepared."""
         return s.decision is not Outcome.COMMIT or all(Prepared(rm) in s.sent for rm in self.every(RM))
 
     @fairness
-    def whoever_can_end_it_does(self) -> Formula[State]:
+    def fair_tm_and_rms(self) -> Formula[State]:
         """The transaction manager eventually decides, and the resource managers learn the decision."""
         return all_of(
             weakly_fair(self.tm_aborts),
@@ -159,7 +159,7 @@ class TwoPhaseCommit(Model[State]):
         )
 
     @temporal
-    def everyone_decides(self) -> Formula[State]:
+    def termination(self) -> Formula[State]:
         """Every resource manager eventually commits or aborts."""
         return eventually(self.all_have_decided)
 
@@ -172,31 +172,31 @@ class TwoPhaseCommit(Model[State]):
     # that said so aborts only if told to (the last two), and there is one decision.
 
     @lemma
-    def what_is_sent_is_the_decision(self, s: State) -> bool:
+    def sent_outcome_matches_decision(self, s: State) -> bool:
         """An outcome has been sent if and only if the transaction manager has decided it."""
         # Resource managers act on what was sent, and the transaction manager on what it has decided.
         return all((Decided(outcome) in s.sent) == (s.decision is outcome) for outcome in Outcome)
 
     @lemma
-    def only_the_decision_commits(self, s: State) -> bool:
+    def commits_follow_the_decision(self, s: State) -> bool:
         """No resource manager has committed unless the transaction manager has decided to commit."""
         # Otherwise one might have committed without being told to, while others might still abort.
         return s.decision is Outcome.COMMIT or all(s.phase[rm] is not Phase.COMMITTED for rm in s.phase)
 
     @lemma
-    def only_the_prepared_are_heard(self, s: State) -> bool:
+    def heard_rms_sent_prepared(self, s: State) -> bool:
         """Every resource manager that the transaction manager has heard from has sent Prepared."""
         # The transaction manager commits on the basis of `heard`.
         return all(Prepared(rm) in s.sent for rm in s.heard)
 
     @lemma
-    def the_prepared_work_no_more(self, s: State) -> bool:
+    def prepared_rms_are_not_working(self, s: State) -> bool:
         """A resource manager that has said that it is prepared is no longer working."""
         # Otherwise it might still choose to abort.
         return all(s.phase[rm] is not Phase.WORKING for rm in s.phase if Prepared(rm) in s.sent)
 
     @lemma
-    def the_prepared_abort_only_if_told(self, s: State) -> bool:
+    def prepared_rms_abort_only_on_decision(self, s: State) -> bool:
         """A resource manager that has said that it is prepared has not aborted, unless that is the decision."""
         # So a resource manager that aborts by choice never said so, and without its word there is no commit.
         return s.decision is Outcome.ABORT or all(
@@ -215,9 +215,6 @@ class TwoPhaseCommit(Model[State]):
     def as_transaction_commit(self, s: State) -> TransactionState:
         """Keep only the phases of the resource managers."""
         return TransactionState(phase=s.phase)
-
-    picture = pictures.draw_two_phase_commit
-    caption = pictures.describe_step
 
 
 @frozen

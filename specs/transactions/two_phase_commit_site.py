@@ -11,7 +11,7 @@ from __future__ import annotations
 
 from enum import Enum
 
-from checker.lang import (
+from quorate import (
     CancelTimer,
     Durable,
     NodeProtocol,
@@ -24,6 +24,7 @@ from checker.lang import (
     evolve,
     frozen,
 )
+
 from specs.transactions.atomic_commitment import Decision, DecisionReq, Site
 from specs.transactions.transaction_commit import Outcome
 

@@ -39,7 +39,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Formula,
     Packet,
@@ -61,7 +61,7 @@ from checker.lang import (
     temporal,
     tolerates,
 )
-from specs.transactions import pictures
+
 from specs.transactions.atomic_commitment import AtomicCommitment, Decision, DecisionReq, Site
 from specs.transactions.transaction_commit import Outcome
 from specs.transactions.two_phase_commit_site import (
@@ -91,12 +91,12 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
     # -- properties, in addition to those of `AtomicCommitment` --
 
     @temporal
-    def ac4_a_yes_of_all_commits(self) -> Formula[State]:
+    def ac4_all_yes_commits(self) -> Formula[State]:
         """AC4: if nothing fails and all vote yes, all commit."""
         return implies(self.nothing_fails() & eventually(self.all_vote_yes), eventually(self.all_commit))
 
     @temporal
-    def a_commit_needs_no_questions(self) -> Formula[State]:
+    def failure_free_commit_needs_no_inquiry(self) -> Formula[State]:
         """If nothing fails and all vote yes, no site has to ask for the decision."""
         return implies(self.nothing_fails() & eventually(self.all_vote_yes), ~eventually(self.somebody_asks))
 
@@ -106,7 +106,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         return eventually_always(self.all_that_are_up_decide)
 
     @temporal
-    def only_the_uncertain_are_blocked(self) -> Formula[State]:
+    def only_uncertain_sites_block(self) -> Formula[State]:
         """Eventually all operational sites have decided, or all are uncertain."""
         return eventually_always(
             lambda w: self.all_that_are_up_decide(w) or self.all_that_are_up_are_uncertain(w)
@@ -137,7 +137,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         )
 
     @lemma
-    def the_decided_wait_for_nothing(self, w: State) -> bool:
+    def decided_sites_have_no_timer(self, w: State) -> bool:
         """A site that has decided has no timer, and only a coordinator counts votes."""
         # A timeout would abort.
         return all(
@@ -147,7 +147,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         )
 
     @lemma
-    def a_yes_is_in_the_log(self, w: State) -> bool:
+    def yes_votes_are_logged(self, w: State) -> bool:
         """A site whose yes is counted or in flight is uncertain, or has decided."""
         # So it does not abort by itself. This depends on a log that is forced before the vote is sent.
         return all(w.nodes[n].log not in {None, Record.START} for n in w.nodes if self.says_yes(w, n))
@@ -159,7 +159,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         )
 
     @lemma
-    def decisions_under_way_are_in_a_log(self, w: State) -> bool:
+    def decisions_in_flight_are_logged(self, w: State) -> bool:
         """A decision in a message is in the log of its sender."""
         # The receiver adopts the decision without a check.
         return all(
@@ -167,7 +167,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         )
 
     @lemma
-    def the_coordinator_decides_first_or_lacks_a_yes(self, w: State) -> bool:
+    def coordinator_commits_first(self, w: State) -> bool:
         """No site commits while a coordinator is undecided, and any abort began at a site without a yes."""
         # That vote never comes, so the coordinator does not commit.
         logs = frozenset(w.nodes[n].log for n in w.nodes)
@@ -179,7 +179,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
     # -- liveness --
 
     @fairness
-    def whoever_can_act_acts(self) -> Formula[State]:
+    def fair_scheduling(self) -> Formula[State]:
         return all_of(self.messages_arrive(), self.patience_ends(), self.sites_come_back())
 
     def messages_arrive(self) -> Formula[State]:
@@ -212,7 +212,7 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
         return len(w.down) == 1 and self.all_that_are_up_are_uncertain(w) and len(w.in_flight) == 0
 
     @sometimes
-    def a_participant_helps(self, w: State) -> bool:
+    def cooperative_termination_occurs(self, w: State) -> bool:
         """A site that voted yes learns of an abort from a peer, before the coordinator has its vote."""
         return self.sites < 3 or any(
             packet.message == Vote(yes=True)
@@ -235,10 +235,6 @@ class TwoPhaseCommitSites(TwoPhaseCommitSite, AtomicCommitment[Local, Message, T
 
     def label(self, value: object) -> str | None:
         return f"Vote {'yes' if value.yes else 'no'}" if isinstance(value, Vote) else None
-
-    picture = pictures.draw_two_phase_sites
-    caption = pictures.describe_site_step
-    message_label = pictures.label_message
 
 
 # -- broken variants ------------------------------------------------------------------------------

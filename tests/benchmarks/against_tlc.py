@@ -66,7 +66,7 @@ def build_paxos(max_ballot: int, expected: Counts) -> Case:
 def list_cases(*, quick: bool) -> list[Case]:
     """Return a small instance of each protocol and, unless `quick`, a medium one."""
     small = [build_two_phase(3), build_paxos(1, PAXOS_TWO_BALLOTS)]
-    live = evolve(build_two_phase(6), liveness="everyone_decides")
+    live = evolve(build_two_phase(6), liveness="termination")
     return small if quick else [*small, live, build_two_phase(7), build_paxos(2, PAXOS_THREE_BALLOTS)]
 
 

@@ -16,7 +16,7 @@ from tests.benchmarks.peers.any_size_provers import Case, Ivy, Mypyvy, Ours, Pee
 from tests.benchmarks.table import NOTHING, head, row
 
 CASES = (
-    Case("two-phase-commit", "no_disagreement"),
+    Case("two-phase-commit", "consistency"),
     Case("voting", "agreement"),
     Case("paxos", "agreement"),
 )

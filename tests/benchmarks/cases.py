@@ -28,12 +28,12 @@ from tests.benchmarks.peers.stateright import Stateright
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 
 TWO_PHASE = "two-phase-commit"
-TWO_PHASE_SAFETY = ("no_disagreement", "commits_only_what_all_prepared")
+TWO_PHASE_SAFETY = ("consistency", "commit_validity")
 PAXOS_SAFETY = (
     "agreement",
     "one_proposal_per_ballot",
-    "only_proposals_get_votes",
-    "last_vote_is_remembered",
+    "votes_match_proposals",
+    "last_vote_is_highest",
 )
 RAFT_SAFETY = (
     "election_safety",

@@ -32,9 +32,9 @@ Found = Sequence[tuple[LivenessPeer, Runs]]
 Pairs = Sequence[tuple[Checked, Checked]]
 
 
-def everyone_decides(spec: str, rms: int, workers: int) -> Checked:
+def termination(spec: str, rms: int, workers: int) -> Checked:
     """The temporal property of two-phase commit."""
-    found = Checked(spec, f"rms={rms}", ("everyone_decides",), two_phase(rms), workers)
+    found = Checked(spec, f"rms={rms}", ("termination",), two_phase(rms), workers)
     found.edges = two_phase_edges(rms)
     return found
 
@@ -46,7 +46,7 @@ def against_safety(*, quick: bool) -> Pairs:
     return [
         (
             Checked(TWO_PHASE, f"rms={rms}", TWO_PHASE_SAFETY, two_phase(rms), workers),
-            everyone_decides(TWO_PHASE, rms, workers),
+            termination(TWO_PHASE, rms, workers),
         )
         for rms, workers in cases
     ]
@@ -58,7 +58,7 @@ def against_spin(*, quick: bool) -> list[LivenessPeer]:
     for fairness, spec in SPECS.items():
         rms = 4 if quick else 8
         for workers in (1, 2):
-            ours = everyone_decides(spec, rms, workers)
+            ours = termination(spec, rms, workers)
             ours.violated, ours.asked = fairness != "as declared", fairness
             found.append(ours)
         found.append(NestedSpin(rms, fairness, two_phase(rms).distinct))
@@ -83,7 +83,7 @@ def refinements(*, quick: bool) -> Pairs:
         ),
         (
             Checked(TWO_PHASE, f"rms={most}", TWO_PHASE_SAFETY, two_phase(most), 1),
-            Checked(TWO_PHASE, f"rms={most}", (*commit, "everyone_decides"), two_phase(most), 1),
+            Checked(TWO_PHASE, f"rms={most}", (*commit, "termination"), two_phase(most), 1),
         ),
     ]
 

@@ -60,7 +60,7 @@ def test_tlc_gets_the_configuration_and_must_count_the_expected_states(tmp_path:
     output = run_tlc(tlc, build_two_phase(3)).output
     assert f"-cp {tmp_path} tlc2.TLC -workers 2 TwoPhaseCommit\n" in output
     assert "CONSTANTS RM = {rm0, rm1, rm2}\n" in output
-    assert "INVARIANTS no_disagreement commits_only_what_all_prepared\nNO_STATISTICS\n" in output
+    assert "INVARIANTS consistency commit_validity\nNO_STATISTICS\n" in output
     with pytest.raises(WrongResult, match="TLC, two-phase-commit, rms=4: counted"):
         run_tlc(tlc, build_two_phase(4))
 

@@ -102,7 +102,7 @@ def test_the_section_has_our_rows_and_lists_who_is_missing(tmp_path: Path) -> No
     assert re.fullmatch(
         r"\| two-phase-commit \| Quorate \| everything( \| [\d.]+){3} \| - \| - \|", everything
     )
-    assert safety.startswith("| two-phase-commit | Quorate | `no_disagreement` |")
+    assert safety.startswith("| two-phase-commit | Quorate | `consistency` |")
     assert re.match("Not measured: Ivy: there is no `ivy_check`.*set IVY_CHECK", ivy)
     assert mypyvy.startswith("Not measured: mypyvy: MYPYVY is not set; set MYPYVY")
 

@@ -14,7 +14,7 @@ from tests.benchmarks.peers.lassos import UNFAIR, WAITS, Fairness, LivenessRun, 
 
 HERE = Path(__file__).resolve().parent
 
-DECIDES = liveness.everyone_decides("two-phase-commit", 3, 1)
+DECIDES = liveness.termination("two-phase-commit", 3, 1)
 
 
 def spin(rms: int, fairness: Fairness, distinct: int, cache: Path) -> NestedSpin:

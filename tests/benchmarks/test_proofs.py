@@ -14,7 +14,7 @@ from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.peers.prover import ProofRun, Proving
 from tests.tiers import PYTHON_ONLY
 
-EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commits_only_what_all_prepared",), steps=5)
+EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commit_validity",), steps=5)
 
 
 def told(verdict: str, steps: int = 0) -> dict[str, Any]:
@@ -42,7 +42,7 @@ def test_a_proof_of_what_is_broken_is_an_error_and_so_is_the_opposite() -> None:
 def test_what_was_not_decided_is_a_row_that_says_so() -> None:
     """A budget that ran out is no mistake."""
     outcome = EARLY.checked(told("bounded to depth 3"))
-    assert outcome == "not decided, commits_only_what_all_prepared: so far"
+    assert outcome == "not decided, commit_validity: so far"
 
 
 def test_every_broken_variant_of_the_library_can_be_measured() -> None:

@@ -1,4 +1,4 @@
-"""Two-phase commit whose transaction manager may wait for ever: `everyone_decides` is violated."""
+"""Two-phase commit whose transaction manager may wait for ever: `termination` is violated."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ class TwoPhaseCommitWaits(TwoPhaseCommit):
     """Nobody is fair to `tm_aborts`."""
 
     @fairness
-    def whoever_can_end_it_does(self) -> Formula[State]:
+    def fair_tm_and_rms(self) -> Formula[State]:
         """What has been decided is learned."""
         return all_of(weakly_fair(self.rm_learns_commit), weakly_fair(self.rm_learns_abort))
 
@@ -21,6 +21,6 @@ class TwoPhaseCommitUnfair(TwoPhaseCommit):
     """Nobody is fair to anything."""
 
     @fairness
-    def whoever_can_end_it_does(self) -> Formula[State]:
+    def fair_tm_and_rms(self) -> Formula[State]:
         """Nothing has to happen."""
         return all_of()

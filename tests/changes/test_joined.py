@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker import check
+from checker.api import check_model as check
 from checker.changes.mutant_schema import build_schema, select_joinable
 from checker.changes.mutants import mutants_of, mutated
 from checker.compiler.ir.program import RUNNING_MUTANT

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.changes.behaviours import MAPPING, with_identity_refinement
 from checker.changes.mixtures import OLD_NODES, mixed, patched
 from checker.frontend.declarations import declare

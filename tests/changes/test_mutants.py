@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.changes.mutants import Mutant, mutants_of, mutated
 from checker.changes.operators import NOT_PERSISTED, OFF_BY_ONE
 from checker.frontend.declarations import declare

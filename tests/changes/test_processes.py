@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.mutants import mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate

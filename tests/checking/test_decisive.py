@@ -6,7 +6,7 @@ from typing import Annotated
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Between, Model, Service, Shared, action, always, evolve, frozen, initial, process
 from checker.result.trace import Decisive
 

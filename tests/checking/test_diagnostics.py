@@ -12,7 +12,9 @@ from typing import Any
 import pytest
 from attrs import evolve, frozen
 
-from checker.api import check, prove, simulate
+from checker.api import check_model as check
+from checker.api import prove_model as prove
+from checker.api import simulate_model as simulate
 from checker.changes import diff, survival
 from checker.changes.mutants import mutants_of
 from checker.cli.verdict_cache import is_reproducible
@@ -138,7 +140,7 @@ def decisions() -> list[object]:
     limits = survival.MutationLimits(engine="python")
     original, _ = survival.check_reference(Careless, {}, None, limits)
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(survival, "check", lambda *_, **__: limited)
+        patch.setattr(survival, "check_model", lambda *_, **__: limited)
         fate = survival.check_mutant(Careless, mutants_of(Careless)[0], [original], None, limits).fate
     return [
         [str(prop.verdict) for result in (passed, limited) for prop in result.properties],

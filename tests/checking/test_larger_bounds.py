@@ -6,7 +6,8 @@ from typing import Annotated
 
 import pytest
 
-from checker import check, simulate
+from checker.api import check_model as check
+from checker.api import simulate_model as simulate
 from checker.checking import larger_bounds, native_search
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.cli.verdict_cache import is_reproducible

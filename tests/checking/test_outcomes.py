@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.explore.bounds import general_path
 from checker.explore.budget import Meter
 from checker.explore.exploration import BoundReached
@@ -229,8 +229,8 @@ def test_an_interruption_is_a_budget_that_ran_out() -> None:
 def test_a_violation_counts_even_where_a_budget_ran_out() -> None:
     """What was refuted before is violated; the rest is known to some depth."""
     result = check(TwoPhaseCommitUnilateralAbort(rms=2), keep_going=True, max_states=78, symmetry=False)
-    assert result["no_disagreement"].verdict.evidence is Evidence.VIOLATED
-    assert result["commits_only_what_all_prepared"].verdict.evidence is Evidence.BOUNDED
+    assert result["consistency"].verdict.evidence is Evidence.VIOLATED
+    assert result["commit_validity"].verdict.evidence is Evidence.BOUNDED
     assert result.exit_code == 1
 
 
@@ -321,7 +321,7 @@ def test_keep_going_judges_every_property() -> None:
     result = check(graph, keep_going=True)
     assert [prop.name for prop in result.violated] == ["avoids_the_forbidden", "deadlock_freedom"]
     result = check(TwoPhaseCommitUnilateralAbort(rms=2), keep_going=True)
-    assert result["commits_only_what_all_prepared"].verdict.evidence is Evidence.EXHAUSTIVE
+    assert result["commit_validity"].verdict.evidence is Evidence.EXHAUSTIVE
     assert result.exit_code == 1
 
 

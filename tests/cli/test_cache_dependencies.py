@@ -195,14 +195,14 @@ def test_a_file_that_changes_during_the_check(check, monkeypatch, tmp_path, file
 
     write("s.py", spec("from limits import L"))
     write("limits.py", "L = 3")
-    original, text = api.check, Path(file).read_text()
+    original, text = api.check_model, Path(file).read_text()
 
     def editing(*args, **kwargs):
         write(file, text if restored else text + "\nL = 5")
         os.utime(file, (1, 1))
         return original(*args, **kwargs)
 
-    monkeypatch.setattr(api, "check", editing)
+    monkeypatch.setattr(api, "check_model", editing)
     assert check() == PASS
     assert list(tmp_path.glob("cache/verdicts/*")) == []
 

@@ -10,7 +10,7 @@ pytestmark = pytest.mark.slow
 def test_a_brief_report_says_what_compact_leaves_out(quorate) -> None:
     """Otherwise a model that violates a temporal property would pass without a word."""
     found = quorate("check", "two-phase-commit", "--compact", "64", "--brief")
-    assert (found.exit_code, "note: liveness was not checked (`everyone_decides`" in found.stdout) == (
+    assert (found.exit_code, "note: liveness was not checked (`termination`" in found.stdout) == (
         0,
         True,
     )

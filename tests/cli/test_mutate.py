@@ -65,7 +65,7 @@ def test_parts_of_properties_that_never_matter(quorate: Quorate) -> None:
 
 
 SURVIVOR = MutantResult(
-    "Turns.enter", "condition left out", "a > b", "False", "specs/consensus/raft.py", 3, "same states"
+    "Turns.enter", "condition left out", "a > b", "False", "specs/consensus/raft/raft.py", 3, "same states"
 )
 NOTICED = MutantResult(
     "Turns.enter", "comparison off by one", "a > b", "a >= b", "turns.py", 3, "noticed", ("never_two",)
@@ -105,5 +105,5 @@ def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> 
 def test_findings_have_a_place_and_a_sentence() -> None:
     """For reports that point at source lines."""
     (found,) = MutationReport(Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2)).findings
-    assert (found.level, found.file, found.line) == ("warning", "specs/consensus/raft.py", 3)
+    assert (found.level, found.file, found.line) == ("warning", "specs/consensus/raft/raft.py", 3)
     assert found.message == "no property fails when `a > b` is always false (Turns.enter)"

@@ -11,15 +11,14 @@ import pytest
 from click.testing import Result
 
 Quorate = Callable[..., Result]
-BROKEN = ("two-phase-commit-unilateral-abort", "-c", "rms=2", "--property", "no_disagreement")
+BROKEN = ("two-phase-commit-unilateral-abort", "-c", "rms=2", "--property", "consistency")
 
 
 def test_the_counterexample_of_a_check_is_drawn(quorate: Quorate, tmp_path: Path) -> None:
     found = quorate("check", *BROKEN, "--format", "mermaid", "--report", f"svg={tmp_path / 'run.svg'}")
     assert found.exit_code == 1
     assert (
-        found.stdout.splitlines()[1]
-        == 'title: "two-phase-commit-unilateral-abort: no_disagreement is violated"'
+        found.stdout.splitlines()[1] == 'title: "two-phase-commit-unilateral-abort: consistency is violated"'
     )
     assert "rm_chooses_to_abort(rm1)" in found.stdout
     assert ET.parse(tmp_path / "run.svg").getroot().tag.endswith("svg")

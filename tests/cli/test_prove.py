@@ -16,7 +16,7 @@ import pytest
 import checker.api
 from checker.lang.errors import InternalError
 
-proves = pytest.mark.skipif(not hasattr(checker.api, "prove"), reason="there is no prover")
+proves = pytest.mark.skipif(not hasattr(checker.api, "prove_model"), reason="there is no prover")
 
 
 def test_help_names_every_option(quorate):
@@ -68,9 +68,9 @@ def test_a_file_is_no_folder_to_emit_into(quorate, tmp_path):
 
 def test_solvers_that_disagree_are_a_fault_of_ours_and_give_no_report(quorate, monkeypatch):
     def disagree(*_, **__):
-        raise InternalError("z3 says unsat and cvc5 says sat of no_disagreement, rm_prepares")
+        raise InternalError("z3 says unsat and cvc5 says sat of consistency, rm_prepares")
 
-    monkeypatch.setattr(checker.api, "prove", disagree, raising=False)
+    monkeypatch.setattr(checker.api, "prove_model", disagree, raising=False)
     result = quorate("prove", "two-phase-commit")
     assert (result.exit_code, result.stdout) == (70, "")
     assert "error[internal]" in result.stderr
@@ -94,7 +94,7 @@ def test_json_has_every_documented_key(quorate):
 @pytest.mark.slow
 @proves
 def test_exit_codes_follow_the_verdict(quorate):
-    proved = quorate("prove", "two-phase-commit", "-c", "rms=2", "--property", "no_disagreement")
+    proved = quorate("prove", "two-phase-commit", "-c", "rms=2", "--property", "consistency")
     assert proved.exit_code == 0
     assert re.fullmatch(r"PASS: \d+ propert\w+ holds?, proved for this size", proved.stdout.splitlines()[-1])
     broken = quorate(
@@ -103,13 +103,13 @@ def test_exit_codes_follow_the_verdict(quorate):
         "-c",
         "rms=2",
         "--property",
-        "no_disagreement",
+        "consistency",
         "--verbose",
     )
     assert broken.exit_code == 1
     assert "proved for this size" not in broken.stdout.split("lemma")[0]
     bounded = quorate(
-        "prove", "two-phase-commit", "-c", "rms=2", "--property", "no_disagreement", "--method", "bmc",
+        "prove", "two-phase-commit", "-c", "rms=2", "--property", "consistency", "--method", "bmc",
         "--depth", "3", "--format", "junit",
     )  # fmt: skip
     assert bounded.exit_code == 3

@@ -57,7 +57,7 @@ def test_a_trace_that_was_saved_again_is_still_followed(quorate, traces, tmp_pat
     file = tmp_path / name
     file.write_bytes(SAVED[form](traces[name]))
     found = quorate("replay", SPEC, file)
-    assert "`no_disagreement` is false in the last state\nPASS: " in found.stdout, found.output
+    assert "`consistency` is false in the last state\nPASS: " in found.stdout, found.output
 
 
 def before(data):
@@ -91,7 +91,7 @@ def test_itf_of_before_and_of_others_is_followed(quorate, traces, tmp_path, chan
     file.write_text(json.dumps(change(json.loads(traces["trace.itf.json"]))))
     found = quorate("replay", SPEC, file, "-c", "rms=2")
     assert "PASS: the trace is a behaviour of" in found.stdout, found.output
-    assert ("`no_disagreement` is false" in found.stdout) is concluded
+    assert ("`consistency` is false" in found.stdout) is concluded
 
 
 def test_a_state_that_no_action_leads_to_is_told(quorate, traces, tmp_path):

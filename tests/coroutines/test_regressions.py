@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.library.discovery import find
 
 SPECS = sorted((Path(__file__).parent / "regressions").glob("*.py"))

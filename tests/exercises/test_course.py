@@ -63,7 +63,7 @@ def test_the_solution_of_a_fix_passes_at_every_size(name: str) -> None:
         (
             "who-must-be-asked",
             "return len(s.heard) == 3",
-            "with rms=4, `commits_only_what_all_prepared` fails",
+            "with rms=4, `commit_validity` fails",
         ),
         ("who-must-be-asked", 'return all(p.name == "PREPARED" for p in s.phase.values())', "cannot see"),
         ("who-must-be-asked", "return super(type(self).__mro__[1], self).may_commit(s)", "the spec's own"),
@@ -97,7 +97,8 @@ class Mine(PessimisticLockWithoutFencing):
         return True
 """
     assert (
-        "`writes_never_go_back` fails" in grade_source(read_exercise(tmp_path / "own.toml"), source).feedback
+        "`stale_writes_are_fenced` fails"
+        in grade_source(read_exercise(tmp_path / "own.toml"), source).feedback
     )
 
 
@@ -196,7 +197,7 @@ def test_a_teacher_writes_what_is_needed_and_no_more(tmp_path: Path) -> None:
         ('kind = "predict"\nnext = "rm_prepares(rm1)"\nasks = "phase[rm1].x"', "the state has no `phase"),
         ('kind = "predict"\nnext = ""\nasks = "phase"\nwrong = ["a"]', "`wrong` has 'a'"),
         ('kind = "reach"\ngoal = "no_agreement"', "has no property `no_agreement`"),
-        ('kind = "too late"\ngoal = "no_disagreement"\ntrace = "none.json"', "none.json` cannot be read"),
+        ('kind = "too late"\ngoal = "consistency"\ntrace = "none.json"', "none.json` cannot be read"),
     ],
 )
 def test_a_slip_of_a_teacher_is_told(text: str, said: str, tmp_path: Path) -> None:
@@ -244,7 +245,7 @@ def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("alias", "kind", "keys"),
-    [("mend", "fix", 'methods = []\nstart = ""'), ("rests on", "assumptions", 'goal = "no_disagreement"')],
+    [("mend", "fix", 'methods = []\nstart = ""'), ("rests on", "assumptions", 'goal = "consistency"')],
 )
 def test_a_kind_may_be_written_as_its_alias(tmp_path: Path, alias: str, kind: str, keys: str) -> None:
     exercise = own(tmp_path, f'kind = "{alias}"\n{keys}')

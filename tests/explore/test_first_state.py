@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker import check
+from checker.api import check_model as check
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import Declaration, declare
 from checker.result.result import Result

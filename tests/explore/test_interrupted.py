@@ -19,7 +19,8 @@ from typing import Annotated, Any, ClassVar
 
 import pytest
 
-from checker import check, simulate
+from checker.api import check_model as check
+from checker.api import simulate_model as simulate
 from checker.explore import budget
 from checker.explore.behaviour import TraceBuilder
 from checker.explore.budget import Meter

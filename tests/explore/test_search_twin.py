@@ -14,7 +14,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from checker import check
+from checker.api import check_model as check
 from checker.api import checks_of
 from checker.explore.budget import Budget, Meter
 from checker.explore.reference.system import ReferenceSystem

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker import simulate
+from checker.api import simulate_model as simulate
 from checker.lang import Between, Model, action, evolve, frozen, initial
 from checker.lang.errors import SpecError
 from checker.result.result import Evidence, Result
@@ -73,9 +73,9 @@ def test_the_same_seed_gives_the_same_behaviours() -> None:
 def test_a_violation_that_is_found_is_violated() -> None:
     """A sample is enough to refute, with the walk as the trace."""
     model = TwoPhaseCommitUnilateralAbort(rms=2)
-    result = simulate(model, behaviours=1000, depth=30, properties=["no_disagreement"])
-    assert result["no_disagreement"].verdict.evidence is Evidence.VIOLATED
-    assert result["no_disagreement"].trace is not None
+    result = simulate(model, behaviours=1000, depth=30, properties=["consistency"])
+    assert result["consistency"].verdict.evidence is Evidence.VIOLATED
+    assert result["consistency"].trace is not None
     assert result.exit_code == 1
 
 
@@ -83,8 +83,8 @@ def test_a_violation_that_is_found_is_violated() -> None:
 def test_a_sample_never_says_that_a_property_holds() -> None:
     """What no walk refutes is `sampled`, and the exit code is that of an inconclusive run."""
     result = simulate(TwoPhaseCommit(rms=2), behaviours=50)
-    assert result["no_disagreement"].verdict.evidence is Evidence.SAMPLED
-    assert not result["no_disagreement"].holds
+    assert result["consistency"].verdict.evidence is Evidence.SAMPLED
+    assert not result["consistency"].holds
     assert result.exit_code == 3
 
 

@@ -20,8 +20,8 @@ from impl.services.store.protocol import encode_command
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import FILE, Journal, NullJournal
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_server import Timer
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.server import Timer
 from specs.store import operations as op
 
 NODES = ("n1", "n2", "n3")

@@ -9,8 +9,8 @@ from impl.services.store.protocol import EMPTY, build_codec, with_store_log
 from impl.services.store.replicated import Replicated
 from impl.simulation.cluster import Parts
 from impl.storage.archive import Archive
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_store import StoreServer
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.store import StoreServer
 
 NAMES = {Server(number): f"n{number}" for number in (1, 2, 3)}
 PROTOCOL = with_store_log(StoreServer)(nodes=3)

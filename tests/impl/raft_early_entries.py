@@ -15,8 +15,8 @@ from typing import Never
 
 from checker.lang import Cluster, Durable, World, action, evolve, extend, frozen, sometimes
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import Command, Index, Message, Next, Node, RaftServer, Role, Server, Timer
-from specs.consensus.raft_world import History
+from specs.consensus.raft.server import Command, Index, Message, Next, Node, RaftServer, Role, Server, Timer
+from specs.consensus.raft.world import History
 
 
 @frozen

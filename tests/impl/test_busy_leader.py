@@ -15,9 +15,9 @@ from impl.services.store.timing import MAX_BATCH
 from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
 from impl.storage.disk import SQLiteDisk
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import AppendReply, Timer
-from specs.consensus.raft_store import StoreServer
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import AppendReply, Timer
+from specs.consensus.raft.store import StoreServer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_early_entries import BEAT, written_together
 from tests.impl.test_replicated import THREE, TWO, WRITE, Client, due, leading, started

@@ -39,9 +39,9 @@ from impl.services.store.timing import MAX_LAG
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import SPARING_LEARNERS, VERSION, NullJournal
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role
-from specs.consensus.raft_snapshots import InstallSnapshot
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import AppendEntries, AppendReply, Entry, Node, Role
+from specs.consensus.raft.snapshots import InstallSnapshot
 from specs.store import operations as op
 from tests.impl.hosts import NODES
 from tests.impl.parts import CODEC, NAMES, PROTOCOL

@@ -14,9 +14,9 @@ from checker.lang import Map
 from impl.codec import BYTES, MAX_HOOKS, Codec, Malformed
 from impl.services.store.protocol import EMPTY, REQUESTS
 from impl.services.store.snapshot import CompactedLog
-from specs.consensus.raft_server import AppendEntries, Command, Entry, VoteReply
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_snapshots import InstallSnapshot, Message
+from specs.consensus.raft.server import AppendEntries, Command, Entry, VoteReply
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.snapshots import InstallSnapshot, Message
 from specs.store import machine
 from specs.store import operations as op
 from specs.transactions.transaction_commit import RM, Outcome

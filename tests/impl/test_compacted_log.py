@@ -8,7 +8,7 @@ import pytest
 
 from impl.services.store.protocol import EMPTY, REQUESTS
 from impl.services.store.snapshot import CompactedLog
-from specs.consensus.raft_server import Entry
+from specs.consensus.raft.server import Entry
 from specs.store import operations as op
 
 ENTRIES = tuple(

@@ -11,9 +11,9 @@ from impl.services.store.compatibility import downgrade_message
 from impl.services.store.members import members
 from impl.services.store.protocol import EMPTY, NO_OP, encode_command, with_store_log
 from impl.services.store.snapshot import CompactedLog
-from specs.consensus.raft_server import AppendEntries, Entry, Node, Role, Timer
-from specs.consensus.raft_snapshots import InstallSnapshot
-from specs.consensus.raft_store import HintingServer
+from specs.consensus.raft.server import AppendEntries, Entry, Node, Role, Timer
+from specs.consensus.raft.snapshots import InstallSnapshot
+from specs.consensus.raft.store import HintingServer
 from specs.store import operations as op
 from tests.impl.parts import PROTOCOL
 

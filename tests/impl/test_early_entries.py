@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.cli.journals import explain
 from checker.lang import Receive, Request, Timeout
 from impl.calls import submit_and_wait
@@ -18,10 +18,10 @@ from impl.services.store.early_entries import early_steps
 from impl.services.store.protocol import with_store_log
 from impl.simulation.cluster import Parts
 from impl.storage.journal import FILE, Journal
-from specs.consensus.raft_pre_vote import PreVoteReply
-from specs.consensus.raft_server import AppendEntries, AppendReply, Timer, VoteReply
-from specs.consensus.raft_snapshots import Compaction
-from specs.consensus.raft_store import StoreServer
+from specs.consensus.raft.pre_vote import PreVoteReply
+from specs.consensus.raft.server import AppendEntries, AppendReply, Timer, VoteReply
+from specs.consensus.raft.snapshots import Compaction
+from specs.consensus.raft.store import StoreServer
 from tests.impl.hosts import NODES, Hosts, parts_of
 from tests.impl.parts import store_parts
 from tests.impl.raft_early_entries import RaftCountsUnwritten, RaftEarlyEntries

@@ -28,9 +28,9 @@ from impl.services.store.first_snapshot import (
 from impl.services.store.protocol import encode_command
 from impl.services.store.snapshot import Applied, CompactedLog
 from impl.storage.archive import Archive
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_server import Role, Timer
-from specs.consensus.raft_snapshots import Compaction
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.server import Role, Timer
+from specs.consensus.raft.snapshots import Compaction
 from specs.store import machine
 from specs.store import operations as op
 from tests.impl.hosts import NODES, Hosts, parts_of

@@ -9,7 +9,7 @@ import pytest
 
 from impl import host
 from impl.services.store import server
-from specs.consensus.raft_server import AppendReply, Role
+from specs.consensus.raft.server import AppendReply, Role
 from tests.impl.hosts import NODES, Hosts
 
 

@@ -16,7 +16,7 @@ from impl.http.health import LEADS, LIVE, READY
 from impl.monitoring.metrics import NodeMetrics, Vitals
 from impl.services.registry import SERVICES
 from impl.services.store import leadership
-from specs.consensus.raft_server import Timer
+from specs.consensus.raft.server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_web import asked
 

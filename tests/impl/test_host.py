@@ -15,9 +15,9 @@ from impl.network.links import Links
 from impl.network.tls import Security
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
-from specs.consensus.raft_server import AppendEntries, Entry
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_snapshots import Message
+from specs.consensus.raft.server import AppendEntries, Entry
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.snapshots import Message
 from tests.impl.parts import CODEC, NAMES, store_parts
 
 COMMAND: Any = b"x" * (1 << 20)

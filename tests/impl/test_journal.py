@@ -19,8 +19,8 @@ from checker.traces.nodes import Explained, validate
 from impl.services.store.digests import SMALL_STATE_BYTES
 from impl.storage import journal_reader
 from impl.storage.journal import FILE
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_server import Timer, VoteReply
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.server import Timer, VoteReply
 from tests.impl.hosts import NODES, Hosts, parts_of
 from tests.traces.test_nonsense import NONSENSE, spoiled
 

@@ -18,9 +18,9 @@ from impl.cluster.status import leader
 from impl.node import Input
 from impl.services.store.protocol import encode_command
 from impl.storage.journal import FILE
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import Role, Timer
-from specs.consensus.raft_transfer import Transfer
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import Role, Timer
+from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
 from tests.impl.hosts import NODES, Hosts
 

@@ -23,8 +23,8 @@ from impl.network.links import Links
 from impl.network.peers import TRUSTING
 from impl.network.tls import Security
 from impl.node import Changes
-from specs.consensus.raft_server import AppendEntries, Entry, VoteReply
-from specs.consensus.raft_snapshots import Message
+from specs.consensus.raft.server import AppendEntries, Entry, VoteReply
+from specs.consensus.raft.snapshots import Message
 from tests.impl.parts import CODEC
 
 VOTE = VoteReply(1, granted=True)

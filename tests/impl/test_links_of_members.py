@@ -12,7 +12,7 @@ from impl.network.greetings import VERSION
 from impl.network.tls import Security
 from impl.services.store.members import Joined, members
 from impl.services.store.roster import Roster
-from specs.consensus.raft_server import Node, VoteReply
+from specs.consensus.raft.server import Node, VoteReply
 from tests.impl.parts import NAMES
 from tests.impl.test_links import Listener, until
 

@@ -18,8 +18,8 @@ from impl.simulation.protocols import NullCaller
 from impl.storage.archive import Archive
 from impl.storage.disk import SQLiteDisk
 from impl.storage.journal import NullJournal
-from specs.consensus.raft_pre_vote import PreVote, PreVoteReply
-from specs.consensus.raft_server import AppendEntries, Node, RequestVote, Timer, VoteReply
+from specs.consensus.raft.pre_vote import PreVote, PreVoteReply
+from specs.consensus.raft.server import AppendEntries, Node, RequestVote, Timer, VoteReply
 from specs.store import operations as op
 from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
 

@@ -16,9 +16,9 @@ from impl.services.store.roster import Roster
 from impl.services.store.snapshot import CompactedLog
 from impl.simulation.protocols import NullCaller
 from impl.storage.archive import Archive
-from specs.consensus.raft_pre_vote import PreVoteReply
-from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Node, Role, Timer
-from specs.consensus.raft_snapshots import InstallSnapshot
+from specs.consensus.raft.pre_vote import PreVoteReply
+from specs.consensus.raft.server import AppendEntries, AppendReply, Entry, Node, Role, Timer
+from specs.consensus.raft.snapshots import InstallSnapshot
 from tests.impl.parts import CODEC, NAMES, PROTOCOL, store_parts
 
 ONE, TWO, THREE, FOUR = map(Node, range(1, 5))

@@ -21,7 +21,7 @@ from impl.services.store.members import Joined, members
 from impl.services.store.membership_route import Membership
 from impl.services.store.server import StoreNode
 from impl.simulation.protocols import NullCaller
-from specs.consensus.raft_server import Node
+from specs.consensus.raft.server import Node
 from tests.impl.hosts import NODES, Hosts
 
 ONE, TWO, THREE, FOUR = map(Node, range(1, 5))

@@ -12,9 +12,9 @@ import pytest
 import impl.node
 from checker.lang import Receive, Request, Send, Start, Timeout
 from impl.node import Batch, Changes, Input, Node, Service, Step, run
-from specs.consensus.raft_server import AppendEntries, Timer, VoteReply
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_snapshots import SnapshotServer
+from specs.consensus.raft.server import AppendEntries, Timer, VoteReply
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.snapshots import SnapshotServer
 
 ME, OTHER = Server(1), Server(2)
 PROTOCOL = SnapshotServer(nodes=3)

@@ -12,7 +12,7 @@ from impl.packing import CHUNK_BYTES, LONG_LIST, Chunks, pack_in_chunks
 from impl.services.store.protocol import REQUESTS, apply, encode_command
 from impl.services.store.snapshot import Applied
 from impl.services.store.state_encoding import StateEncoder
-from specs.consensus.raft_server import Entry
+from specs.consensus.raft.server import Entry
 from specs.store import operations as op
 from specs.store.machine import State
 

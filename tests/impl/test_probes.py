@@ -17,8 +17,8 @@ from impl.services.registry import assemble
 from impl.services.store.protocol import EMPTY, NO_OP, PROBE_LAG
 from impl.services.store.snapshot import CompactedLog
 from impl.storage import journal
-from specs.consensus.raft_pre_vote import PreVoteReply
-from specs.consensus.raft_server import AppendReply, Entry, Node, Role, Timer, VoteReply
+from specs.consensus.raft.pre_vote import PreVoteReply
+from specs.consensus.raft.server import AppendReply, Entry, Node, Role, Timer, VoteReply
 from tests.impl.parts import PROTOCOL
 
 ONE, TWO, THREE = map(Node, range(1, 4))

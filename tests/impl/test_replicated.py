@@ -12,8 +12,8 @@ from impl.services.store.protocol import EMPTY, REQUESTS, with_store_log
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.simulation.cluster import Parts
-from specs.consensus.raft_pre_vote import PreVoteReply
-from specs.consensus.raft_server import (
+from specs.consensus.raft.pre_vote import PreVoteReply
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Entry,
@@ -23,9 +23,9 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_snapshots import Compaction
-from specs.consensus.raft_store import StoreServer
-from specs.consensus.raft_transfer import Transfer
+from specs.consensus.raft.snapshots import Compaction
+from specs.consensus.raft.store import StoreServer
+from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
 from tests.impl.parts import NAMES, store_parts
 

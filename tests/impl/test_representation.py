@@ -30,10 +30,10 @@ from impl.services.store.members import CONFIGURATION_BYTES, initial_members, me
 from impl.services.store.protocol import NO_OP
 from impl.services.store.simulated_changes import MAX_NODE, next_configurations
 from impl.storage.journal import VERSION, VERSIONS
-from specs.consensus.raft_deployed import BatchingServer, DeployedServer
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import Entry, Node, Role, Timer
-from specs.consensus.raft_snapshots import Compaction, InstallSnapshot
+from specs.consensus.raft.deployed import BatchingServer, DeployedServer
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import Entry, Node, Role, Timer
+from specs.consensus.raft.snapshots import Compaction, InstallSnapshot
 from specs.consistency.causal_replica import CausalReplica, Update
 from specs.consistency.causal_replicas import CausalReplicas, Ranking
 from specs.consistency.histories import Replica
@@ -241,9 +241,9 @@ def test_a_replaced_rule_of_the_state_machine_is_found(monkeypatch: pytest.Monke
 @pytest.mark.parametrize(
     ("imports", "base"),
     [
-        ("from specs.consensus.raft_server import RaftServer as Rules", "Rules[State]"),
+        ("from specs.consensus.raft.server import RaftServer as Rules", "Rules[State]"),
         ("from specs.consensus import raft_server", "raft_server.RaftServer"),
-        ("import specs.consensus.raft_server", "specs.consensus.raft_server.RaftServer"),
+        ("import specs.consensus.raft.server", "specs.consensus.raft.server.RaftServer"),
     ],
 )
 def test_the_scan_finds_a_seeded_override(imports: str, base: str) -> None:

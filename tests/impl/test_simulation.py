@@ -22,12 +22,12 @@ from impl.simulation.faults import NONE, Faults
 from impl.simulation.protocols import ClientRequest, ProtocolSubject, with_constants_of, with_large_bounds
 from impl.simulation.schedules import play, schedule, shrink
 from impl.simulation.subjects import SUBJECTS
-from specs.consensus import raft_server
 from specs.consensus.paxos_nodes import PaxosNodes
-from specs.consensus.raft_deployed import RaftDeployed
-from specs.consensus.raft_membership import Configuration, RaftLearnerRefusesVotes, RaftLearnerVotesAtOnce
-from specs.consensus.raft_reads import RaftReadsLed
-from specs.consensus.raft_snapshots import SnapshotServer
+from specs.consensus.raft import server as raft_server
+from specs.consensus.raft.deployed import RaftDeployed
+from specs.consensus.raft.membership import Configuration, RaftLearnerRefusesVotes, RaftLearnerVotesAtOnce
+from specs.consensus.raft.reads import RaftReadsLed
+from specs.consensus.raft.snapshots import SnapshotServer
 from specs.store import operations as op
 from tests.tiers import AUXILIARY
 

@@ -20,7 +20,7 @@ from impl.services.registry import assemble
 from impl.services.stopped_nodes import find_node_folders, read, read_stopped
 from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Owner
-from specs.consensus.raft_server import Timer
+from specs.consensus.raft.server import Timer
 from tests.impl.hosts import NODES, Hosts
 from tests.impl.test_upgrades import unpacked
 

@@ -17,10 +17,10 @@ from impl.services.store.protocol import EMPTY, REQUESTS, apply
 from impl.services.store.snapshot_records import join_snapshot, split_snapshot
 from impl.storage.archive import Archive
 from impl.storage.disk import MAX_INLINE_BYTES, DiskError, SQLiteDisk, checksum_of
-from specs.consensus.raft_pre_vote import PreVoteReply
-from specs.consensus.raft_server import AppendEntries, AppendReply, Entry, Timer, VoteReply
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_snapshots import Compaction
+from specs.consensus.raft.pre_vote import PreVoteReply
+from specs.consensus.raft.server import AppendEntries, AppendReply, Entry, Timer, VoteReply
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.snapshots import Compaction
 from specs.store import operations as op
 from tests.impl.parts import CODEC, PROTOCOL
 

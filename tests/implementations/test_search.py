@@ -13,7 +13,7 @@ from xml.etree import ElementTree
 import pytest
 from click.testing import CliRunner, Result
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.cli.app import group
 from checker.diagnostics import StopReason
 from checker.explore.budget import Budget, Meter

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.library.constants import instantiate
 from checker.library.discovery import find
 from tests.lang.slips import COUNTER, counter, declared, mistake

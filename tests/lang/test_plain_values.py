@@ -9,7 +9,9 @@ from typing import Annotated, Any, Literal, NamedTuple
 
 import pytest
 
-from checker.api import check, prove, simulate
+from checker.api import check_model as check
+from checker.api import prove_model as prove
+from checker.api import simulate_model as simulate
 from checker.diagnostics import NoteCode, WarningCode
 from checker.explore.storage import DiskOptions
 from checker.frontend import declarations, outside_state, probe

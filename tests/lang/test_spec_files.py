@@ -35,9 +35,9 @@ def test_libraries_and_generated_code_are_no_specs(file: str) -> None:
 @pytest.mark.parametrize(
     "file",
     [
-        str(ROOT / "specs" / "consensus" / "raft.py"),
+        str(ROOT / "specs" / "consensus" / "raft" / "raft.py"),
         "/home/ann/lock.py",
-        "/usr/lib/python3/dist-packages/specs/consensus/raft.py",
+        "/usr/lib/python3/dist-packages/specs/consensus/raft/raft.py",
     ],
 )
 def test_specs_of_the_library_and_of_users_are(file: str) -> None:

@@ -221,7 +221,7 @@ def test_diff_sees_a_change_of_the_copy(before: dict[str, str]) -> None:
     write({COPY: BROKEN})
     output = quorate("diff", "HEAD", code=1)
     assert "specs/ours.py" in output
-    assert "commits_only_what_all_prepared" in output
+    assert "commit_validity" in output
 
 
 def test_workers_and_nodes_run_the_projects_module() -> None:

@@ -8,7 +8,7 @@ from typing import Any
 import attrs
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
 from checker.library.discovery import find

@@ -55,5 +55,5 @@ def test_a_predicate_on_which_they_differ_is_found() -> None:
     def lie(predicate: Predicate) -> Predicate:
         return evolve(predicate, holds=lambda *states: not predicate.holds(*states))
 
-    with pytest.raises(InternalError, match="disagree on `no_disagreement`"):
+    with pytest.raises(InternalError, match="disagree on `consistency`"):
         audit(TwoPhaseCommit(), TwoPhaseCommit(), lie).check_next()

@@ -11,7 +11,8 @@ from typing import Any
 
 import pytest
 
-from checker import check, simulate
+from checker.api import check_model as check
+from checker.api import simulate_model as simulate
 from checker.lang.errors import CallError, SpecError
 from checker.native.outcome import Outcome
 from checker.report.text import render
@@ -160,7 +161,7 @@ def test_a_violation_is_as_short_with_many_workers() -> None:
     """The shortest counterexample, whoever finds it."""
     for workers in (1, 3):
         result = check(TwoPhaseCommitUnilateralAbort(), engine="native", workers=workers)
-        trace = result["no_disagreement"].trace
+        trace = result["consistency"].trace
         assert trace is not None
         assert len(trace.steps) - 1 == 9
 
@@ -243,7 +244,7 @@ def test_compaction_states_its_probability_and_never_calls_itself_exhaustive() -
     assert 0 < found.compaction.missed < 1e-6
     assert str(found.verdict) == "exhaustive within bounds"
     violated = check(TwoPhaseCommitUnilateralAbort(), engine="native", compact_bits=32)
-    trace = violated["no_disagreement"].trace
+    trace = violated["consistency"].trace
     assert trace is not None
     assert len(trace.steps) - 1 == 9
 
@@ -324,7 +325,7 @@ def test_random_behaviours_do_not_depend_on_the_number_of_workers() -> None:
 def test_random_behaviours_find_violations() -> None:
     """With a real behaviour to show for it."""
     found = simulate(TwoPhaseCommitUnilateralAbort(), behaviours=5000, depth=40, engine="native")
-    trace = found["no_disagreement"].trace
+    trace = found["consistency"].trace
     assert trace is not None
     assert found.exit_code == 1
     assert trace.steps[0].action is None

@@ -6,7 +6,7 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.explore.symmetry.named_members import order_dependent_choices
 from checker.frontend.declarations import declare, declare_lowered
 from checker.lang.errors import SpecError

@@ -8,7 +8,8 @@ from textwrap import indent
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import check_model as check
+from checker.api import prove_model as prove
 from checker.diagnostics import WarningCode
 from checker.lang.errors import SpecError
 from checker.library.discovery import find

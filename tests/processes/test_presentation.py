@@ -10,7 +10,8 @@ import pytest
 from click.testing import CliRunner
 from hypothesis import Phase, given, settings
 
-from checker.api import check, prove
+from checker.api import check_model as check
+from checker.api import prove_model as prove
 from checker.browser.explorer import Explorer
 from checker.browser.saved import render_saved_page
 from checker.browser.stepper import Stepper

@@ -5,7 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from checker.api import check, prove
+from checker.api import check_model as check
+from checker.api import prove_model as prove
 from checker.changes.diff import compare_versions
 from checker.changes.searching import ComparisonRequest
 from checker.changes.versions import two_versions

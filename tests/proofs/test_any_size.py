@@ -7,7 +7,7 @@ from typing import Annotated, Any
 import attrs
 import pytest
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir import nodes
 from checker.frontend.declarations import declare
@@ -28,7 +28,7 @@ from tests.proofs.locks import TestAndSet
 
 @pytest.mark.slow
 def test_two_phase_commit_is_proved_for_any_number() -> None:
-    result = prove(find("two-phase-commit")(), properties=["no_disagreement"], any_size=True)
+    result = prove(find("two-phase-commit")(), properties=["consistency"], any_size=True)
     assert (str(result.verdict), result.exit_code) == ("proved for any size", 0)
     assert result.proof is not None
     assert result.proof.any_size == ("rms",)
@@ -44,7 +44,7 @@ def test_what_holds_for_small_sizes_alone_is_unknown() -> None:
 def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
     result = prove(find("mutex-one-too-many")(), any_size=True)
     assert result.exit_code == 1
-    assert result["no_two_hold"].trace is not None
+    assert result["mutual_exclusion"].trace is not None
 
 
 @pytest.mark.slow

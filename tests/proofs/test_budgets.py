@@ -6,7 +6,7 @@ from typing import Any, NoReturn
 
 import pytest
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import out_of_share, out_of_time
 from checker.explore.reference.where_interrupted import unfinished

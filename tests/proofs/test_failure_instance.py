@@ -2,7 +2,7 @@
 
 from attrs import evolve
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.library.discovery import find
 from checker.proofs.attempt import classify_failure
 from checker.result.proof import InductionFailure
@@ -10,6 +10,6 @@ from checker.result.proof import InductionFailure
 
 def test_reachability_is_unknown_in_another_instance():
     searched = check(find("mutex")(), engine="python")
-    failure = InductionFailure("no_two_hold", "acquires", trace=None)
+    failure = InductionFailure("mutual_exclusion", "acquires", trace=None)
     assert classify_failure(failure, searched).reachable is False
     assert classify_failure(evolve(failure, has_other_constants=True), searched).reachable is None

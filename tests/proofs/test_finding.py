@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.lang import Model
@@ -87,9 +87,9 @@ def test_two_phase_commit_is_proved_without_its_lemmas(tmp_path: Path) -> None:
 def test_no_found_lemma_saves_what_is_broken() -> None:
     """What is violated stays violated, whatever is looked for."""
     model = TwoPhaseCommitUnilateralAbort(rms=2)
-    found = prove_blindly(model, "induction", properties=["no_disagreement"], find_lemmas=True)
-    assert found["no_disagreement"].verdict.evidence is Evidence.UNKNOWN
-    assert prove(model)["no_disagreement"].verdict.evidence is Evidence.VIOLATED
+    found = prove_blindly(model, "induction", properties=["consistency"], find_lemmas=True)
+    assert found["consistency"].verdict.evidence is Evidence.UNKNOWN
+    assert prove(model)["consistency"].verdict.evidence is Evidence.VIOLATED
 
 
 def test_all_candidates_compile_as_they_are_printed() -> None:

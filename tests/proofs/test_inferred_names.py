@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.proofs.first_order.induction import InductionProver
 from checker.report.text import render
 from tests.proofs.locks import TestAndSet

@@ -160,5 +160,5 @@ def test_results_and_traces(file: str) -> None:
     """A counterexample leads through today's spec to the same violation."""
     code, said = quorate("replay", "two-phase-commit-unilateral-abort", HERE / file, "-c", "rms=2")
     assert "7 steps replayed" in said
-    assert "`no_disagreement` is false in the last state" in said
+    assert "`consistency` is false in the last state" in said
     assert code == 0

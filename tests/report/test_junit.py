@@ -12,7 +12,8 @@ from xml.etree import ElementTree as ET
 import pytest
 from attrs import evolve
 
-from checker.api import check, prove
+from checker.api import check_model as check
+from checker.api import prove_model as prove
 from checker.library.discovery import find
 from checker.report import junit
 from checker.result.result import Result
@@ -70,8 +71,8 @@ def results() -> dict[str, Result]:
         "cut off": check(small, max_states=9, temporal=False),
         "no property": check(small, properties=[], deadlock=False),
         "no property, cut off": check(small, properties=[], deadlock=False, max_states=9),
-        "proved": prove(small, properties=["no_disagreement"], deadlock=False),
-        "refuted": prove(TwoPhaseCommitUnilateralAbort(rms=2), properties=["no_disagreement"]),
+        "proved": prove(small, properties=["consistency"], deadlock=False),
+        "refuted": prove(TwoPhaseCommitUnilateralAbort(rms=2), properties=["consistency"]),
     }
 
 
@@ -124,7 +125,7 @@ def test_two_instances_of_one_spec_are_two_tests() -> None:
         return {(case.get("classname"), case.get("name")) for case in suites_of(result).iter("testcase")}
 
     two, three = (named(check(TwoPhaseCommit(rms=rms), temporal=False)) for rms in (2, 3))
-    assert ("two-phase-commit", "no_disagreement (rms=2)") in two
+    assert ("two-phase-commit", "consistency (rms=2)") in two
     assert not two & three
 
 

@@ -6,7 +6,7 @@ from enum import Enum
 
 from attrs import evolve
 
-from checker import check
+from checker.api import check_model as check
 from checker.checking.verdicts import format_label
 from checker.lang import frozen
 from checker.lang.types import EnumType, RecordType

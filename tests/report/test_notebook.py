@@ -10,7 +10,8 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker import check, simulate
+from checker.api import check_model as check
+from checker.api import simulate_model as simulate
 from checker.changes.diff import ComparisonRequest, compare_versions
 from checker.changes.versions import Version
 from checker.display.notebook import InNotebook
@@ -19,7 +20,7 @@ from checker.history.operations import Operation
 from checker.report.notebook import html
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
-BROKEN = check(TwoPhaseCommitUnilateralAbort(rms=2), properties=["no_disagreement"])
+BROKEN = check(TwoPhaseCommitUnilateralAbort(rms=2), properties=["consistency"])
 HISTORY = [
     Operation(0, "write", 1, called=0, returned=1),
     Operation(1, "write", 2, called=2, returned=3),
@@ -55,11 +56,11 @@ def read(shown: InNotebook) -> tuple[str, set[str]]:
 
 def test_a_violation_has_its_reason_and_its_run_as_a_picture() -> None:
     text, _ = read(BROKEN)
-    assert "no_disagreement" in text
+    assert "consistency" in text
     (image,) = re.findall(r'src="data:image/svg\+xml;base64,([^"]+)"', text)
     assert "rm_chooses_to_abort" in b64decode(image).decode()
     assert BROKEN._repr_html_() == text
-    assert str(BROKEN) == "two-phase-commit-unilateral-abort: violated: no_disagreement"
+    assert str(BROKEN) == "two-phase-commit-unilateral-abort: violated: consistency"
 
 
 @pytest.mark.slow
@@ -82,21 +83,21 @@ def test_histories_traces_and_properties_are_shown() -> None:
     judged = judge(HISTORY)
     assert str(judged) == "3 operations on a register: violated: not linearizable"
     assert "data:image/svg+xml" in read(judged)[0]
-    prop = BROKEN["no_disagreement"]
+    prop = BROKEN["consistency"]
     assert prop.trace is not None
     assert str(prop.trace) == f"counterexample of {len(prop.trace.steps) - 1} steps"
     assert "data:image/svg+xml" in read(prop.trace)[0]
-    assert "no_disagreement" in read(prop)[0]
+    assert "consistency" in read(prop)[0]
 
 
 @pytest.mark.slow
 def test_a_difference_shows_both_versions_and_what_is_lost() -> None:
     old, new = (Version(cls.__name__, cls) for cls in (TwoPhaseCommit, TwoPhaseCommitUnilateralAbort))
-    found = compare_versions(old, new, ComparisonRequest(("rms=2",), ["no_disagreement"]))
-    assert str(found).endswith("lost: no_disagreement")
+    found = compare_versions(old, new, ComparisonRequest(("rms=2",), ["consistency"]))
+    assert str(found).endswith("lost: consistency")
     text, seen = read(found)
     assert {"table", "img"} <= seen
-    assert text.count("no_disagreement") > 1
+    assert text.count("consistency") > 1
 
 
 def test_something_else_is_refused() -> None:

@@ -25,7 +25,7 @@ from specs.transactions.two_phase_commit import RM, Decided, Outcome, Phase, Pre
 DECLARED = declare(TwoPhaseCommit(rms=2))
 ACTIONS = tuple(action.name for action in DECLARED.actions)
 Z3, CVC5 = "z3 5.4.1", "cvc5 1.4.2"
-SAFE, LEMMA = "no_disagreement", "committed_has_decision"
+SAFE, LEMMA = "consistency", "committed_has_decision"
 PROVED, UNKNOWN, VIOLATED = Verdict(Evidence.PROVED), Verdict(Evidence.UNKNOWN), Verdict(Evidence.VIOLATED)
 EVERY = (RM(1), RM(2))
 
@@ -291,9 +291,9 @@ def test_json_holds_every_obligation_whatever_the_text_leaves_out():
 def test_junit_is_red_for_what_is_not_proved():
     suite = ET.fromstring(junit.render(missing_lemma()))
     assert (suite.get("tests"), suite.get("failures"), suite.get("errors")) == ("2", "0", "2")
-    error = suite.find(".//testcase[@name='no_disagreement (rms=2)']/error")
+    error = suite.find(".//testcase[@name='consistency (rms=2)']/error")
     assert error is not None
-    assert "rm_learns_abort does not preserve no_disagreement" in error.text
+    assert "rm_learns_abort does not preserve consistency" in error.text
     assert "reachable: no" in error.text
 
 

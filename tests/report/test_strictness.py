@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from attrs import frozen
 
-from checker import check
+from checker.api import check_model as check
 from checker.result.cells import Cell
 from checker.result.library_run import LibraryResult
 from checker.result.result import Evidence, Verdict
@@ -52,12 +52,12 @@ RIGHT, WRONG = TwoPhaseCommit(rms=2), TwoPhaseCommitUnilateralAbort(rms=2)
     "judge",
     [
         check,
-        lambda model: check(model)["no_disagreement"],
-        lambda model: check(model)["no_disagreement"].verdict,
-        lambda model: check(model)["no_disagreement"].verdict.evidence,
+        lambda model: check(model)["consistency"],
+        lambda model: check(model)["consistency"].verdict,
+        lambda model: check(model)["consistency"].verdict.evidence,
         lambda model: compare([("it", model)]),
         lambda model: compare([("it", model)]).models[0],
-        lambda model: compare([("it", model)]).models[0].cell("no_disagreement"),
+        lambda model: compare([("it", model)]).models[0].cell("consistency"),
         audit,
         lambda model: audit(model).as_it_is,
     ],

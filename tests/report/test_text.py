@@ -7,7 +7,7 @@ import re
 import attrs
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.display.changes import Change, changes
 from checker.lang import Map
 from checker.library.discovery import find
@@ -133,7 +133,7 @@ def test_sections_are_wrapped_and_nothing_is_cut(width):
 @pytest.mark.slow
 def test_a_brief_report_has_the_verdict_the_reason_and_the_steps(golden):
     """Lanes where there are some; otherwise what each step changes, and no state as a whole."""
-    broken = check(TwoPhaseCommitUnilateralAbort(), properties=["no_disagreement"], engine="python")
+    broken = check(TwoPhaseCommitUnilateralAbort(), properties=["consistency"], engine="python")
     lanes = check(RaftFirstVoteLeads(crashes=0), engine="python")
     golden("report/brief.txt", render_brief(broken) + "\n" + render_brief(lanes))
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker import check
+from checker.api import check_model as check
 from checker.checking.python_search import search_by_python
 from checker.checking.task import Task
 from checker.checking.verdicts import build_result
@@ -109,7 +109,7 @@ def test_constants_that_cost_most_come_first() -> None:
 
 def test_only_what_applies_is_to_be_tried() -> None:
     """Options that were used already, or change nothing, are not named."""
-    with_symmetry = check(TwoPhaseCommit(rms=4), max_states=20, properties=["no_disagreement"])
+    with_symmetry = check(TwoPhaseCommit(rms=4), max_states=20, properties=["consistency"])
     (tried,) = (text for label, text in outlook(with_symmetry) if label == "to try")
     assert tried.startswith("-c rms=3 ")
     assert "--no-symmetry" not in tried

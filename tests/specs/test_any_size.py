@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.explore.options import CheckOptions
 from checker.frontend.declarations import declare
 from checker.library.discovery import find
@@ -103,13 +103,13 @@ def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
 
 # -- lemmas are needed ------------------------------------------------------------------------------
 
-IMPLIED = {"optimistic-lock": {"who_installs_is_up_to_date"}}
+IMPLIED = {"optimistic-lock": {"write_phase_reads_are_current"}}
 """Lemmas that the proof can do without.  They stay because subclasses of the released spec may use them."""
 
 MINUTES = {"paxos-commit", "abstract-zab"}
 """Left out: the solver needs minutes to give up on the weakened invariants."""
 
-RESTATED = {"voting": {"no_quorum_chooses_another"}}
+RESTATED = {"voting": {"earlier_ballots_are_blocked"}}
 """Lemmas that restate another one for the solver.  Without them, the proof succeeds only with some seeds."""
 
 

@@ -4,7 +4,7 @@ import tomllib
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.checking.unbounded import check_unbounded
 from checker.explore.options import CheckOptions
 from checker.frontend.declarations import declare
@@ -61,18 +61,21 @@ WITNESSES = {
     "quorum-replicas": {"conflict": two_updates_overlap},
     "timestamp-replicas": {"conflict": two_updates_overlap},
     "counter-replicas": {"conflict": two_updates_overlap},
-    "causal-replicas": {"conflict": "concurrent_writes_meet"},
+    "causal-replicas": {"conflict": "concurrent_writes_are_merged"},
     "zab-snapshots": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
     "sequential-snapshots": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
     "timestamp-snapshots": {"conflict": two_updates_overlap},
     "acked-counter-replicas": {"conflict": two_updates_overlap},
-    "causal-snapshots": {"conflict": "concurrent_writes_meet"},
-    "failover-servers": {"conflict": two_requests_are_accepted, "leader-change": "an_old_primary_goes_on"},
+    "causal-snapshots": {"conflict": "concurrent_writes_are_merged"},
+    "failover-servers": {
+        "conflict": two_requests_are_accepted,
+        "leader-change": "a_deposed_primary_has_a_write",
+    },
     "heartbeat-nodes": {},
     "two-phase-commit-sites": {"conflict": two_requests_are_accepted},
     "three-phase-commit-sites": {
         "conflict": two_requests_are_accepted,
-        "leader-change": "the_last_one_commits",
+        "leader-change": "the_last_live_site_commits",
     },
 }
 """For each spec and situation, the name of one of its `sometimes` properties, or a predicate to add."""

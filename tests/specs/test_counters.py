@@ -48,15 +48,15 @@ def test_a_decrement_survives_what_others_have_not_heard() -> None:
 @pytest.mark.parametrize(
     ("model", "rests_on"),
     [
-        (CasCounter(), {"somebody_never_stops": {"increments_return"}}),
+        (CasCounter(), {"somebody_never_stops": {"lock_freedom"}}),
         (
             TaggedCounter(rounds=2),
-            {"tags": {"no_increment_is_lost"}, "somebody_takes_steps": {"all_is_counted_in_the_end"}},
+            {"tags": {"no_increment_is_lost"}, "fair_clients": {"all_increments_complete"}},
         ),
         (
             GrowOnlyCounter(),
             {
-                "disks_lost": {"counts_what_it_has_heard_of", "never_goes_down"},
+                "disks_lost": {"value_counts_observed_updates", "monotonic_reads"},
                 "payloads_arrive": {"replicas_converge"},
             },
         ),

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.frontend.declarations import declare
 from checker.lang import frozen
 from checker.library.discovery import find

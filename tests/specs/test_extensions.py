@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from mypy import api
 
-from checker import check
+from checker.api import check_model as check
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.lang import frozen
@@ -50,15 +50,15 @@ def test_an_extension_keeps_the_promises_of_raft() -> None:
     """Its own are added to those that it inherits."""
     found = check(RaftCompacts(max_term=1), engine="native")
     promised = {one.name for one in declare(Raft()).properties if one.kind != "sometimes"}
-    assert promised | {"snapshots_hold_what_is_committed"} <= {
+    assert promised | {"snapshots_contain_only_committed_entries"} <= {
         one.name for one in found.properties if one.holds
     }
-    assert found["a_laggard_gets_a_snapshot"].holds
+    assert found["a_lagging_follower_gets_a_snapshot"].holds
 
 
 def test_a_mistake_in_an_extension_is_found() -> None:
     """A snapshot of what is not committed."""
-    assert check(RaftCompactsTooMuch())["snapshots_hold_what_is_committed"].holds is False
+    assert check(RaftCompactsTooMuch())["snapshots_contain_only_committed_entries"].holds is False
 
 
 def test_the_engines_agree_on_two_extensions_of_one_server() -> None:

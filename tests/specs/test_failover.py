@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import action, frozen
 from checker.result.result import Evidence
 from checker.surveys.assumptions.audit import audit
@@ -82,7 +82,7 @@ class TakesAWriteAgain(Failover):
 
 def test_a_client_that_tries_again_has_its_write_once() -> None:
     """It is the primary that looks."""
-    asked = ["no_write_is_kept_twice"]
+    asked = ["no_duplicate_writes"]
     assert check(Failover(replicas=1, failures=0), engine="python", properties=asked).exit_code == 0
     assert check(TakesAWriteAgain(replicas=1, failures=0), engine="python", properties=asked).exit_code == 1
 
@@ -103,7 +103,7 @@ def test_only_reads_rest_on_clocks() -> None:
         for row in found.rows
     } == {
         "failures": resumes,
-        "patience": {"one_answers_reads", "reads_are_up_to_date"},
+        "patience": {"at_most_one_replica_serves_reads", "no_stale_reads"},
         "the_silent_are_left_out": resumes,
         "replicas_work": resumes,
         "messages_arrive": resumes,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Reply, Send
 from checker.result.result import Evidence
 from specs.availability.failover_server import (
@@ -86,5 +86,5 @@ def test_a_primary_that_misses_a_member_calls_for_the_next_epoch() -> None:
 def test_it_holds_with_two_messages_under_way() -> None:
     """An old primary may then hear a late answer when clients have heard from the new one."""
     found = check(FailoverServers(max_in_flight=2, crashes=0), engine="native", deadlock=False)
-    assert found["no_answer_is_out_of_date"].verdict.evidence is Evidence.WITHIN_BOUNDS
+    assert found["no_stale_replies"].verdict.evidence is Evidence.WITHIN_BOUNDS
     assert not found.violated

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Model
 from checker.result.result import Evidence
 from checker.surveys.assumptions.audit import Limits, audit
@@ -26,7 +26,7 @@ def broken(model: Model[Any]) -> dict[str, set[str]]:
 def test_each_guarantee_rests_on_what_it_says() -> None:
     """Accuracy needs bounds on delays, known or not; completeness needs only that time goes on."""
     assert broken(FailureDetector()) == {
-        "time_goes_on": {"strong_completeness", "eventual_strong_accuracy"},
+        "clocks_keep_ticking": {"strong_completeness", "eventual_strong_accuracy"},
         "the_network_settles": {"eventual_strong_accuracy"},
     }
     perfect = broken(PerfectFailureDetector())

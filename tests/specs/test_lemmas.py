@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import Declaration, Property, declare
 from checker.lang import Map, Model
@@ -109,7 +109,7 @@ def test_each_lemma_of_two_phase_commit_is_needed(lemma: str) -> None:
 
 def test_a_conjunct_that_follows_from_the_others_is_not_needed() -> None:
     """So the test before this one tells the difference."""
-    assert counterexamples(TwoPhaseCommit(rms=2), "no_disagreement") == set()
+    assert counterexamples(TwoPhaseCommit(rms=2), "consistency") == set()
 
 
 # -- states that a lemma excludes, and nothing else does --
@@ -135,16 +135,16 @@ VOTES_FOR_WHAT_IS_NOT_SAFE = VotingState(
 )
 """The second value is chosen in ballot 1, although the first may yet be in ballot 0."""
 
-FOR_ANY_SIZE = frozenset({"no_quorum_chooses_another", "reported_votes_are_earlier"})
+FOR_ANY_SIZE = frozenset({"earlier_ballots_are_blocked", "reported_votes_are_earlier"})
 """What proofs for any size rest on, and proofs for one size do without."""
 
 EXCLUDED: dict[str, tuple[Model[Any], Any, str, str]] = {
     "votes_are_for_safe_values": (Voting(), VOTES_FOR_WHAT_IS_NOT_SAFE, "vote_for", "agreement"),
-    "last_votes_lie_behind": (
+    "no_vote_above_promise": (
         Paxos(),
         paxos((0, 1, 1), TwoA(0, V1), TwoA(1, V1), TwoB(A1, 1, V1), last={A1: Vote(1, V1)}),
         "phase2b",
-        "last_vote_is_remembered",
+        "last_vote_is_highest",
     ),
     "last_votes_were_cast": (
         Paxos(),
@@ -156,7 +156,7 @@ EXCLUDED: dict[str, tuple[Model[Any], Any, str, str]] = {
         Paxos(),
         paxos((-1, 0, 0), OneB(A1, 1, -1, None), TwoA(0, V1), last={}),
         "phase2b",
-        "reports_leave_no_vote_out",
+        "promises_report_the_highest_vote",
     ),
     "reported_votes_were_cast": (
         Paxos(),
@@ -167,7 +167,7 @@ EXCLUDED: dict[str, tuple[Model[Any], Any, str, str]] = {
         "phase2a",
         "proposals_are_safe",
     ),
-    "reports_leave_no_vote_out": (
+    "promises_report_the_highest_vote": (
         Paxos(),
         paxos(
             (1, 1, -1), OneB(A1, 1, -1, None), OneB(A2, 1, -1, None), TwoA(0, V2), TwoB(A2, 0, V2),

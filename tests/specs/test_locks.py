@@ -54,7 +54,7 @@ def test_tokens_make_a_resource_safe_whatever_clocks_do() -> None:
     """Mutual exclusion rests on clocks; that the resource never goes back rests on no assumption."""
     table = audit(
         PessimisticLock(max_leases=2, crashes=0),
-        properties=["writes_never_go_back", "at_most_one_believes_it_holds"],
+        properties=["stale_writes_are_fenced", "at_most_one_valid_lease"],
         limits=Limits(engine="native"),
     )
     broken_by = {
@@ -63,4 +63,4 @@ def test_tokens_make_a_resource_safe_whatever_clocks_do() -> None:
         for cell in row.cells
         if cell.verdict.evidence is Evidence.VIOLATED
     }
-    assert broken_by == {"at_most_one_believes_it_holds": "drift"}
+    assert broken_by == {"at_most_one_valid_lease": "drift"}

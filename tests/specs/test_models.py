@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.explore.options import Engine
 from checker.frontend.declarations import declare
 from checker.library.discovery import Entry, library
@@ -19,11 +19,11 @@ MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
 
 TOLD_APART = {
-    "cas-counter": "increments_return",
-    "causal-replicas": "every_write_arrives",
-    "causal-snapshots": "every_write_arrives",
-    "heartbeat-nodes": "no_mistake_lasts",
-    "raft-reconnection": "everybody_follows_a_leader",
+    "cas-counter": "lock_freedom",
+    "causal-replicas": "eventual_delivery",
+    "causal-snapshots": "eventual_delivery",
+    "heartbeat-nodes": "false_suspicions_are_retracted",
+    "raft-reconnection": "reachable_servers_follow_a_leader",
     "two-phase-commit-sites": "ac5_everyone_decides",
 }
 """Specs that are explored without symmetry even where it is asked for, and a temporal property of each for which

@@ -29,7 +29,7 @@ FIRST = {
     one["spec"]: one for one in reversed(MANIFEST["proof"]) if one["lemmas"] and one["spec"] not in ELSEWHERE
 }
 """The first instance of each spec."""
-FOR_REFINEMENTS = {"versioned-counter": ["payloads_are_conflicts"]}
+FOR_REFINEMENTS = {"versioned-counter": ["siblings_are_concurrent"]}
 """Lemmas that only the proof of a refinement needs."""
 MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
 """Left out: the solver needs minutes to find their counterexamples."""

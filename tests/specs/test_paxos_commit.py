@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import action, evolve, frozen, one_of
 from checker.report.text import render_brief
 from specs.transactions.paxos_commit import (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Formula, Map, Send, SetTimer, all_of, evolve, frozen
 from checker.result.result import Evidence
 from specs.consensus.consensus import Acceptor, Value, Vote
@@ -48,7 +48,7 @@ def said(*sent: OneA | OneB | TwoA | TwoB) -> State:
 def test_where_messages_arrive_something_is_chosen_and_learned() -> None:
     """Two nodes, no loss and no crash: no fair lasso."""
     result = check(PaxosNodesReliable(acceptors=2, max_in_flight=2, requests=1), engine="python")
-    for name in ("something_is_chosen_in_the_end", "what_is_chosen_is_learned"):
+    for name in ("a_value_is_eventually_chosen", "a_value_is_eventually_learned"):
         assert result[name].verdict.evidence is Evidence.WITHIN_BOUNDS
 
 
@@ -56,7 +56,7 @@ def test_where_messages_arrive_something_is_chosen_and_learned() -> None:
 def test_without_messages_that_arrive_nothing_need_be_chosen() -> None:
     """The behaviour stops with a message under way."""
     model = MessagesGetLost(acceptors=2, max_in_flight=2, requests=1)
-    found = check(model, engine="python", properties=["something_is_chosen_in_the_end"])
+    found = check(model, engine="python", properties=["a_value_is_eventually_chosen"])
     (violated,) = found.violated
     assert violated.trace is not None
     assert violated.trace.stops
@@ -67,7 +67,7 @@ def test_without_messages_that_arrive_nothing_need_be_chosen() -> None:
 def test_the_sketch_that_votes_once_never_chooses_two_values() -> None:
     """It is stuck, not wrong; the one that picks again is wrong, not stuck."""
     assert not check(PaxosSketch(), engine="python", properties=["agreement"]).violated
-    again = check(PaxosSketchPicksAgain(), engine="python", properties=["something_is_chosen_in_the_end"])
+    again = check(PaxosSketchPicksAgain(), engine="python", properties=["a_value_is_eventually_chosen"])
     assert again.violated
 
 
@@ -152,4 +152,4 @@ def test_two_majorities_for_two_values_break_agreement() -> None:
     votes = [TwoB(ONE, 0, V1), TwoB(TWO, 0, V1), TwoB(TWO, 1, V2), TwoB(THREE, 1, V2)]
     assert not MODEL.agreement(said(*votes))
     assert not MODEL.one_proposal_per_ballot(said(TwoA(0, V1), TwoA(0, V2)))
-    assert not MODEL.last_vote_is_remembered(said(TwoB(ONE, 0, V1)))
+    assert not MODEL.last_vote_is_highest(said(TwoB(ONE, 0, V1)))

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.compiler.compile_model import compile_model
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import declare
@@ -168,17 +168,17 @@ PROVED_MODELS: list[Model[Any]] = [
 ]
 
 FOLLOWS = {
-    "TwoPhaseCommit": {"no_disagreement"},
-    "Voting": {"agreement", "votes_lie_behind"},
+    "TwoPhaseCommit": {"consistency"},
+    "Voting": {"agreement", "no_vote_above_max_bal"},
     "Paxos": {"agreement"},
     "PerfectFailureDetector": {"strong_accuracy"},
     "CasCounter": {"no_increment_is_lost", "is_linearizable"},
-    "TaggedCounter": {"no_increment_is_lost", "nobody_takes_what_is_counted"},
+    "TaggedCounter": {"no_increment_is_lost", "current_cell_is_not_reused"},
 }
 """What nothing else rests on; all of them are properties, for whose sake the rest is there."""
 
 
-FOR_ANY_SIZE = ("no_quorum_chooses_another", "reported_votes_are_earlier")
+FOR_ANY_SIZE = ("earlier_ballots_are_blocked", "reported_votes_are_earlier")
 """Lemmas that a proof for any size rests on, and a proof for one size does without."""
 
 
@@ -279,7 +279,7 @@ class HearsAllThatIsSent(TwoPhaseCommit):
     """A subset the wrong way round: what is sent need not be heard yet."""
 
     @always
-    def commits_only_what_all_prepared(self, s: CommitState) -> bool:
+    def commit_validity(self, s: CommitState) -> bool:
         return all(rm in s.heard for rm in self.every(RM) if Prepared(rm) in s.sent)
 
 
@@ -288,7 +288,7 @@ class VotesLieStrictlyBehind(Voting):
     """`<` for `<=`: a vote is cast in the very ballot that has been reached."""
 
     @always
-    def votes_lie_behind(self, s: VotingState) -> bool:
+    def no_vote_above_max_bal(self, s: VotingState) -> bool:
         return all(vote.bal < s.max_bal[a] for a in s.votes for vote in s.votes[a])
 
 
@@ -309,8 +309,8 @@ class NeighboursPropose(Paxos):
 
 FALSE: list[Any] = [
     pytest.param(ConsensusOnNothing(), "agreement", 1, id="consensus"),
-    pytest.param(HearsAllThatIsSent(), "commits_only_what_all_prepared", 1, id="two-phase-commit"),
-    pytest.param(VotesLieStrictlyBehind(), "votes_lie_behind", 3, id="voting"),
+    pytest.param(HearsAllThatIsSent(), "commit_validity", 1, id="two-phase-commit"),
+    pytest.param(VotesLieStrictlyBehind(), "no_vote_above_max_bal", 3, id="voting"),
     pytest.param(NeighboursPropose(), "one_proposal_per_ballot", 8, id="paxos"),
 ]
 

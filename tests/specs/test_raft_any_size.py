@@ -16,7 +16,7 @@ from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.session import Session
 from specs.consensus import raft
-from specs.consensus.raft_any_size import RaftAnySize
+from specs.consensus.raft.any_size import RaftAnySize
 
 pytestmark = pytest.mark.slow
 

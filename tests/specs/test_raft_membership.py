@@ -6,8 +6,8 @@ import pytest
 
 from checker import check
 from checker.lang import Map, Send, evolve
-from specs.consensus.raft_membership import Configuration, RaftMembership
-from specs.consensus.raft_server import AppendEntries, AppendReply, Command, Entry, Node, Role, Server, Timer
+from specs.consensus.raft.membership import Configuration, RaftMembership
+from specs.consensus.raft.server import AppendEntries, AppendReply, Command, Entry, Node, Role, Server, Timer
 from tests.specs.extensions.membership import RaftWithoutMemory, RaftWithSnapshots
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)

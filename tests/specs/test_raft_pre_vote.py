@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from checker.lang import CancelTimer, Map, Send, SetTimer, evolve
-from specs.consensus import raft_pre_vote_server as released
-from specs.consensus.raft_pre_vote import (
+from specs.consensus.raft import pre_vote_server as released
+from specs.consensus.raft.pre_vote import (
     Connected,
     Message,
     Outset,
@@ -15,7 +15,7 @@ from specs.consensus.raft_pre_vote import (
     RaftPreVote,
     RaftPreVoteRaisesTerm,
 )
-from specs.consensus.raft_server import (
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Command,
@@ -135,14 +135,14 @@ def test_a_server_alone_elects_itself() -> None:
 def test_a_leader_that_is_deposed_although_it_is_heard_breaks_the_guarantee() -> None:
     """Once a server that heard it has lost patience, nothing is guaranteed."""
     w = MODEL.boots(frozenset(), Outset(leader=ONE, outside=THREE))
-    assert MODEL.a_leader_that_is_heard_stays(w)
+    assert MODEL.leader_stickiness(w)
     follower = evolve(MODEL.follower(w.nodes[ONE]), current_term=2)
     deposed = evolve(w, nodes=w.nodes.set(ONE, follower))
-    assert not MODEL.a_leader_that_is_heard_stays(deposed)
-    assert not MODEL.nobody_raises_a_term_alone(deposed)
+    assert not MODEL.leader_stickiness(deposed)
+    assert not MODEL.no_disruptive_term_increase(deposed)
     for patient in ({ONE}, {TWO, THREE}):
         impatient = evolve(deposed, history=evolve(w.history, patient=frozenset(patient)))
-        assert MODEL.a_leader_that_is_heard_stays(impatient)
+        assert MODEL.leader_stickiness(impatient)
 
 
 def test_names_of_released_versions_make_these_servers_and_messages() -> None:

@@ -8,8 +8,8 @@ import pytest
 
 from checker import check
 from checker.lang import Receive, Reply, Request, Send, Start, Timeout, frozen
-from specs.consensus.raft_reads import Confirm, Read, Reader, ReadIndex, ReadServer
-from specs.consensus.raft_server import Command, Entry, Log, Node, Role, Timer
+from specs.consensus.raft.reads import Confirm, Read, Reader, ReadIndex, ReadServer
+from specs.consensus.raft.server import Command, Entry, Log, Node, Role, Timer
 from tests.specs.extensions.fresh import RaftFresh
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from checker import check
 from checker.lang import Between, frozen
-from specs.consensus.raft_refinements import RaftSnapshotsAsRaft
+from specs.consensus.raft.refinements import RaftSnapshotsAsRaft
 
 
 @frozen

@@ -8,7 +8,7 @@ import pytest
 
 from checker.lang import Map, Send, SetTimer, evolve
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import (
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Command,
@@ -17,7 +17,7 @@ from specs.consensus.raft_server import (
     RequestVote,
     VoteReply,
 )
-from specs.consensus.raft_snapshots import (
+from specs.consensus.raft.snapshots import (
     Compacted,
     Compaction,
     InstallSnapshot,

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from checker.lang import Send, SetTimer, evolve
-from specs.consensus.raft_pre_vote import PreVoteReply
-from specs.consensus.raft_server import (
+from specs.consensus.raft.pre_vote import PreVoteReply
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Command,
@@ -14,7 +14,7 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_store import Candidacy, StoreServer
+from specs.consensus.raft.store import Candidacy, StoreServer
 
 ONE, TWO, THREE = Node(1), Node(2), Node(3)
 

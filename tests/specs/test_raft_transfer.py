@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from checker.lang import CancelTimer, Send, SetTimer, evolve, extend, frozen
-from specs.consensus.raft_pre_vote import Connected, PreVoteReply, PreVoteServer, PreVoting
-from specs.consensus.raft_server import AppendReply, Command, Entry, Node, RequestVote, Role, Timer, VoteReply
-from specs.consensus.raft_snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
-from specs.consensus.raft_transfer import (
+from specs.consensus.raft.pre_vote import Connected, PreVoteReply, PreVoteServer, PreVoting
+from specs.consensus.raft.server import AppendReply, Command, Entry, Node, RequestVote, Role, Timer, VoteReply
+from specs.consensus.raft.snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
+from specs.consensus.raft.transfer import (
     Handover,
     RaftTransfer,
     TimeoutNow,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Model, action, evolve, frozen
 from specs.fault_tolerance.check_and_recover_sketch import (
     CheckAndRecoverSketch,
@@ -53,7 +53,7 @@ def violated(model: Model[object], *properties: str) -> set[str]:
 
 def test_a_lock_that_is_tried_needs_to_be_waited_for_or_a_version_to_be_compared() -> None:
     """Either is enough; the sketch has neither."""
-    promised = ("no_update_is_lost", "committed_transactions_are_serialisable")
+    promised = ("no_update_is_lost", "serializability")
     assert violated(OptimisticLockSketch(), *promised) == set(promised)
     assert violated(WaitsForTheLock(), *promised) == set()
     assert violated(ComparesAtTheWrite(), *promised) == set()
@@ -67,12 +67,12 @@ def test_one_transaction_alone_is_right_with_the_sketch() -> None:
 def test_an_operation_is_done_once_if_its_effect_and_its_note_are_one_step() -> None:
     """Whatever falls between the check and that step, a crash or the same request again."""
     assert violated(InOneStep(requests=2, crashes=2)) == set()
-    assert violated(CheckAndRecoverSketch()) == {"it_is_done_at_most_once"}
+    assert violated(CheckAndRecoverSketch()) == {"executed_at_most_once"}
 
 
 def test_neither_order_of_effect_and_note_is_right() -> None:
     """After the effect, it is done twice; before it, never.  One request without a crash goes well both ways."""
-    assert violated(CheckAndRecoverSketch(requests=1)) == {"it_is_done_at_most_once"}
-    assert violated(CheckAndRecoverSketchNotesFirst()) == {"what_is_answered_was_done"}
+    assert violated(CheckAndRecoverSketch(requests=1)) == {"executed_at_most_once"}
+    assert violated(CheckAndRecoverSketchNotesFirst()) == {"replies_follow_execution"}
     assert violated(CheckAndRecoverSketch(requests=1, crashes=0)) == set()
     assert violated(CheckAndRecoverSketchNotesFirst(crashes=0)) == set()

@@ -9,7 +9,7 @@ import attrs
 import immutables
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.library.discovery import find
@@ -104,4 +104,6 @@ def test_a_partly_checked_condition_is_found(ignored: str, monkeypatch: pytest.M
         return holds(state, attrs.evolve(condition, **change) if has_both else condition)
 
     monkeypatch.setattr(machine, "holds", holds_partly)
-    assert check(StoreTransactions(), engine="python", properties=["answers_match_the_keys"]).violated
+    assert check(
+        StoreTransactions(), engine="python", properties=["replies_match_sequential_semantics"]
+    ).violated

@@ -23,8 +23,8 @@ def test_each_promise_rests_on_what_the_module_says() -> None:
                 breaks[cell.property].add(row.name)
     assert breaks["ac1_one_decision"] == breaks["ac2_decisions_are_kept"] == {"partitions"}
     assert breaks["ac3_a_commit_needs_every_yes"] == set()
-    assert breaks["nobody_is_blocked"] == {"partitions", "sites_go_on", "failures_are_noticed"}
-    assert breaks["ac5_everyone_decides"] == breaks["nobody_is_blocked"] | {"sites_come_back"}
+    assert breaks["non_blocking"] == {"partitions", "sites_go_on", "failures_are_noticed"}
+    assert breaks["ac5_everyone_decides"] == breaks["non_blocking"] | {"sites_come_back"}
 
 
 def heard(s: State, *sites: Site) -> State:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import CancelTimer, Send, SetTimer, evolve, frozen
 from checker.result.result import Evidence
 from checker.surveys.assumptions.audit import audit
@@ -58,7 +58,7 @@ def test_each_promise_rests_on_what_the_module_says() -> None:
                 breaks[cell.property].add(row.name)
     assert breaks["ac1_one_decision"] == {"suspicions", "lossy", "log"}
     assert breaks["ac2_decisions_are_kept"] == breaks["ac3_a_commit_needs_every_yes"] == {"log"}
-    assert not breaks["nobody_is_blocked"] & {"restarts", "sites_come_back"}
+    assert not breaks["non_blocking"] & {"restarts", "sites_come_back"}
     assert breaks["ac5_everyone_decides"] >= {"restarts", "sites_come_back"}
 
 

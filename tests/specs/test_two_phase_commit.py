@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Map
 from checker.result.result import Counts, Evidence
 from specs.transactions.two_phase_commit import (
@@ -71,8 +71,8 @@ def test_committing_takes_everybody() -> None:
 def test_deciding_early_commits_what_not_all_prepared() -> None:
     """Two of three are prepared and heard, and the decision is commit: five steps."""
     result = check(TwoPhaseCommitDecidesEarly(rms=3))
-    assert [prop.name for prop in result.violated] == ["commits_only_what_all_prepared"]
-    trace = result["commits_only_what_all_prepared"].trace
+    assert [prop.name for prop in result.violated] == ["commit_validity"]
+    trace = result["commit_validity"].trace
     assert trace is not None
     assert sorted(step.action for step in trace.steps if step.action) == [
         "rm_prepares",
@@ -86,15 +86,15 @@ def test_deciding_early_commits_what_not_all_prepared() -> None:
 
 def test_deciding_early_leads_to_disagreement() -> None:
     """Who has not prepared may abort after the others have committed."""
-    result = check(TwoPhaseCommitDecidesEarly(rms=3), properties=["no_disagreement"])
-    assert [prop.name for prop in result.violated] == ["no_disagreement"]
+    result = check(TwoPhaseCommitDecidesEarly(rms=3), properties=["consistency"])
+    assert [prop.name for prop in result.violated] == ["consistency"]
 
 
 def test_aborting_alone_leads_to_disagreement() -> None:
     """A prepared resource manager that aborts contradicts the commit that the others learn."""
-    result = check(TwoPhaseCommitUnilateralAbort(rms=2), properties=["no_disagreement"])
-    assert [prop.name for prop in result.violated] == ["no_disagreement"]
-    trace = result["no_disagreement"].trace
+    result = check(TwoPhaseCommitUnilateralAbort(rms=2), properties=["consistency"])
+    assert [prop.name for prop in result.violated] == ["consistency"]
+    trace = result["consistency"].trace
     assert trace is not None
     assert len(trace.steps) - 1 == 7
     assert result.exit_code == 1

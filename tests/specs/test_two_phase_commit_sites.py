@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import CancelTimer, Send, SetTimer, evolve, frozen
 from checker.result.result import Evidence
 from checker.surveys.assumptions.audit import Limits, audit
@@ -44,18 +44,18 @@ def test_each_promise_rests_on_what_the_module_says() -> None:
                 breaks[cell.property].add(row.name)
     assert breaks["ac1_one_decision"] == breaks["ac2_decisions_are_kept"] == {"log"}
     assert breaks["ac3_a_commit_needs_every_yes"] == {"log"}
-    assert breaks["ac4_a_yes_of_all_commits"] == {"nothing_fails"}
+    assert breaks["ac4_all_yes_commits"] == {"nothing_fails"}
     fair = {"messages_arrive", "patience_ends"}
     assert breaks["ac5_everyone_decides"] == fair | {"sites_come_back", "restarts"}
-    assert breaks["only_the_uncertain_are_blocked"] == fair
+    assert breaks["only_uncertain_sites_block"] == fair
 
 
 @pytest.mark.slow
 def test_who_is_blocked_asks_for_ever_and_has_nobody_to_ask() -> None:
     """The coordinator is down, and the others are uncertain in every state of the loop."""
-    asked = ["ac5_everyone_decides", "only_the_uncertain_are_blocked"]
+    asked = ["ac5_everyone_decides", "only_uncertain_sites_block"]
     found = check(TwoPhaseCommitSitesStayDown(), engine="native", properties=asked, keep_going=True)
-    assert found["only_the_uncertain_are_blocked"].verdict.evidence is Evidence.WITHIN_BOUNDS
+    assert found["only_uncertain_sites_block"].verdict.evidence is Evidence.WITHIN_BOUNDS
     trace = found["ac5_everyone_decides"].trace
     assert trace is not None
     assert trace.loop is not None
@@ -78,7 +78,7 @@ def test_a_protocol_that_always_aborts_breaks_ac4_and_nothing_else() -> None:
     """AC1, AC2, AC3 and AC5 all hold where nobody ever commits."""
     found = check(NeverCommits(sites=2), engine="python", keep_going=True, deadlock=False)
     broken = {prop.name for prop in found.violated if prop.kind != "sometimes"}
-    assert broken == {"ac4_a_yes_of_all_commits", "a_commit_needs_no_questions"}
+    assert broken == {"ac4_all_yes_commits", "failure_free_commit_needs_no_inquiry"}
 
 
 # -- a site, as plain functions -------------------------------------------------------------------

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from checker import check
+from checker.api import check_model as check
 from checker.cli.app import group
 from checker.lang.errors import CallError
 from checker.library.discovery import find, with_variants
@@ -51,17 +51,17 @@ def test_each_store_provides_its_model_and_fails_the_next_stronger_one() -> None
     """The ladder of consistency models; and what is consistent is not available under a partition."""
     found = compare(
         [(store, find(f"{store}-against-all")()) for store in STORES],
-        properties=[*LADDER, "every_operation_ends"],
+        properties=[*LADDER, "every_operation_completes"],
     )
     for place, store in enumerate(STORES):
         assert [holds(found, store, name) for name in LADDER] == [n <= place for n in range(4)]
-        assert holds(found, store, "every_operation_ends") == (place < 2)
+        assert holds(found, store, "every_operation_completes") == (place < 2)
 
 
 def test_a_model_without_a_property_has_no_cell() -> None:
     """And a property that none of them has is a mistake in the call."""
     models = [("a", TwoPhaseCommit(rms=2)), ("b", find("consensus")())]
-    found = compare(models, properties=["no_disagreement"])
+    found = compare(models, properties=["consistency"])
     assert [len(model.cells) for model in found.models] == [1, 0]
     assert found.exit_code == 0
     with pytest.raises(CallError, match="none of these specs"):
@@ -144,7 +144,7 @@ def test_constants_are_given_to_each_model_that_has_them() -> None:
     code, text = ran("transaction-commit", "transaction-commit-aborts-late", "consensus", "-c", "rms=2")
     assert code == 1
     assert "1 transaction-commit rms=2 " in text
-    assert "quorate check transaction-commit-aborts-late -c rms=2 --property no_disagreement" in text
+    assert "quorate check transaction-commit-aborts-late -c rms=2 --property consistency" in text
     code, text = ran("transaction-commit", "consensus", "-c", "rmz=2")
     assert code == 2
     assert "none of these specs has a constant `rmz`" in text
@@ -157,9 +157,9 @@ def test_the_command() -> None:
     run = CliRunner().invoke
     text = run(group, ["matrix", "transaction-commit"])
     assert text.exit_code == 1
-    assert "no_disagreement" in text.stdout
+    assert "consistency" in text.stdout
     assert "✗3" in text.stdout
-    assert "quorate check transaction-commit-without-looking --property no_disagreement" in text.stdout
+    assert "quorate check transaction-commit-without-looking --property consistency" in text.stdout
     told = json.loads(run(group, ["matrix", "consensus", "voting", "--format", "json"]).stdout)
     assert told["schema"] == "quorate.comparison/1"
     assert told["exit_code"] == 0

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from checker import simulate
+from checker.api import simulate_model as simulate
 from checker.explore.options import CheckOptions, Walks
 from checker.library.discovery import find
 from checker.surveys import distributed_simulation
@@ -35,7 +35,7 @@ def asked(spec: str, behaviours: int = 100, **options: Any) -> SimulationRequest
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "violated"),
-    [("two-phase-commit", []), ("two-phase-commit-decides-early", ["commits_only_what_all_prepared"])],
+    [("two-phase-commit", []), ("two-phase-commit-decides-early", ["commit_validity"])],
 )
 def test_a_cluster_sees_what_one_thread_sees(spec: str, violated: list[str]) -> None:
     """Also the same violation, and the same first behaviour that reaches a `sometimes`."""

@@ -9,7 +9,7 @@ from attrs import evolve
 from click.testing import CliRunner
 
 import checker.surveys.whole_library as everything
-from checker import check
+from checker.api import check_model as check
 from checker.cli.app import group
 from checker.library.discovery import find, library
 from checker.library.manifest import Expected, expected_of, instances
@@ -50,7 +50,7 @@ def test_what_holds_holds_and_what_is_broken_fails(jobs: str) -> None:
     assert code == 0
     assert [line.split()[:2] for line in lines[:-1]] == [["✓", spec] for spec in FEW]
     assert "288 states" in lines[0]
-    assert "violated as expected: no_disagreement, after 9 steps" in lines[1]
+    assert "violated as expected: consistency, after 9 steps" in lines[1]
     assert "violated as expected: ac5_everyone_decides, in an infinite behaviour" in lines[2]
     assert lines[-1].startswith("PASS: 3 models, all as expected")
 

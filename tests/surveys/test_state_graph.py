@@ -11,7 +11,7 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import CliRunner
 
-from checker import check
+from checker.api import check_model as check
 from checker.cli.app import group
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import declare
@@ -42,7 +42,7 @@ def test_a_graph_has_the_states_that_a_search_counts(model: Model[Any]) -> None:
 
 def test_every_violation_is_marked_and_not_just_the_first() -> None:
     found = graph_of(TwoPhaseCommitUnilateralAbort(rms=2))
-    assert [node.violated for node in found.nodes if node.violated] == [("no_disagreement",)] * 2
+    assert [node.violated for node in found.nodes if node.violated] == [("consistency",)] * 2
     drawn = ET.fromstring(render(found))
     kinds = [each.get("class") for each in drawn.iter(f"{SVG}rect")]
     assert (len(kinds), kinds.count("node violates"), kinds.count("node first")) == (len(found.nodes), 2, 1)

@@ -14,7 +14,7 @@ from typing import Any
 import psutil
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.explore.budget import GIB, Progress
 from checker.result.result import Evidence, Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit
@@ -147,7 +147,7 @@ def test_what_is_not_stopped_is_known(tmp_path: Path) -> None:
 
 # -- the native engine ----------------------------------------------------------------------------
 
-ASKED = ("no_disagreement", "everyone_decides", "as_transaction_commit")
+ASKED = ("consistency", "termination", "as_transaction_commit")
 STATES = {7: 296_448, 8: 1_745_408}
 """Of two-phase commit, by the number of participants."""
 
@@ -162,8 +162,8 @@ def left_open(result: Result, rms: int) -> None:
     assert result.states is not None
     assert result.states.distinct == STATES[rms]
     known = {prop.name: prop.verdict.evidence for prop in result.properties}
-    assert known["no_disagreement"] is Evidence.EXHAUSTIVE
-    assert known["everyone_decides"] is Evidence.UNKNOWN
+    assert known["consistency"] is Evidence.EXHAUSTIVE
+    assert known["termination"] is Evidence.UNKNOWN
     assert known["as_transaction_commit"] is Evidence.UNKNOWN
     assert result.verdict.evidence is Evidence.UNKNOWN
     assert result.exit_code == 3
@@ -190,8 +190,8 @@ def test_a_native_graph_that_is_interrupted_is_reported() -> None:
 
 def test_ctrl_c_while_a_native_graph_is_made_ends_with_what_is_known() -> None:
     """Pressed at a terminal that shows as many states as there are."""
-    options = ("--no-symmetry", "--engine", "native", "--format", "json", "--property", "no_disagreement")
-    command = ("check", "two-phase-commit", "-c", "rms=8", *options, "--property", "everyone_decides")
+    options = ("--no-symmetry", "--engine", "native", "--format", "json", "--property", "consistency")
+    command = ("check", "two-phase-commit", "-c", "rms=8", *options, "--property", "termination")
     main, other = pty.openpty()
     environment = os.environ | {"TERM": "xterm", "COLUMNS": "100"}
     with subprocess.Popen(
@@ -211,6 +211,6 @@ def test_ctrl_c_while_a_native_graph_is_made_ends_with_what_is_known() -> None:
     result = json.loads(out)
     assert result["stopped"] == "interrupted"
     assert result["states"]["distinct"] == STATES[8]
-    assert of(result, "everyone_decides")["evidence"] == "interrupted"
-    assert of(result, "no_disagreement")["verdict"] == "exhaustive for this size"
+    assert of(result, "termination")["evidence"] == "interrupted"
+    assert of(result, "consistency")["verdict"] == "exhaustive for this size"
     assert process.returncode == 3

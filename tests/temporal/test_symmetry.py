@@ -243,16 +243,16 @@ class Asked(Web):
         )
         return choices[self.strength]
 
-    def somebody_is_up(self, s: Threads) -> bool:
+    def no_total_failure(self, s: Threads) -> bool:
         return any(level > 0 for level in s.level.values())
 
     @temporal
     def rises(self) -> Formula[Threads]:
-        return eventually(self.somebody_is_up)
+        return eventually(self.no_total_failure)
 
     @temporal
     def stays_up(self) -> Formula[Threads]:
-        return eventually_always(self.somebody_is_up)
+        return eventually_always(self.no_total_failure)
 
     @temporal
     def comes_to_rest(self) -> Formula[Threads]:

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from hypothesis import HealthCheck, assume, given, settings
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.explore.exploration import Move, TemporalOutcome
 from checker.explore.reference.system import ReferenceSystem
 from checker.lang import any_of

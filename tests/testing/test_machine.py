@@ -199,7 +199,7 @@ def test_a_violation_shows_the_property_and_the_action_calls() -> None:
     """The message has the property, and Hypothesis prints each step as a call of an action."""
     message = message_of(TwoPhaseCommitUnilateralAbort(rms=2))
     assert message.startswith(
-        "`no_disagreement` of TwoPhaseCommitUnilateralAbort is violated: "
+        "`consistency` of TwoPhaseCommitUnilateralAbort is violated: "
         "No resource manager has committed while another has aborted.\n"
         "   0  start in State(phase={rm1: WORKING, rm2: WORKING}, decision=None, heard={}, sent={})\n"
     )

@@ -34,7 +34,7 @@ def test_a_failing_check_shows_the_counterexample(pytester: pytest.Pytester) -> 
     """The violated property, the actions of the trace and the witnesses are in the failure."""
     result = run(pytester, BROKEN)
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*quorate: two-phase-commit-unilateral-abort*", "*no_disagreement*"])
+    result.stdout.fnmatch_lines(["*quorate: two-phase-commit-unilateral-abort*", "*consistency*"])
     assert "rm_learns_commit" in result.stdout.str()
 
 

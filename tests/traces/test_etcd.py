@@ -14,7 +14,7 @@ from checker.explore.budget import Budget, Meter
 from checker.traces.log_reader import parse_log
 from checker.traces.mapped import validate_mapped
 from checker.traces.outcome import Validation
-from specs.consensus.raft_from_etcd import EtcdNode
+from specs.consensus.raft.raft_from_etcd import EtcdNode
 
 TRACES = Path(__file__).parent / "etcd"
 

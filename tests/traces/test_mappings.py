@@ -12,7 +12,7 @@ from click.testing import CliRunner, Result
 from checker.cli.app import group
 
 TRACE = Path(__file__).parent / "etcd" / "elections.ndjson.gz"
-COPY = Path(__file__).parents[2] / "specs" / "consensus" / "raft_from_etcd.py"
+COPY = Path(__file__).parents[2] / "specs" / "consensus" / "raft" / "raft_from_etcd.py"
 
 Validate = Callable[..., Result]
 

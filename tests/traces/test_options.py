@@ -17,7 +17,7 @@ from checker.cli.validate import _validate_each
 from checker.cli.watch import Watch
 from checker.library.discovery import find
 from specs.consensus.raft import Raft
-from specs.consensus.raft_from_etcd import EtcdNode
+from specs.consensus.raft.raft_from_etcd import EtcdNode
 from tests.processes.shown_specs import LostUpdate
 from tests.traces.written import Plodder, behaviour, less
 

@@ -27,6 +27,7 @@ from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
+from checker.lang.former_names import aliases_in
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
@@ -97,7 +98,7 @@ def _is_used_by_sibling(cls: type[Any], name: str) -> bool:
 
 def _check_methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator[Problem]:
     """Report uncalled methods that look like a misspelt handler or override, or seem to lack a decorator."""
-    read = _used_names(cls) | picture_hooks(cls)
+    read = _used_names(cls) | picture_hooks(cls) | aliases_in(cls)
     for owner in reversed(user_classes(cls)):
         for name, function in vars(owner).items():
             if name.startswith("_") or not inspect.isfunction(function) or name in marked or name in read:

@@ -27,6 +27,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records, source
 from checker.lang.errors import CallError, SpecError, suggestion
+from checker.lang.former_names import stable_name, with_suffix
 from checker.lang.hints import durability, function_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
@@ -95,6 +96,7 @@ def waived_by(model: Model[Any]) -> list[Waived]:
 def without(model: Model[Any], name: str) -> Assumption:
     """Return the assumption with this name. Raises CallError if the model has none."""
     assumptions = {assumption.name: assumption for assumption in assumptions_of(model)}
+    name = next((current for current in assumptions if stable_name(current) == name), name)
     if name not in assumptions:
         raise CallError(
             "call/unknown-assumption",
@@ -178,7 +180,7 @@ def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
             description = f"no {title}" if several else _describe_absence(method.function)
             yield Assumption(
                 "fairness",
-                f"{method.name}: {kind[0]} {', '.join(kind[1])}" if several else method.name,
+                with_suffix(method.name, f": {kind[0]} {', '.join(kind[1])}") if several else method.name,
                 description,
                 evolve(declaration, fairness=fairness),
             )

@@ -18,10 +18,10 @@ from checker.lang import evolve
 from impl.network.greetings import Level
 from impl.services.store.protocol import decode_command
 from impl.services.store.snapshot import CompactedLog
-from specs.consensus.raft_membership import Configuration
-from specs.consensus.raft_server import AppendEntries, Entry
-from specs.consensus.raft_snapshots import InstallSnapshot, Message
-from specs.consensus.raft_store import StoreMessage
+from specs.consensus.raft.membership import Configuration
+from specs.consensus.raft.server import AppendEntries, Entry
+from specs.consensus.raft.snapshots import InstallSnapshot, Message
+from specs.consensus.raft.store import StoreMessage
 from specs.store import operations as op
 from specs.store.machine import NEWER_FIELDS, State
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from checker.lang import Timeout
 from impl.node import Batch, Step
-from specs.consensus.raft_server import Role, Timer
+from specs.consensus.raft.server import Role, Timer
 
 HEARTBEAT: Timeout[Any] = Timeout(Timer.HEARTBEAT)
 

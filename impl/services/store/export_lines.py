@@ -26,7 +26,7 @@ from attrs import NOTHING, fields, frozen, has
 from checker.lang.hints import field_hints
 from impl.codec import BYTES, Codec, Malformed, Representation
 from impl.services.store.snapshot_records import HINTS, SCALAR_FIELDS, TABLES
-from specs.consensus.raft_server import Command
+from specs.consensus.raft.server import Command
 from specs.store import machine
 from specs.store.tables import Table
 

@@ -31,8 +31,8 @@ from impl.storage.archive import Archive
 from impl.storage.atomic_files import sync_path
 from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Files, Owner
-from specs.consensus.raft_server import Entry, Node
-from specs.consensus.raft_store import StoreState
+from specs.consensus.raft.server import Entry, Node
+from specs.consensus.raft.store import StoreState
 from specs.store import machine
 
 FIRST_TERM = 1

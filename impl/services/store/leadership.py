@@ -15,9 +15,9 @@ from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.services.store.server_state import server_of
 from impl.services.store.snapshot import Applied
-from specs.consensus.raft_server import Node as NodeId
-from specs.consensus.raft_server import Role
-from specs.consensus.raft_store import StoreState
+from specs.consensus.raft.server import Node as NodeId
+from specs.consensus.raft.server import Role
+from specs.consensus.raft.store import StoreState
 from specs.store.machine import MAX_SIZE
 
 CATCHING_UP = "this node is new and still catching up"

@@ -15,8 +15,8 @@ from checker.lang import frozen
 from checker.lang.values import number_of
 from impl.codec import Conversion, require_type
 from impl.labels import label_of
-from specs.consensus.raft_membership import Configuration
-from specs.consensus.raft_server import Node
+from specs.consensus.raft.membership import Configuration
+from specs.consensus.raft.server import Node
 
 
 @frozen

@@ -27,8 +27,8 @@ from impl.services.store.members import Joined, Members, members
 from impl.services.store.server import StoreNode, transfer_leadership
 from impl.services.store.server_state import server_of
 from impl.services.store.timing import MAX_LAG
-from specs.consensus.raft_server import Node, Role
-from specs.consensus.raft_store import StoreState
+from specs.consensus.raft.server import Node, Role
+from specs.consensus.raft.store import StoreState
 
 RESPONSE_TIMEOUT_S = 1.0
 """Seconds within which a node must respond to the leader to count as alive."""

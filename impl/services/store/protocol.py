@@ -16,11 +16,11 @@ from impl.services.store.snapshot import Applied, CompactedLog
 from impl.services.store.snapshot_records import join_snapshot, split_snapshot
 from impl.services.store.state_encoding import STATES, full_state_conversion
 from impl.storage.journal import PROBING, SPARING_LEARNERS, VERSION
-from specs.consensus.raft_deployed import BatchingServer, DeployedServer
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import Command, Entry, Node, Timer
-from specs.consensus.raft_snapshots import Compacted, Compaction, SnapshotServer
-from specs.consensus.raft_store import HintingServer, StoreRequest, StoreServer, StoreState, StoreTimer
+from specs.consensus.raft.deployed import BatchingServer, DeployedServer
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import Command, Entry, Node, Timer
+from specs.consensus.raft.snapshots import Compacted, Compaction, SnapshotServer
+from specs.consensus.raft.store import HintingServer, StoreRequest, StoreServer, StoreState, StoreTimer
 from specs.store import machine
 from specs.store import operations as op
 
@@ -46,7 +46,7 @@ def with_store_log(
     """Return a subclass of the Raft server `server` whose snapshots hold the store's state.
 
     The subclass inherits from `default` too, but `server` takes precedence. It adds the rules of
-    `specs.consensus.raft_deployed` with the store's constants. `journal` is a journal version, and selects the
+    `specs.consensus.raft.deployed` with the store's constants. `journal` is a journal version, and selects the
     protocol that nodes of that version ran.
     """
     base = server if issubclass(server, default) else frozen(type(server.__name__, (server, default), {}))

@@ -21,7 +21,7 @@ from impl.calls import REQUEST_TIMEOUT_S, Caller
 from impl.host import Busy, Host
 from impl.monitoring.metrics import NodeMetrics
 from impl.node import Input
-from specs.consensus.raft_reads import Read
+from specs.consensus.raft.reads import Read
 
 MIN_CHECK_S = 0.05
 """Minimum seconds between checks for timed-out reads."""

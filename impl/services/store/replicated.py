@@ -35,18 +35,18 @@ from impl.services.store.timing import (
     stays_far_behind,
 )
 from impl.services.store.watching import Watchers
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import (
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     RaftServer,
     Role,
     Timer,
 )
-from specs.consensus.raft_server import Node as NodeId
-from specs.consensus.raft_snapshots import Compaction
-from specs.consensus.raft_store import Candidacy, StoreState
-from specs.consensus.raft_transfer import Handover, Transfer
+from specs.consensus.raft.server import Node as NodeId
+from specs.consensus.raft.snapshots import Compaction
+from specs.consensus.raft.store import Candidacy, StoreState
+from specs.consensus.raft.transfer import Handover, Transfer
 from specs.store.machine import State
 
 

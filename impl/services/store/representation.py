@@ -1,4 +1,4 @@
-"""How the store represents the values of `specs.consensus.raft_deployed`.
+"""How the store represents the values of `specs.consensus.raft.deployed`.
 
 A model has whole logs and a fixed set of servers. A running server has compacted logs, and members that are
 numbered as they join. These mixins override the spec's representation hooks and no rule:
@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from impl.services.store.members import Members, initial_members, size_of
 from impl.services.store.snapshot import CompactedLog
-from specs.consensus.raft_server import Entry, Node
+from specs.consensus.raft.server import Entry, Node
 
 
 class CompactedLogs:

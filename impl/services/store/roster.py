@@ -16,8 +16,8 @@ from typing import Any, cast
 from checker.lang.values import number_of
 from impl.labels import name_in, number_in
 from impl.services.store.members import Members, initial_members
-from specs.consensus.raft_membership import Configuration
-from specs.consensus.raft_server import Node
+from specs.consensus.raft.membership import Configuration
+from specs.consensus.raft.server import Node
 
 RosterCallback = Callable[[Mapping[str, str | None]], None]
 """A callback that receives the peer address of each node by label. The address is None for initial nodes."""

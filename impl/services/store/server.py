@@ -22,8 +22,8 @@ from impl.services.store.reads import Reads
 from impl.services.store.replicated import Replicated
 from impl.services.store.roster import Roster
 from impl.services.store.server_state import is_leader, server_of
-from specs.consensus.raft_server import Role
-from specs.consensus.raft_transfer import Transfer
+from specs.consensus.raft.server import Role
+from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
 from specs.store.machine import State, is_read, perform
 

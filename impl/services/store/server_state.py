@@ -13,9 +13,9 @@ from checker.lang import Durable, Map, Volatile, frozen
 from impl import node
 from impl.codec import Representation
 from impl.services.store.snapshot import Applied, CompactedLog, log_of
-from specs.consensus.raft_server import Entry, Node, Role
-from specs.consensus.raft_snapshots import Compacted
-from specs.consensus.raft_store import StoreState
+from specs.consensus.raft.server import Entry, Node, Role
+from specs.consensus.raft.snapshots import Compacted
+from specs.consensus.raft.store import StoreState
 
 
 def server_of(running: node.Node) -> StoreState:

@@ -23,11 +23,11 @@ from impl.services.store.server import StoreNode, prepare_shutdown
 from impl.services.store.state_encoding import full_state_conversion
 from impl.services.store.watch_route import Watch
 from impl.storage.journal import EARLIER
-from specs.consensus.raft_server import Node as Server
-from specs.consensus.raft_server import Timer
-from specs.consensus.raft_snapshots import SnapshotServer
-from specs.consensus.raft_store import HintingServer, StoreServer
-from specs.consensus.raft_transfer import Transfer
+from specs.consensus.raft.server import Node as Server
+from specs.consensus.raft.server import Timer
+from specs.consensus.raft.snapshots import SnapshotServer
+from specs.consensus.raft.store import HintingServer, StoreServer
+from specs.consensus.raft.transfer import Transfer
 
 
 def assemble(config: NodeConfig, spec: type[Any] | None = None) -> Assembly:

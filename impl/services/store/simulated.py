@@ -22,11 +22,11 @@ from impl.simulation.cluster import Cluster, Host, Parts
 from impl.simulation.services import ServiceSubject
 from impl.simulation.users import Event, History, User
 from impl.timers import Delays
-from specs.consensus.raft_reads import Read
-from specs.consensus.raft_server import Role
-from specs.consensus.raft_snapshots import SnapshotServer
-from specs.consensus.raft_store import Candidacy
-from specs.consensus.raft_transfer import Transfer
+from specs.consensus.raft.reads import Read
+from specs.consensus.raft.server import Role
+from specs.consensus.raft.snapshots import SnapshotServer
+from specs.consensus.raft.store import Candidacy
+from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
 from specs.store.machine import State, is_read, perform
 

@@ -19,9 +19,9 @@ from impl.services.store.members import Joined, Members, members
 from impl.services.store.server_state import is_leader, server_of
 from impl.simulation.cluster import Cluster, Host
 from impl.simulation.protocols import NullCaller
-from specs.consensus.raft_deployed import DeployedServer
-from specs.consensus.raft_server import Node
-from specs.consensus.raft_store import StoreState
+from specs.consensus.raft.deployed import DeployedServer
+from specs.consensus.raft.server import Node
+from specs.consensus.raft.store import StoreState
 
 CHANGE_PROBABILITY = 0.5
 """Fraction of simulation runs that include membership changes."""

@@ -1,6 +1,6 @@
 """Raft logs whose prefix is replaced by a snapshot of the store's state.
 
-`specs.consensus.raft_snapshots` keeps the whole log so that properties can read it, but its rules never read
+`specs.consensus.raft.snapshots` keeps the whole log so that properties can read it, but its rules never read
 a covered entry other than the last. The same code can therefore run on a `CompactedLog`, which drops the
 rest. Reading a dropped entry raises `IndexError`.
 
@@ -16,9 +16,9 @@ from typing import Any, cast
 from attrs import field, frozen
 
 from checker.lang.shared_tuple import SharedTuple
-from specs.consensus.raft_membership import Configuration
-from specs.consensus.raft_server import Entry
-from specs.consensus.raft_snapshots import Compacted
+from specs.consensus.raft.membership import Configuration
+from specs.consensus.raft.server import Entry
+from specs.consensus.raft.snapshots import Compacted
 
 Apply = Callable[[Any, Any], tuple[Any, Any]]
 """A function from a state and a command to the next state and the result."""

@@ -17,7 +17,7 @@ from impl.codec import Codec
 from impl.node import Changes, Records
 from impl.services.store.members import COMMANDS
 from impl.services.store.snapshot import Applied, Apply
-from specs.consensus.raft_server import Command, Entry
+from specs.consensus.raft.server import Command, Entry
 from specs.store import machine
 from specs.store.tables import Table
 

@@ -13,10 +13,10 @@ from typing import cast
 from checker.lang import Receive, Request, Send, Timeout
 from checker.lang.values import number_of
 from impl.node import Input, Node, Step
-from specs.consensus.raft_server import AppendEntries, RequestVote, Role, Timer, VoteReply
-from specs.consensus.raft_server import Node as NodeId
-from specs.consensus.raft_snapshots import Compaction
-from specs.consensus.raft_store import StoreServer, StoreState
+from specs.consensus.raft.server import AppendEntries, RequestVote, Role, Timer, VoteReply
+from specs.consensus.raft.server import Node as NodeId
+from specs.consensus.raft.snapshots import Compaction
+from specs.consensus.raft.store import StoreServer, StoreState
 
 MAX_LOG = 1024
 """Number of applied entries that triggers a compaction."""

@@ -107,7 +107,7 @@ class Checked:
 
 @define
 class NestedSpin:
-    """`pan -a` of two-phase commit and the never claim of `everyone_decides`."""
+    """`pan -a` of two-phase commit and the never claim of `termination`."""
 
     rms: int
     fairness: Fairness

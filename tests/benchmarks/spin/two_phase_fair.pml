@@ -1,4 +1,4 @@
-/* Two-phase commit for SPIN with the fairness of the spec: `everyone_decides`, in the end.
+/* Two-phase commit for SPIN with the fairness of the spec: `termination`, in the end.
  *
  *   spin -DRMS=5 -a two_phase_fair.pml && cc -O2 -DNOREDUCE pan.c -o pan && ./pan -a -f
  *

@@ -67,7 +67,7 @@ agreement == Cardinality(Chosen) <= 1
 
 one_proposal_per_ballot == \A m, n \in Sent("2a") : m.bal = n.bal => m.val = n.val
 
-only_proposals_get_votes == \A m \in Sent("2b") : TwoA(m.bal, m.val) \in msgs
+votes_match_proposals == \A m \in Sent("2b") : TwoA(m.bal, m.val) \in msgs
 
-last_vote_is_remembered == \A m \in Sent("2b") : max_vbal[m.acc] >= m.bal
+last_vote_is_highest == \A m \in Sent("2b") : max_vbal[m.acc] >= m.bal
 ==============================================================================

@@ -51,9 +51,9 @@ Next ==
         \/ rm_learns_commit(rm)
         \/ rm_learns_abort(rm)
 
-no_disagreement == ~ \E a, b \in RM : phase[a] = "committed" /\ phase[b] = "aborted"
+consistency == ~ \E a, b \in RM : phase[a] = "committed" /\ phase[b] = "aborted"
 
-commits_only_what_all_prepared == decision = "commit" => \A rm \in RM : Prepared(rm) \in sent
+commit_validity == decision = "commit" => \A rm \in RM : Prepared(rm) \in sent
 
 vars == <<phase, decision, heard, sent>>
 
@@ -63,5 +63,5 @@ Spec ==
     /\ WF_vars(\E rm \in RM : rm_learns_commit(rm))
     /\ WF_vars(\E rm \in RM : rm_learns_abort(rm))
 
-everyone_decides == <>(\A rm \in RM : phase[rm] \in {"committed", "aborted"})
+termination == <>(\A rm \in RM : phase[rm] \in {"committed", "aborted"})
 =============================================================================

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker import check
+from checker.api import check_model as check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import PASSES
 from checker.compiler.ir.printer import format_program

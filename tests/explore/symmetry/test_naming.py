@@ -12,7 +12,7 @@ from typing import Any
 import attrs
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.explore.symmetry.named_members import MemberUseFinder
 from checker.frontend.declarations import declare
 from checker.lang.model import Model

@@ -238,9 +238,9 @@ static bool one_proposal_per_ballot(const State *s)
     return true;
 }
 
-/* always only_proposals_get_votes (paxos.py:229):
+/* always votes_match_proposals (paxos.py:229):
  * Every vote is for the value proposed in its ballot. */
-static bool only_proposals_get_votes(const State *s)
+static bool votes_match_proposals(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_B);
@@ -255,9 +255,9 @@ static bool only_proposals_get_votes(const State *s)
     return true;
 }
 
-/* always last_vote_is_remembered (paxos.py:234):
+/* always last_vote_is_highest (paxos.py:234):
  * An acceptor's recorded last vote is the highest that it has cast. */
-static bool last_vote_is_remembered(const State *s)
+static bool last_vote_is_highest(const State *s)
 {
     for (int a = 0; a < 3; a++) {
         Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -270,9 +270,9 @@ static bool last_vote_is_remembered(const State *s)
     return true;
 }
 
-/* lemma last_votes_lie_behind (paxos.py:244):
+/* lemma no_vote_above_promise (paxos.py:244):
  * No acceptor has voted in a ballot above its `max_bal`. */
-static bool last_votes_lie_behind(const State *s)
+static bool no_vote_above_promise(const State *s)
 {
     for (int a = 0; a < 3; a++) {
         if (s->max_vbal.at[a] > s->max_bal.at[a]) return false;
@@ -368,9 +368,9 @@ static bool voted_in(Worker *worker, const State *s, Acceptor a, int64_t b)
     return false;
 }
 
-/* lemma reports_leave_no_vote_out (paxos.py:284):
+/* lemma promises_report_the_highest_vote (paxos.py:284):
  * An acceptor has cast no vote between the one it reports and the ballot it promises. */
-static bool reports_leave_no_vote_out(const State *s)
+static bool promises_report_the_highest_vote(const State *s)
 {
     Worker *worker = asking;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
@@ -457,9 +457,9 @@ static bool proposals_are_safe(const State *s)
     return true;
 }
 
-/* lemma no_quorum_chooses_another (paxos.py:315):
+/* lemma earlier_ballots_are_blocked (paxos.py:315):
  * For every proposal, each quorum has a member that blocks other values in each earlier ballot. */
-static bool no_quorum_chooses_another(const State *s)
+static bool earlier_ballots_are_blocked(const State *s)
 {
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_A);
@@ -491,8 +491,8 @@ static bool no_quorum_chooses_another(const State *s)
     return true;
 }
 
-/* sometimes something_is_chosen (paxos.py:330) */
-static bool something_is_chosen(const State *s)
+/* sometimes a_value_is_chosen (paxos.py:330) */
+static bool a_value_is_chosen(const State *s)
 {
     return 0 < size_Set_Value(chosen_2(s));
 }
@@ -504,9 +504,9 @@ static bool a_vote_is_reported(const State *s)
     return meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_2);
 }
 
-/* final no_ballot_is_left (paxos.py:209):
+/* final ballots_are_exhausted (paxos.py:209):
  * All ballots of this bounded model are used up, and messages can only be repeated. */
-static bool no_ballot_is_left(const State *s)
+static bool ballots_are_exhausted(const State *s)
 {
     for (int a = 0; a < 3; a++) {
         if (s->max_bal.at[a] != 1) return false;
@@ -565,16 +565,16 @@ static bool model_always(int property, const State *s)
     switch (property) {
     case 0: return agreement(s);
     case 1: return one_proposal_per_ballot(s);
-    case 2: return only_proposals_get_votes(s);
-    case 3: return last_vote_is_remembered(s);
-    case 4: return last_votes_lie_behind(s);
+    case 2: return votes_match_proposals(s);
+    case 3: return last_vote_is_highest(s);
+    case 4: return no_vote_above_promise(s);
     case 5: return last_votes_were_cast(s);
     case 6: return promises_are_kept(s);
     case 7: return reported_votes_were_cast(s);
     case 8: return reported_votes_are_earlier(s);
-    case 9: return reports_leave_no_vote_out(s);
+    case 9: return promises_report_the_highest_vote(s);
     case 10: return proposals_are_safe(s);
-    case 11: return no_quorum_chooses_another(s);
+    case 11: return earlier_ballots_are_blocked(s);
     default: return true;
     }
 }
@@ -591,7 +591,7 @@ static bool model_step(int property, const State *before, const State *after)
 static bool model_sometimes(int property, const State *s)
 {
     switch (property) {
-    case 0: return something_is_chosen(s);
+    case 0: return a_value_is_chosen(s);
     case 1: return a_vote_is_reported(s);
     default: return true;
     }
@@ -599,6 +599,6 @@ static bool model_sometimes(int property, const State *s)
 
 static bool model_final(const State *s)
 {
-    return no_ballot_is_left(s);
+    return ballots_are_exhausted(s);
 }
 

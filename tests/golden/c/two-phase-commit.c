@@ -121,9 +121,9 @@ static uint64_t model_affected(const State *before, const State *after)
     return affected;
 }
 
-/* always no_disagreement (two_phase_commit.py:141):
+/* always consistency (two_phase_commit.py:141):
  * No resource manager has committed while another has aborted. */
-static bool no_disagreement(const State *s)
+static bool consistency(const State *s)
 {
     for (int a = 0; a < 3; a++) {
         if (s->phase.at[a] == PHASE_COMMITTED) {
@@ -135,9 +135,9 @@ static bool no_disagreement(const State *s)
     return true;
 }
 
-/* always commits_only_what_all_prepared (two_phase_commit.py:148):
+/* always commit_validity (two_phase_commit.py:148):
  * The transaction manager commits only once every resource manager was prepared. */
-static bool commits_only_what_all_prepared(const State *s)
+static bool commit_validity(const State *s)
 {
     if (s->decision != 1 /* Outcome.COMMIT */) return true;
     for (int rm = 0; rm < 3; rm++) {
@@ -149,9 +149,9 @@ static bool commits_only_what_all_prepared(const State *s)
     return true;
 }
 
-/* lemma what_is_sent_is_the_decision (two_phase_commit.py:175):
+/* lemma sent_outcome_matches_decision (two_phase_commit.py:175):
  * An outcome has been sent if and only if the transaction manager has decided it. */
-static bool what_is_sent_is_the_decision(const State *s)
+static bool sent_outcome_matches_decision(const State *s)
 {
     for (int outcome_place = 0; outcome_place < KNOWN_1.length; outcome_place++) {
         Outcome outcome = KNOWN_1.item[outcome_place];
@@ -165,9 +165,9 @@ static bool what_is_sent_is_the_decision(const State *s)
     return true;
 }
 
-/* lemma only_the_decision_commits (two_phase_commit.py:181):
+/* lemma commits_follow_the_decision (two_phase_commit.py:181):
  * No resource manager has committed unless the transaction manager has decided to commit. */
-static bool only_the_decision_commits(const State *s)
+static bool commits_follow_the_decision(const State *s)
 {
     if (s->decision == 1 /* Outcome.COMMIT */) return true;
     for (int rm = 0; rm < 3; rm++) {
@@ -176,9 +176,9 @@ static bool only_the_decision_commits(const State *s)
     return true;
 }
 
-/* lemma only_the_prepared_are_heard (two_phase_commit.py:187):
+/* lemma heard_rms_sent_prepared (two_phase_commit.py:187):
  * Every resource manager that the transaction manager has heard from has sent Prepared. */
-static bool only_the_prepared_are_heard(const State *s)
+static bool heard_rms_sent_prepared(const State *s)
 {
     RM rm;
     for (int cursor = 0; next_Set_RM(s->heard, &cursor, &rm);) {
@@ -190,9 +190,9 @@ static bool only_the_prepared_are_heard(const State *s)
     return true;
 }
 
-/* lemma the_prepared_work_no_more (two_phase_commit.py:193):
+/* lemma prepared_rms_are_not_working (two_phase_commit.py:193):
  * A resource manager that has said that it is prepared is no longer working. */
-static bool the_prepared_work_no_more(const State *s)
+static bool prepared_rms_are_not_working(const State *s)
 {
     for (int rm = 0; rm < 3; rm++) {
         if (has_Set_Decided_or_Prepared(s->sent,
@@ -204,10 +204,10 @@ static bool the_prepared_work_no_more(const State *s)
     return true;
 }
 
-/* lemma the_prepared_abort_only_if_told (two_phase_commit.py:199):
+/* lemma prepared_rms_abort_only_on_decision (two_phase_commit.py:199):
  * A resource manager that has said that it is prepared has not aborted, unless that is the
  * decision. */
-static bool the_prepared_abort_only_if_told(const State *s)
+static bool prepared_rms_abort_only_on_decision(const State *s)
 {
     if (s->decision == 2 /* Outcome.ABORT */) return true;
     for (int rm = 0; rm < 3; rm++) {
@@ -304,13 +304,13 @@ static void model_successors(Worker *worker, const State *s, int first)
 static bool model_always(int property, const State *s)
 {
     switch (property) {
-    case 0: return no_disagreement(s);
-    case 1: return commits_only_what_all_prepared(s);
-    case 2: return what_is_sent_is_the_decision(s);
-    case 3: return only_the_decision_commits(s);
-    case 4: return only_the_prepared_are_heard(s);
-    case 5: return the_prepared_work_no_more(s);
-    case 6: return the_prepared_abort_only_if_told(s);
+    case 0: return consistency(s);
+    case 1: return commit_validity(s);
+    case 2: return sent_outcome_matches_decision(s);
+    case 3: return commits_follow_the_decision(s);
+    case 4: return heard_rms_sent_prepared(s);
+    case 5: return prepared_rms_are_not_working(s);
+    case 6: return prepared_rms_abort_only_on_decision(s);
     default: return true;
     }
 }

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.explore.budget import Meter
 from checker.explore.storage import DiskOptions
 from checker.lang.errors import CallError, InternalError
@@ -121,8 +121,8 @@ def test_temporal_properties_need_all_states_in_memory(
     )
     monkeypatch.setattr(PassScheduler, "_fits", in_turns(20))
     found = check(model, engine="native", disk=DiskOptions(folder, resume=True))
-    assert found["everyone_decides"].verdict.evidence is Evidence.UNKNOWN
-    assert found["no_disagreement"].holds
+    assert found["termination"].verdict.evidence is Evidence.UNKNOWN
+    assert found["consistency"].holds
 
 
 @pytest.mark.slow

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.symmetry.group import group_of
 from checker.explore.symmetry.orbits import Orbits

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from attrs import frozen
 
-from checker import check
+from checker.api import check_model as check
 from checker.lang import Model
 from checker.result.result import Evidence, Result
 from tests.processes.pluscal.backup_commit import BackupCommit

@@ -7,7 +7,7 @@ from random import Random
 
 import pytest
 
-from checker.api import check
+from checker.api import check_model as check
 from checker.compiler.compile_model import compile_model
 from checker.frontend.declarations import declare
 from checker.proofs.lemmas.formatting import WIDTH, format_return, merge

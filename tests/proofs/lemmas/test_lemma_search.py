@@ -7,7 +7,8 @@ import shutil
 import pytest
 from click.testing import CliRunner
 
-from checker.api import check, prove
+from checker.api import check_model as check
+from checker.api import prove_model as prove
 from checker.cli.prove import command
 from checker.diagnostics import StopReason, stop_reason_of
 from checker.frontend.declarations import declare

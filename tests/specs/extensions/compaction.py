@@ -38,7 +38,7 @@ from specs.consensus.raft import (
     Term,
     Timer,
 )  # fmt: skip
-from specs.consensus.raft_server import InTerm
+from specs.consensus.raft.server import InTerm
 
 
 @frozen
@@ -134,7 +134,7 @@ class RaftCompacts(
     requests: Annotated[int, Between(0, 9)] = 1
 
     @always
-    def snapshots_hold_what_is_committed(self, w: State) -> bool:
+    def snapshots_contain_only_committed_entries(self, w: State) -> bool:
         return all(
             any(c.index == i + 1 and c.entry == w.nodes[n].log[i] for c in w.history.committed)
             for n in w.nodes
@@ -142,7 +142,7 @@ class RaftCompacts(
         )
 
     @sometimes
-    def a_laggard_gets_a_snapshot(self, w: State) -> bool:
+    def a_lagging_follower_gets_a_snapshot(self, w: State) -> bool:
         return any(
             isinstance(p.message, InstallSnapshot) and len(w.nodes[p.to].log) == 0 for p in w.in_flight
         )

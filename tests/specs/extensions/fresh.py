@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Annotated
 
 from checker.lang import Between, Cluster, Size, World, extend, frozen, sometimes
-from specs.consensus import raft_reads
-from specs.consensus.raft_reads import (
+from specs.consensus.raft import reads as raft_reads
+from specs.consensus.raft.reads import (
     Confirm,
     Confirmed,
     RaftReads,
@@ -16,8 +16,8 @@ from specs.consensus.raft_reads import (
     ReadIndex,
     ReadServer,
 )
-from specs.consensus.raft_server import Command, Node, Timer
-from specs.consensus.raft_snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
+from specs.consensus.raft.server import Command, Node, Timer
+from specs.consensus.raft.snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
 
 
 @frozen

@@ -3,9 +3,9 @@
 from typing import Annotated, Never
 
 from checker.lang import Between, Cluster, frozen, sometimes
-from specs.consensus.raft_membership import Change, Changes, Configuration, MembershipServer, RaftMembership
-from specs.consensus.raft_server import Node, Timer
-from specs.consensus.raft_snapshots import (
+from specs.consensus.raft.membership import Change, Changes, Configuration, MembershipServer, RaftMembership
+from specs.consensus.raft.server import Node, Timer
+from specs.consensus.raft.snapshots import (
     Compacted,
     Compaction,
     InstallSnapshot,

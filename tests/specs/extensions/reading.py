@@ -32,7 +32,7 @@ from specs.consensus.raft import (
     Term,
     Timer,
 )
-from specs.consensus.raft_server import InTerm
+from specs.consensus.raft.server import InTerm
 from tests.specs.extensions.compaction import Compacted, CompactingServer, Compaction, InstallSnapshot
 
 

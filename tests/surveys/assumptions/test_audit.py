@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 from click.testing import CliRunner
 
-from checker import check
+from checker.api import check_model as check
 from checker.cli.app import group
 from checker.report.assumptions import render
 from checker.result.assumptions import Audit

@@ -7,7 +7,7 @@ from typing import Annotated, Any
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.frontend.declarations import Declaration
 from checker.lang import (
     Between,
@@ -40,7 +40,7 @@ from checker.lang import (
 from checker.lang.errors import CallError
 from checker.result.result import Evidence, Result
 from checker.surveys.assumptions.relax import assumptions_of, waived_by, without
-from specs.consensus.raft_elections import RaftElections
+from specs.consensus.raft.elections import RaftElections
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from specs.transactions.two_phase_commit_sites import TwoPhaseCommitSites
 

@@ -92,7 +92,7 @@ class SimpleAllocator(Model[Held]):
             )
         )
 
-    def everybody_returns(self) -> Formula[Held]:
+    def wait_freedom(self) -> Formula[Held]:
         return all_of(*(self.returns_all(c) for c in self.every(Client)))
 
     def obtains(self, c: Client, r: Resource) -> Formula[Held]:
@@ -101,17 +101,17 @@ class SimpleAllocator(Model[Held]):
     @temporal
     def obtains_under_strong_fairness(self, c: Client, r: Resource) -> Formula[Held]:
         given = all_of(*(strongly_fair(self.client_gets, d) for d in self.every(Client)))
-        return implies(self.everybody_returns() & given, self.obtains(c, r))
+        return implies(self.wait_freedom() & given, self.obtains(c, r))
 
     @temporal
     def is_satisfied_again_and_again(self, c: Client) -> Formula[Held]:
         given = all_of(*(strongly_fair(self.client_gets, d) for d in self.every(Client)))
-        return implies(self.everybody_returns() & given, infinitely_often(lambda s: s.asks[c] == frozenset()))
+        return implies(self.wait_freedom() & given, infinitely_often(lambda s: s.asks[c] == frozenset()))
 
     @temporal
     def obtains_under_weak_fairness(self, c: Client, r: Resource) -> Formula[Held]:
         given = all_of(*(weakly_fair(self.client_gets, d) for d in self.every(Client)))
-        return implies(self.everybody_returns() & given, self.obtains(c, r))
+        return implies(self.wait_freedom() & given, self.obtains(c, r))
 
     @temporal
     def obtains_if_only_the_satisfied_return(self, c: Client, r: Resource) -> Formula[Held]:

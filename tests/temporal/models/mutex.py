@@ -228,7 +228,7 @@ class Dijkstra(Model[Table]):
         return None
 
     @fairness
-    def everybody_goes_on(self) -> Formula[Table]:
+    def fair_participants(self) -> Formula[Table]:
         return all_of(*(weakly_fair(self.goes_on, p) for p in self.every(Process)))
 
     @always

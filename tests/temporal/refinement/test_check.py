@@ -8,7 +8,8 @@ from typing import Any
 import attrs
 import pytest
 
-from checker import check, simulate
+from checker.api import check_model as check
+from checker.api import simulate_model as simulate
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.explore.options import Engine

@@ -95,7 +95,7 @@ class Unfair(TwoPhaseCommit):
     """The transaction manager may wait for ever."""
 
     @fairness
-    def whoever_can_end_it_does(self) -> Formula[State]:
+    def fair_tm_and_rms(self) -> Formula[State]:
         return all_of(weakly_fair(self.rm_learns_commit), weakly_fair(self.rm_learns_abort))
 
 

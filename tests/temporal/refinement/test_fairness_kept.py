@@ -7,7 +7,8 @@ from typing import Annotated
 
 import pytest
 
-from checker.api import check, prove
+from checker.api import check_model as check
+from checker.api import prove_model as prove
 from checker.lang import (
     Between,
     Formula,
@@ -239,10 +240,10 @@ def test_a_proof_of_a_refinement_that_asks_for_no_fairness_has_no_parts() -> Non
 class IdleWithoutLemmas(TwoPhaseCommit):
     """Nobody need do anything, which breaks the fairness of the abstract model and no step of it."""
 
-    what_is_sent_is_the_decision = None  # type: ignore[assignment]
+    sent_outcome_matches_decision = None  # type: ignore[assignment]
 
     @fairness
-    def whoever_can_end_it_does(self) -> Formula[Power]:
+    def fair_tm_and_rms(self) -> Formula[Power]:
         return weakly_fair(self.rm_learns_commit)
 
 
@@ -300,4 +301,4 @@ def test_compaction_leaves_fairness_out_and_says_so() -> None:
     assert found["as_transaction_commit.steps"].holds
     assert "as_transaction_commit" not in {prop.name for prop in found.properties}
     assert any("left out: `as_transaction_commit.fairness`" in note for note in found.notes)
-    assert any("`everyone_decides`" in note for note in found.notes)
+    assert any("`termination`" in note for note in found.notes)

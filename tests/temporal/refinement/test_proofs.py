@@ -8,7 +8,7 @@ from typing import Any
 import attrs
 import pytest
 
-from checker.api import prove
+from checker.api import prove_model as prove
 from checker.lang import Model
 from checker.result.result import Evidence
 from specs.consensus.paxos import Paxos, PaxosHalfIsEnough, Voting

@@ -1,10 +1,10 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="quorate" tests="2" failures="0" errors="2" time="1.250">
   <testsuite name="two-phase-commit (rms=2)" tests="2" failures="0" errors="2" skipped="0" time="1.250">
-    <testcase classname="two-phase-commit" name="no_disagreement (rms=2)" time="0.360">
+    <testcase classname="two-phase-commit" name="consistency (rms=2)" time="0.360">
       <error type="inconclusive" message="unknown: not inductive: rm_learns_abort does not preserve it">unknown: not inductive: rm_learns_abort does not preserve it
 
-counterexample to induction: rm_learns_abort does not preserve no_disagreement
+counterexample to induction: rm_learns_abort does not preserve consistency
 
   why
     true: s.phase[a] is Phase.COMMITTED and s.phase[b] is Phase.ABORTED

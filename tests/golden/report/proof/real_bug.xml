@@ -1,11 +1,11 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="quorate" tests="2" failures="2" errors="0" time="1.250">
   <testsuite name="two-phase-commit (rms=2)" tests="2" failures="2" errors="0" skipped="0" time="1.250">
-    <testcase classname="two-phase-commit" name="no_disagreement (rms=2)" time="0.360">
+    <testcase classname="two-phase-commit" name="consistency (rms=2)" time="0.360">
       <failure type="violated" message="violated: a counterexample of 2 steps">violated: a counterexample of 2 steps
-no_disagreement of two-phase-commit (rms=2)
+consistency of two-phase-commit (rms=2)
 
-The meaning of no_disagreement.
+The meaning of consistency.
 
 true: s.phase[a] is Phase.COMMITTED
 

@@ -1,6 +1,6 @@
 """Raft with membership changes and without messages: votes, one log for each server and term, and majorities.
 
-Sources: those of `specs.consensus.raft` and `specs.consensus.raft_membership`. `raft-deployed-refinement` maps the
+Sources: those of `specs.consensus.raft` and `specs.consensus.raft.membership`. `raft-deployed-refinement` maps the
 store's servers to this spec. They cannot refine `raft`, whose membership is fixed.
 
 Modelling decisions.
@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Map,
     MaxLen,
@@ -31,8 +31,8 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
-from specs.consensus import pictures
-from specs.consensus.raft_base import Command, Index, Node
+
+from specs.consensus.raft.base import Command, Index, Node
 
 Term = Annotated[int, Between(1, "max_term")]
 TermOrZero = Annotated[int, Between(0, "max_term")]
@@ -287,8 +287,6 @@ class AbstractRaft(Model[Terms]):
     def commit_indices_are_committed(self, s: Terms) -> bool:
         """What a server considers committed stays committed."""
         return all(self.has_committed_prefix(s, n) for n in s.logs)
-
-    picture = pictures.draw_abstract_raft
 
 
 # -- broken variants ------------------------------------------------------------------------------

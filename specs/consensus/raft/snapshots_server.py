@@ -1,14 +1,15 @@
-"""Compatibility names for released versions; the servers are in `specs.consensus.raft_snapshots`."""
+"""Compatibility names for released versions; the servers are in `specs.consensus.raft.snapshots`."""
 
 # ruff: noqa: N802 - this function was a class
 
 from __future__ import annotations
 
-from checker.lang import Map, frozen
-from specs.consensus import raft_server as raft
-from specs.consensus import raft_snapshots
-from specs.consensus.raft_server import Index, Log, Next, Node, Role, Term
-from specs.consensus.raft_snapshots import Compacted, Compaction, InstallSnapshot, Message
+from quorate import Map, frozen
+
+from specs.consensus.raft import server as raft
+from specs.consensus.raft import snapshots as raft_snapshots
+from specs.consensus.raft.server import Index, Log, Next, Node, Role, Term
+from specs.consensus.raft.snapshots import Compacted, Compaction, InstallSnapshot, Message
 
 __all__ = [
     "Index", "InstallSnapshot", "Log", "Message", "Next", "Node", "Role", "Server", "SnapshotServer", "Term", "Timer",

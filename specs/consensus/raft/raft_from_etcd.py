@@ -2,7 +2,7 @@
 
 Source: `state_trace.go` of etcd-io/raft at cdfbeed. `quorate validate raft --from etcd LOG` reads it. For a
 system of your own, copy this file and map each line to steps in `explain`. Rules in which the system differs
-from the paper belong in a protocol like `specs.consensus.raft_etcd_server`, which describes the library's
+from the paper belong in a protocol like `specs.consensus.raft.etcd_server`, which describes the library's
 differences.
 
 How the trace is read:
@@ -20,13 +20,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from checker.lang import Receive, Request, Timeout, evolve
+from quorate import Receive, Request, Timeout, evolve
+
 from checker.lang.logged_node import Event, Incomplete, LoggedNode, NotExplained
 from specs.consensus.raft import Raft
-from specs.consensus.raft_etcd_server import EtcdServer, Member
-from specs.consensus.raft_membership import Configuration
-from specs.consensus.raft_server import AppendEntries, AppendReply, Node, RequestVote, Role, Timer, VoteReply
-from specs.consensus.raft_snapshots import InstallSnapshot
+from specs.consensus.raft.etcd_server import EtcdServer, Member
+from specs.consensus.raft.membership import Configuration
+from specs.consensus.raft.server import AppendEntries, AppendReply, Node, RequestVote, Role, Timer, VoteReply
+from specs.consensus.raft.snapshots import InstallSnapshot
 
 ROLES = {Role.FOLLOWER: "StateFollower", Role.CANDIDATE: "StateCandidate", Role.LEADER: "StateLeader"}
 EVENTS = {

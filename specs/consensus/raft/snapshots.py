@@ -1,4 +1,4 @@
-"""Raft with log compaction by snapshots, as a layer on `specs.consensus.raft_server`.
+"""Raft with log compaction by snapshots, as a layer on `specs.consensus.raft.server`.
 
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm
 (Extended Version)", 2014, section 7 and figure 13; Diego Ongaro, "Consensus: Bridging Theory and
@@ -26,7 +26,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Generic, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     Cluster,
@@ -42,10 +42,11 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
-from specs.consensus import raft_server
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import AppendEntries, AppendReply, Command, Index, Log, Node, Term, Timer
-from specs.consensus.raft_world import Extended, History
+from specs.consensus.raft import server as raft_server
+from specs.consensus.raft.server import AppendEntries, AppendReply, Command, Index, Log, Node, Term, Timer
+from specs.consensus.raft.world import Extended, History
 
 
 class Compaction(Enum):
@@ -170,7 +171,7 @@ class RaftSnapshots(
     max_in_flight: Annotated[int, Between(1, 64)] = 1
 
     @always
-    def snapshots_hold_what_is_committed(self, w: State) -> bool:
+    def snapshots_contain_only_committed_entries(self, w: State) -> bool:
         """Every entry that went into a snapshot has been committed."""
         return all(
             any(c.index == i + 1 and c.entry == w.nodes[n].log[i] for c in w.history.committed)
@@ -179,12 +180,12 @@ class RaftSnapshots(
         )
 
     @always
-    def what_is_in_a_snapshot_is_applied(self, w: State) -> bool:
+    def commit_index_covers_the_snapshot(self, w: State) -> bool:
         """A running server knows that the entries in its snapshot are committed."""
         return all(n in w.down or w.nodes[n].covered <= w.nodes[n].commit_index for n in w.nodes)
 
     @always
-    def a_snapshot_is_installed(self, w: State) -> bool:
+    def received_snapshots_are_installed(self, w: State) -> bool:
         """A server that receives a snapshot of its own or a later term then covers all its entries."""
         return all(
             self.receive(p.to, w.nodes[p.to], p.sender, p.message)[0].covered >= len(p.message.snapshot)
@@ -193,7 +194,7 @@ class RaftSnapshots(
         )
 
     @always
-    def nobody_sends_what_is_dropped(self, before: State, after: State) -> bool:
+    def compacted_entries_are_not_sent(self, before: State, after: State) -> bool:
         """A leader never sends AppendEntries for entries that it has discarded."""
         return all(
             p in before.in_flight or p.message.prev_log_index >= after.nodes[p.sender].covered
@@ -202,7 +203,7 @@ class RaftSnapshots(
         )
 
     @always
-    def terms_never_fall(self, w: State) -> bool:
+    def log_terms_are_monotonic(self, w: State) -> bool:
         """The terms in a log never decrease; elections compare only the last one."""
         return all(
             x.term <= y.term
@@ -211,7 +212,7 @@ class RaftSnapshots(
         )
 
     @always
-    def what_was_applied_stays(self, before: State, after: State) -> bool:
+    def snapshots_only_grow(self, before: State, after: State) -> bool:
         """A snapshot never loses entries, even across a crash."""
         return all(
             after.nodes[n].covered >= before.nodes[n].covered
@@ -224,7 +225,7 @@ class RaftSnapshots(
         return any(w.nodes[n].covered > 0 for n in w.nodes)
 
     @sometimes
-    def a_laggard_gets_a_snapshot(self, w: State) -> bool:
+    def a_lagging_follower_gets_a_snapshot(self, w: State) -> bool:
         """A snapshot is in flight to a server with an empty log."""
         return any(
             isinstance(p.message, InstallSnapshot) and len(w.nodes[p.to].log) == 0 for p in w.in_flight

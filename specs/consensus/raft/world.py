@@ -8,9 +8,9 @@ from __future__ import annotations
 
 from typing import Any, Never
 
-from checker.lang import Map, Packet, TypeVar, World, evolve, frozen
-from specs.consensus import pictures
-from specs.consensus.raft_server import (
+from quorate import Map, Packet, TypeVar, World, evolve, frozen
+
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Entry,
@@ -188,7 +188,3 @@ class RaftWords(RaftServer):
     def term_in(self, s: Stretch, index: int) -> int:
         """The term of the entry at an index, which must be in `indices(s)`."""
         return s.term if index == s.after else s.entries[index - s.after - 1].term
-
-    picture = pictures.draw_raft
-    caption = pictures.describe_raft_step
-    message_label = pictures.label_raft_message

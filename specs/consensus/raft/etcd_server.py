@@ -1,7 +1,7 @@
 """How a server of etcd's Raft library differs from figure 2, as a layer on snapshots and membership.
 
 Source: `raft.go` and `confchange/confchange.go` of etcd-io/raft at cdfbeed. Each rule says why the difference
-is safe, or what else keeps it safe. `specs.consensus.raft_from_etcd` reads the library's trace and replays it
+is safe, or what else keeps it safe. `specs.consensus.raft.raft_from_etcd` reads the library's trace and replays it
 with these rules.
 
 The rules are executed, not model-checked, so the bounds on types do not apply: a log may have any length.
@@ -12,10 +12,11 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import Any
 
-from checker.lang import Map, Send, SetTimer, Volatile, evolve, extend, frozen
+from quorate import Map, Send, SetTimer, Volatile, evolve, extend, frozen
+
 from checker.lang.shared_tuple import SharedTuple
-from specs.consensus.raft_membership import Configuration, MembershipServer
-from specs.consensus.raft_server import (
+from specs.consensus.raft.membership import Configuration, MembershipServer
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Entry,
@@ -27,7 +28,7 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
+from specs.consensus.raft.snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
 
 NOBODY = Configuration(voters=frozenset(), learners=frozenset())
 

@@ -32,9 +32,10 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import Between, Cluster, Size, always, evolve, frozen, sometimes, tolerates
-from specs.consensus.raft_commit_lemmas import RaftCommitLemmas
-from specs.consensus.raft_server import (
+from quorate import Between, Cluster, Size, always, evolve, frozen, sometimes, tolerates
+
+from specs.consensus.raft.commit_lemmas import RaftCommitLemmas
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Command,
@@ -52,7 +53,7 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_world import Committed, Election, History, State
+from specs.consensus.raft.world import Committed, Election, History, State
 
 __all__ = [
     "AppendEntries", "AppendReply", "Command", "Committed", "Election", "Entry", "History", "Index", "Log",

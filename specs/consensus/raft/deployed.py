@@ -1,4 +1,4 @@
-"""The Raft server that the store runs: `specs.consensus.raft_store` with the rules that a deployment needs.
+"""The Raft server that the store runs: `specs.consensus.raft.store` with the rules that a deployment needs.
 
 - A message has a maximum size, and a lagging peer gets a probe or a batch instead of every missing entry.
 - A server sends only to the members of its configuration, and tracks the progress only of these.
@@ -21,9 +21,10 @@ from __future__ import annotations
 
 from typing import Annotated, Generic, Never, cast
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
+    Given,
     Map,
     Send,
     Size,
@@ -37,12 +38,12 @@ from checker.lang import (
     subsets,
     tolerates,
 )
-from checker.lang.world import Given
-from specs.consensus.raft_membership import Changes, Configuration
-from specs.consensus.raft_reads import Confirm, ReadIndex
-from specs.consensus.raft_server import AppendEntries, AppendReply, Command, Entry, InTerm, Log, Node, Role
-from specs.consensus.raft_snapshots import Compacted
-from specs.consensus.raft_store import (
+
+from specs.consensus.raft.membership import Changes, Configuration
+from specs.consensus.raft.reads import Confirm, ReadIndex
+from specs.consensus.raft.server import AppendEntries, AppendReply, Command, Entry, InTerm, Log, Node, Role
+from specs.consensus.raft.snapshots import Compacted
+from specs.consensus.raft.store import (
     HintingServer,
     RaftStore,
     State,
@@ -400,7 +401,7 @@ class RaftDeployed(
         )
 
     @sometimes
-    def a_server_comes_back(self, w: State) -> bool:
+    def a_removed_server_rejoins(self, w: State) -> bool:
         """A machine joins as a new server, the only way to come back here, and catches up."""
         return any(
             w.nodes[n].match_index[peer] > 1 and peer not in self.members_of(entry.command)

@@ -2,7 +2,7 @@
 
 A lemma is an auxiliary invariant: it is not a guarantee of the protocol, but is needed to make the properties
 inductive. If all lemmas and properties hold in a state, they hold after every step. The second part,
-`specs.consensus.raft_commit_lemmas`, covers commitment.
+`specs.consensus.raft.commit_lemmas`, covers commitment.
 
 An inductive step starts from any well-typed state, reachable or not. So facts that are obvious from a state's
 history must be stated explicitly, for messages in flight as well as for servers.
@@ -10,9 +10,10 @@ history must be stated explicitly, for messages in flight as well as for servers
 
 from __future__ import annotations
 
-from checker.lang import frozen, lemma
-from specs.consensus.raft_server import AppendEntries, Node, Role, Server, Term, Timer
-from specs.consensus.raft_world import Election, RaftWords, State, Stretch
+from quorate import frozen, lemma
+
+from specs.consensus.raft.server import AppendEntries, Node, Role, Server, Term, Timer
+from specs.consensus.raft.world import Election, RaftWords, State, Stretch
 
 
 @frozen
@@ -29,7 +30,7 @@ class RaftLogLemmas(RaftWords):
     # other candidate.
 
     @lemma
-    def a_vote_binds(self, w: State) -> bool:
+    def votes_are_final_within_a_term(self, w: State) -> bool:
         """A server that has voted in a term votes for no other candidate in that term."""
         # A server forgets its vote when it moves to a later term. Only the votes in flight and those that
         # candidates have counted remain, so they must be binding.
@@ -78,7 +79,7 @@ class RaftLogLemmas(RaftWords):
     # of the term; and no such entry follows one of a later term.
     #
     # Second, a follower appends entries only after an entry with the same index and term, up to which, by
-    # induction, the logs already match. `stretches_match` is this induction, with the AppendEntries in flight
+    # induction, the logs already match. `log_segments_match` is this induction, with the AppendEntries in flight
     # treated as logs.
 
     @lemma
@@ -88,7 +89,7 @@ class RaftLogLemmas(RaftWords):
         return all(w.timers[n] == self.due(w, n) for n in w.nodes)
 
     @lemma
-    def who_stands_has_voted_for_itself(self, w: State) -> bool:
+    def candidates_have_their_own_vote(self, w: State) -> bool:
         """Candidates and leaders have given their votes to themselves."""
         # A server that votes for another server waits for heartbeats, and a leader must not.
         return all(w.nodes[n].voted_for == n for n in w.nodes if w.nodes[n].role is not Role.FOLLOWER)
@@ -100,7 +101,7 @@ class RaftLogLemmas(RaftWords):
         return not any(self.leads(w, n) for n in w.down)
 
     @lemma
-    def nobody_stands_after_winning(self, w: State) -> bool:
+    def leaders_never_campaign_again(self, w: State) -> bool:
         """A server that was elected in a term is never a candidate in that term again."""
         # A leader that is elected again in its term, after a crash, could create entries a second time.
         return all(self.has_won(w.nodes[e.leader], e.term) for e in w.history.elections)
@@ -140,7 +141,7 @@ class RaftLogLemmas(RaftWords):
         )
 
     @lemma
-    def entries_are_not_of_the_future(self, w: State) -> bool:
+    def no_entries_from_future_terms(self, w: State) -> bool:
         """No entry has a later term than the server that stores it or the message that carries it."""
         # A leader appends an entry of its own term, which must not be less than those before it.
         return all(self.last_term(w.nodes[n].log) <= w.nodes[n].current_term for n in w.nodes) and all(
@@ -150,7 +151,7 @@ class RaftLogLemmas(RaftWords):
         )
 
     @lemma
-    def stretches_match(self, w: State) -> bool:
+    def log_segments_match(self, w: State) -> bool:
         """A stretch with an entry of some term has all earlier entries of that term that fall in its range."""
         # This is log matching, for logs and for the entries in flight. All entries of one term come from its
         # leader's log, so it also holds across different indices.

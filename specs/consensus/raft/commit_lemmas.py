@@ -1,6 +1,6 @@
 """The proof of Raft, second part: lemmas for leader completeness and state machine safety.
 
-These lemmas build on the first part, `specs.consensus.raft_log_lemmas`, and follow the argument of the
+These lemmas build on the first part, `specs.consensus.raft.log_lemmas`, and follow the argument of the
 paper's section 5.4.3. That argument reasons backwards from a leader that lacks a committed entry to its
 election. An inductive proof cannot refer to the past, so each lemma states the evidence that one step of the
 argument leaves in the current state.
@@ -8,9 +8,10 @@ argument leaves in the current state.
 
 from __future__ import annotations
 
-from checker.lang import frozen, lemma
-from specs.consensus.raft_log_lemmas import RaftLogLemmas
-from specs.consensus.raft_server import (
+from quorate import frozen, lemma
+
+from specs.consensus.raft.log_lemmas import RaftLogLemmas
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Index,
@@ -21,7 +22,7 @@ from specs.consensus.raft_server import (
     Server,
     Term,
 )
-from specs.consensus.raft_world import Committed, Election, State, Stretch
+from specs.consensus.raft.world import Committed, Election, State, Stretch
 
 
 @frozen
@@ -58,7 +59,7 @@ class RaftCommitLemmas(RaftLogLemmas):
     # six lemmas say that messages, and a leader's records of its followers, are accurate.
 
     @lemma
-    def candidates_tell_the_truth(self, w: State) -> bool:
+    def vote_requests_describe_logs(self, w: State) -> bool:
         """Every RequestVote comes from a candidate and describes its log accurately."""
         # Votes are granted on the basis of that description.
         return all(
@@ -68,13 +69,13 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def votes_are_for_terms_that_have_begun(self, w: State) -> bool:
+    def no_votes_for_future_terms(self, w: State) -> bool:
         """No candidate has a vote for a term that it has not reached."""
         # Such a vote would be for a log that is not determined yet.
         return all(w.nodes[vote.candidate].current_term >= vote.term for vote in self.votes(w))
 
     @lemma
-    def only_the_elected_append(self, w: State) -> bool:
+    def only_elected_leaders_append(self, w: State) -> bool:
         """Entries are sent by an elected leader, and acknowledged to one."""
         # So a newly elected leader has no acknowledgements yet.
         return all(
@@ -100,7 +101,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def leaders_know_nobody_ahead(self, w: State) -> bool:
+    def next_index_is_within_log(self, w: State) -> bool:
         """A leader's `next_index` is at most one past the end of its log."""
         # Otherwise the entry before those that it sends would not exist.
         return all(
@@ -111,7 +112,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def leaders_count_themselves_once(self, w: State) -> bool:
+    def no_self_acknowledgement(self, w: State) -> bool:
         """No leader acknowledges anything to itself."""
         # A leader already counts itself as holding each of its entries.
         return all(a.leader != a.follower for a in self.acknowledged(w)) and all(
@@ -137,13 +138,13 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def acknowledging_binds_the_vote(self, w: State) -> bool:
+    def acknowledgements_restrict_votes(self, w: State) -> bool:
         """A follower that has acknowledged an entry gives its later votes to candidates that have it."""
         # That is why later leaders have it.
         return all(self.votes_for_holders(w, a.follower, self.promise(w, a)) for a in self.firm(w))
 
     @lemma
-    def later_leaders_have_what_is_settled(self, w: State) -> bool:
+    def later_leaders_have_settled_prefixes(self, w: State) -> bool:
         """A leader of a later term has every settled prefix."""
         # This is leader completeness, strengthened to hold before the entry is committed.
         return all(
@@ -154,7 +155,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def later_logs_have_what_is_settled(self, w: State) -> bool:
+    def later_logs_have_settled_prefixes(self, w: State) -> bool:
         """A log with an entry of a later term has every settled prefix."""
         # A candidate with such a log gets votes regardless of its other entries.
         return all(
@@ -165,7 +166,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def later_messages_agree_with_what_is_settled(self, w: State) -> bool:
+    def appends_preserve_settled_prefixes(self, w: State) -> bool:
         """No AppendEntries of the same or a later term overwrites a settled prefix."""
         # Its sender may no longer be the leader, so the sender's log says nothing about the message.
         return all(
@@ -272,7 +273,7 @@ class RaftCommitLemmas(RaftLogLemmas):
     # that have it.
 
     @lemma
-    def a_majority_holds_what_is_committed(self, w: State) -> bool:
+    def committed_entries_are_on_a_majority(self, w: State) -> bool:
         """A majority holds each entry committed by counting, and votes only for candidates that have it."""
         # Every later leader needs the vote of one of them.
         return all(
@@ -282,7 +283,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def commitment_is_by_counting(self, w: State) -> bool:
+    def commits_follow_counted_entries(self, w: State) -> bool:
         """Every committed entry is at or before an entry that the same leader committed by counting."""
         # Entries of earlier terms are committed along with one of the leader's own.
         return all(
@@ -297,7 +298,7 @@ class RaftCommitLemmas(RaftLogLemmas):
         )
 
     @lemma
-    def only_the_elected_commit(self, w: State) -> bool:
+    def only_elected_leaders_commit(self, w: State) -> bool:
         """Every committed entry has a positive index and was committed in a term that has a leader."""
         # So nothing is committed yet in the term of a newly elected leader.
         return all(

@@ -12,11 +12,14 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import Bag, Between, Packet, TypeVar, World, evolve, frozen, refines, tolerates
-from specs.consensus import raft_reads, raft_snapshots, raft_transfer
+from quorate import Bag, Between, Packet, TypeVar, World, evolve, frozen, refines, tolerates
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_reads import RaftReads, Read
-from specs.consensus.raft_server import (
+from specs.consensus.raft import reads as raft_reads
+from specs.consensus.raft import snapshots as raft_snapshots
+from specs.consensus.raft import transfer as raft_transfer
+from specs.consensus.raft.reads import RaftReads, Read
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Entry,
@@ -27,9 +30,9 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_snapshots import InstallSnapshot, RaftSnapshots
-from specs.consensus.raft_transfer import RaftTransfer
-from specs.consensus.raft_world import Committed, Extended, History, State
+from specs.consensus.raft.snapshots import InstallSnapshot, RaftSnapshots
+from specs.consensus.raft.transfer import RaftTransfer
+from specs.consensus.raft.world import Committed, Extended, History, State
 
 L = TypeVar("L", bound=Log)
 M = TypeVar("M")

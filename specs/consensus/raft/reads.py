@@ -1,4 +1,4 @@
-"""ReadIndex: linearizable reads without a log entry, as a layer on `specs.consensus.raft_server`.
+"""ReadIndex: linearizable reads without a log entry, as a layer on `specs.consensus.raft.server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 6.4.
 
@@ -28,9 +28,10 @@ from __future__ import annotations
 
 from typing import Annotated, Generic, Never, cast
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
+    Given,
     Reply,
     Send,
     TypeVar,
@@ -45,11 +46,11 @@ from checker.lang import (
     subset_of,
     tolerates,
 )
-from checker.lang.world import Given
-from specs.consensus import raft_server
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import Command, Entry, Index, Log, Node, Role, Server, Term, Timer
-from specs.consensus.raft_world import Extended, History
+from specs.consensus.raft import server as raft_server
+from specs.consensus.raft.server import Command, Entry, Index, Log, Node, Role, Server, Term, Timer
+from specs.consensus.raft.world import Extended, History
 
 Count = Annotated[int, Between(0, "max_reads")]
 
@@ -251,12 +252,12 @@ class RaftReads(
         )
 
     @always
-    def reads_wait_for_others(self, before: State, after: State) -> bool:
+    def reads_wait_for_confirmation(self, before: State, after: State) -> bool:
         """No read is served on arrival: another server must first confirm that there is no later leader."""
         return self.nodes == 1 or after.requests == before.requests or after.replies == before.replies
 
     @always
-    def nobody_confirms_what_is_over(self, before: State, after: State) -> bool:
+    def stale_terms_are_not_confirmed(self, before: State, after: State) -> bool:
         """A server that knows of a later term does not confirm an earlier term."""
         return all(
             p in before.in_flight or after.nodes[p.sender].current_term <= p.message.term
@@ -265,7 +266,7 @@ class RaftReads(
         )
 
     @always
-    def nobody_is_asked_in_vain(self, before: State, after: State) -> bool:
+    def no_redundant_confirm_requests(self, before: State, after: State) -> bool:
         """A leader sends Confirm only during a round, and only to servers that have not confirmed."""
         return all(
             p in before.in_flight
@@ -278,7 +279,7 @@ class RaftReads(
         )
 
     @always
-    def later_reads_delay_nobody(self, before: State, after: State) -> bool:
+    def new_reads_do_not_restart_a_round(self, before: State, after: State) -> bool:
         """A read that arrives during a round does not restart it, which could starve earlier reads."""
         return after.requests == before.requests or all(
             before.nodes[n].read_index is None or after.nodes[n].round == before.nodes[n].round
@@ -286,12 +287,12 @@ class RaftReads(
         )
 
     @always
-    def only_leaders_take_reads(self, w: State) -> bool:
+    def only_leaders_accept_reads(self, w: State) -> bool:
         """Only a leader accepts reads: other servers may be behind, even in the latest term."""
         return all(self.leads(w, n) or w.nodes[n].reads == 0 for n in w.nodes)
 
     @always
-    def only_reads_are_answered(self, w: State) -> bool:
+    def rounds_have_pending_reads(self, w: State) -> bool:
         """No round starts unless a read is waiting."""
         return all(answer.reads > 0 for answer in w.replies)
 
@@ -359,7 +360,7 @@ class RaftReadsLed(RaftReads):
         return self.after(w, leader, (evolve(w.nodes[leader], commit_index=1), ()))
 
     @sometimes
-    def a_new_leader_needs_no_write(self, w: State) -> bool:
+    def a_new_leader_serves_a_read(self, w: State) -> bool:
         """A new leader serves a read without any client having written."""
         return w.requests == 1 and any(answer.term > 1 for answer in w.replies)
 

@@ -1,4 +1,4 @@
-"""Raft with single-server membership changes and learners, as a layer on `specs.consensus.raft_server`.
+"""Raft with single-server membership changes and learners, as a layer on `specs.consensus.raft.server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, sections 4.1 and 4.2, with the
 correction that he sent to the list raft-dev in July 2015. Learners are those of etcd.
@@ -22,10 +22,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, Generic, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Capacity,
     Cluster,
+    Given,
     Map,
     NodeProtocol,
     Send,
@@ -42,9 +43,9 @@ from checker.lang import (
     subsets,
     tolerates,
 )
-from checker.lang.world import Given
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import (
+from specs.consensus.raft.server import (
     Command,
     Entry,
     InTerm,
@@ -58,7 +59,7 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_world import Committed, Election, Extended, History
+from specs.consensus.raft.world import Committed, Election, Extended, History
 
 
 @frozen
@@ -246,14 +247,14 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
     # properties
 
     @always
-    def one_change_at_a_time(self, w: State) -> bool:
+    def one_uncommitted_configuration(self, w: State) -> bool:
         """No log has two configurations that are not committed."""
         committed = frozenset(c.entry for c in w.history.committed)
         changes = [[e for e in w.nodes[n].log if isinstance(e.command, Configuration)] for n in w.nodes]
         return all(len([e for e in some if e not in committed]) <= 1 for some in changes)
 
     @always
-    def changes_follow_an_entry_of_their_term(self, w: State) -> bool:
+    def leaders_commit_before_reconfiguring(self, w: State) -> bool:
         """A leader commits an entry of its own term before it changes the membership (July 2015)."""
         return all(
             any(c.term == w.nodes[n].log[i].term and c.index <= i for c in w.history.committed)
@@ -274,7 +275,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         )
 
     @always
-    def what_a_majority_has_is_committed(self, w: State) -> bool:
+    def replicated_entries_are_committed(self, w: State) -> bool:
         """A leader commits an entry of its term as soon as it knows that a majority of its voters has it."""
         return all(
             2 * len([v for v in self.voters(w.nodes[n]) if v == n or w.nodes[n].match_index[v] >= i + 1])
@@ -286,13 +287,13 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         )
 
     @always
-    def no_leader_removes_everybody(self, w: State) -> bool:
+    def configurations_have_voters(self, w: State) -> bool:
         """A server rejects an invalid configuration, here one with no voters."""
         nobody = Configuration(voters=frozenset(), learners=frozenset())
         return all(self.request(n, w.nodes[n], nobody) is None for n in w.nodes)
 
     @always
-    def leaders_stay_until_they_are_removed(self, w: State) -> bool:
+    def leaders_step_down_only_when_removed(self, w: State) -> bool:
         """A leader steps down at a heartbeat only if its removal is committed."""
         return all(
             self.timeout(n, w.nodes[n], Timer.HEARTBEAT)[0].role is Role.LEADER
@@ -302,12 +303,12 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         )
 
     @always
-    def nobody_sends_to_itself(self, w: State) -> bool:
+    def no_self_addressed_messages(self, w: State) -> bool:
         """No server sends to itself: a leader would take its own message for another leader's and step down."""
         return all(p.sender != p.to for p in w.in_flight)
 
     @always
-    def learners_never_stand(self, w: State) -> bool:
+    def learners_never_campaign(self, w: State) -> bool:
         """A learner is never a candidate."""
         return not any(
             w.nodes[n].role is Role.CANDIDATE and n in self.configuration(w.nodes[n]).learners
@@ -315,7 +316,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         )
 
     @always
-    def somebody_can_be_elected(self, w: State) -> bool:
+    def some_server_is_electable(self, w: State) -> bool:
         """Some server leads, or would win an election without failures: the cluster is never stuck."""
         return any(self.leads(w, n) or self.would_win(w, n) for n in w.nodes)
 
@@ -342,7 +343,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         return len(w.history.committed) > 1 and len(self.changed(w)) == 1
 
     @sometimes
-    def a_learner_gets_a_vote(self, w: State) -> bool:
+    def a_learner_is_promoted(self, w: State) -> bool:
         """A learner is promoted without any write being needed first."""
         return any(
             c.index == 2
@@ -357,7 +358,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         return any(self.leads(w, n) and n not in self.voters(w.nodes[n]) for n in w.nodes)
 
     @sometimes
-    def who_was_removed_may_stand(self, w: State) -> bool:
+    def a_removed_server_campaigns(self, w: State) -> bool:
         """A server campaigns although it knows its removal is committed; others may not know, and need it."""
         return any(
             w.nodes[n].role is Role.CANDIDATE
@@ -367,7 +368,7 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
         )
 
     @sometimes
-    def a_server_comes_back(self, w: State) -> bool:
+    def a_removed_server_rejoins(self, w: State) -> bool:
         """A removed server rejoins as a learner."""
         return any(len(new.learners) > self.learners for new in self.changed(w))
 

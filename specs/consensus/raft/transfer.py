@@ -1,4 +1,4 @@
-"""Raft with leadership transfer, as a layer on `specs.consensus.raft_server`.
+"""Raft with leadership transfer, as a layer on `specs.consensus.raft.server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 3.10.
 
@@ -21,7 +21,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Generic, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     Cluster,
@@ -37,10 +37,11 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
-from specs.consensus import raft_server
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import AppendReply, Command, Node, Role, Term, Timer, TimerChange
-from specs.consensus.raft_world import Extended, History
+from specs.consensus.raft import server as raft_server
+from specs.consensus.raft.server import AppendReply, Command, Node, Role, Term, Timer, TimerChange
+from specs.consensus.raft.world import Extended, History
 
 
 class Transfer(Enum):
@@ -150,7 +151,7 @@ class RaftTransfer(
     crashes: Annotated[int, Between(0, 9)] = 0
 
     @always
-    def a_successor_lacks_nothing(self, w: State) -> bool:
+    def transfer_target_is_up_to_date(self, w: State) -> bool:
         """While a leader waits for a successor, another server has all of its entries or is in a later term.
 
         That need not be the receiver of every TimeoutNow in flight: one may be left over from an aborted transfer.
@@ -167,7 +168,7 @@ class RaftTransfer(
         )
 
     @always
-    def nobody_hands_over_unasked(self, before: State, after: State) -> bool:
+    def timeout_now_requires_a_transfer(self, before: State, after: State) -> bool:
         """A leader sends TimeoutNow only after it has started a transfer."""
         return not any(
             before.nodes[n].handover is Handover.NONE and after.nodes[n].handover is Handover.TOLD
@@ -175,7 +176,7 @@ class RaftTransfer(
         )
 
     @always
-    def who_is_told_stands(self, before: State, after: State) -> bool:
+    def timeout_now_starts_an_election(self, before: State, after: State) -> bool:
         """A server that gets TimeoutNow stands for election in the next term, unless it is there already."""
         return all(
             after.nodes[p.to].current_term == max(before.nodes[p.to].current_term, p.message.term + 1)
@@ -184,7 +185,7 @@ class RaftTransfer(
         )
 
     @sometimes
-    def a_successor_leads(self, w: State) -> bool:
+    def leadership_is_transferred(self, w: State) -> bool:
         """A successor leads in the next term while the old leader is still waiting for it."""
         return any(
             w.nodes[old].handover is Handover.TOLD

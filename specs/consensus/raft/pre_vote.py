@@ -1,6 +1,6 @@
 """Raft with pre-vote and check-quorum: a rejoining server does not depose a healthy leader.
 
-This is a layer on `specs.consensus.raft_server`.
+This is a layer on `specs.consensus.raft.server`.
 
 Source: Diego Ongaro, "Consensus: Bridging Theory and Practice", PhD thesis, Stanford, 2014, section 9.6,
 "Preventing disruptions when a server rejoins the cluster", and section 6.2.
@@ -29,9 +29,10 @@ from __future__ import annotations
 
 from typing import Annotated, Generic, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
+    Given,
     Send,
     SetTimer,
     Size,
@@ -47,11 +48,12 @@ from checker.lang import (
     subset_of,
     tolerates,
 )
-from checker.lang.world import Given
-from specs.consensus import raft_server, raft_world
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import Command, Index, Node, RequestVote, Role, Term, Timer
-from specs.consensus.raft_world import Committed, Election, Extended, RaftWords
+from specs.consensus.raft import server as raft_server
+from specs.consensus.raft import world as raft_world
+from specs.consensus.raft.server import Command, Index, Node, RequestVote, Role, Term, Timer
+from specs.consensus.raft.world import Committed, Election, Extended, RaftWords
 
 
 @frozen
@@ -268,14 +270,14 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         return History(known.elections, patient, known.committed)
 
     @always
-    def a_leader_that_is_heard_stays(self, w: State) -> bool:
+    def leader_stickiness(self, w: State) -> bool:
         """A leader is not deposed as long as a majority has always heard from it."""
         return not self.is_steady(w) or any(
             self.leads(w, n) and w.nodes[n].current_term == 1 for n in w.nodes
         )
 
     @always
-    def nobody_raises_a_term_alone(self, w: State) -> bool:
+    def no_disruptive_term_increase(self, w: State) -> bool:
         """No server enters a later term as long as a majority has always heard from the leader."""
         return not self.is_steady(w) or all(w.nodes[n].current_term <= 1 for n in w.nodes)
 
@@ -288,7 +290,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         )
 
     @always
-    def who_hears_a_majority_leads_on(self, before: State, after: State) -> bool:
+    def check_quorum_keeps_a_supported_leader(self, before: State, after: State) -> bool:
         """No leader steps down by itself if a majority has replied since its last check (section 6.2)."""
         return after.crashes > before.crashes or not any(
             self.leads(before, n)
@@ -299,7 +301,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         )
 
     @always
-    def only_who_asks_counts_pre_votes(self, w: State) -> bool:
+    def only_pre_candidates_count_pre_votes(self, w: State) -> bool:
         """A pre-candidate that hears from a leader discards its pre-votes, so late replies cannot elect it."""
         return all(
             self.leads(w, n) or self.is_asking(n, w.nodes[n]) or len(w.nodes[n].backers) == 0 for n in w.nodes
@@ -327,7 +329,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         return ask.term > server.current_term and (ask.last_log_term, ask.last_log_index) >= mine
 
     @always
-    def who_backs_a_leader_knows_its_term(self, w: State) -> bool:
+    def check_quorum_ignores_stale_replies(self, w: State) -> bool:
         """A leader does not count replies to messages of an earlier term."""
         return all(
             w.nodes[backer].current_term >= w.nodes[n].current_term
@@ -337,7 +339,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         )
 
     @sometimes
-    def a_leader_steps_down_by_itself(self, w: State) -> bool:
+    def check_quorum_deposes_a_leader(self, w: State) -> bool:
         """A leader steps down because it hears from no majority, without having seen a later term."""
         return w.crashes == 0 and any(
             w.nodes[e.leader].current_term == e.term and not self.leads(w, e.leader)
@@ -345,7 +347,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         )
 
     @sometimes
-    def a_refusal_tells_the_term(self, w: State) -> bool:
+    def a_rejected_pre_vote_updates_the_term(self, w: State) -> bool:
         """The partitioned server learns the current term from a refused pre-vote."""
         return any(
             w.nodes[n].current_term == 1
@@ -361,7 +363,7 @@ class RaftPreVote(PreVoteWords, Raft, Cluster[Node, Connected, Message, Timer, C
         return len(w.history.elections) > 1
 
     @sometimes
-    def who_was_outside_hears_the_leader(self, w: State) -> bool:
+    def a_partitioned_server_rejoins(self, w: State) -> bool:
         """The partitioned server rejoins and follows the leader."""
         return self.is_steady(w) and all(w.nodes[n].hears_leader or self.leads(w, n) for n in w.nodes)
 

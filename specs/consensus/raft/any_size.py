@@ -13,9 +13,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, Never
 
-from checker.lang import Between, Cluster, World, frozen, lemma
+from quorate import Between, Cluster, World, frozen, lemma
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import (
+from specs.consensus.raft.server import (
     AppendEntries,
     AppendReply,
     Command,
@@ -30,7 +31,7 @@ from specs.consensus.raft_server import (
     Term,
     Timer,
 )
-from specs.consensus.raft_world import Committed, Election, Extended, History, RaftWords, Vote
+from specs.consensus.raft.world import Committed, Election, Extended, History, RaftWords, Vote
 
 
 @frozen

@@ -16,7 +16,7 @@ that waits for a leader fires. Every assumption is necessary. Without the first 
 starting elections and never waits for the votes. Without the second, candidates duel: each increments the
 term before the other has its votes.
 
-The servers are those of `specs.consensus.raft_server`, and safety is checked in `specs.consensus.raft`.
+The servers are those of `specs.consensus.raft.server`, and safety is checked in `specs.consensus.raft`.
 
 Modelling decisions.
 
@@ -38,7 +38,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Bag,
     Between,
     Cluster,
@@ -59,7 +59,8 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from specs.consensus.raft_server import (
+
+from specs.consensus.raft.server import (
     AppendReply,
     Command,
     Message,
@@ -71,7 +72,7 @@ from specs.consensus.raft_server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft_world import RaftWords
+from specs.consensus.raft.world import RaftWords
 
 State = World[Node, Server, Message, Timer, Never, None]
 
@@ -175,7 +176,7 @@ class RaftElections(RaftWords, Cluster[Node, Server, Message, Timer, Command]):
         return self.somebody_leads(w)
 
     @sometimes
-    def a_leader_is_left_behind(self, w: State) -> bool:
+    def a_stale_leader_exists(self, w: State) -> bool:
         """Two servers lead at the same time, in different terms."""
         return len([n for n in w.nodes if self.leads(w, n)]) > 1
 

@@ -1,4 +1,4 @@
-"""Refinement of `specs.consensus.abstract_raft` by the servers that the store runs, with all of their layers.
+"""Refinement of `specs.consensus.raft.abstract` by the servers that the store runs, with all of their layers.
 
 The mapping keeps terms, votes, logs and commit indices. It drops reads, which `raft-reads` checks.
 """
@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Map,
@@ -19,13 +19,14 @@ from checker.lang import (
     refines,
     tolerates,
 )
-from specs.consensus.abstract_raft import AbstractRaft, Record, Records, Term, TermOrZero, Terms
-from specs.consensus.raft_deployed import RaftDeployed
-from specs.consensus.raft_membership import Changes, Configuration
-from specs.consensus.raft_reads import ReadIndex
-from specs.consensus.raft_server import Command, Node
-from specs.consensus.raft_store import StoreMessage, StoreRequest, StoreState, StoreTimer
-from specs.consensus.raft_world import W
+
+from specs.consensus.raft.abstract import AbstractRaft, Record, Records, Term, TermOrZero, Terms
+from specs.consensus.raft.deployed import RaftDeployed
+from specs.consensus.raft.membership import Changes, Configuration
+from specs.consensus.raft.reads import ReadIndex
+from specs.consensus.raft.server import Command, Node
+from specs.consensus.raft.store import StoreMessage, StoreRequest, StoreState, StoreTimer
+from specs.consensus.raft.world import W
 
 # In a mapping, a plain annotation would mean the entries of `raft`, which hold no configuration.
 S = TypeVar("S", bound=StoreState)

@@ -1,13 +1,14 @@
-"""Compatibility names for released versions; the servers are in `specs.consensus.raft_pre_vote`."""
+"""Compatibility names for released versions; the servers are in `specs.consensus.raft.pre_vote`."""
 
 # ruff: noqa: N802 - these functions were classes
 
 from __future__ import annotations
 
-from checker.lang import evolve
-from specs.consensus import raft_server as raft
-from specs.consensus.raft_pre_vote import Connected, Message, PreVote, PreVoteReply, PreVoteServer
-from specs.consensus.raft_server import Next, Node, Term, Timer, VoteReply
+from quorate import evolve
+
+from specs.consensus.raft import server as raft
+from specs.consensus.raft.pre_vote import Connected, Message, PreVote, PreVoteReply, PreVoteServer
+from specs.consensus.raft.server import Next, Node, Term, Timer, VoteReply
 
 __all__ = [
     "Heartbeat", "HeartbeatReply", "Message", "Next", "Node", "PreVote", "PreVoteReply", "PreVoteServer",
@@ -16,7 +17,7 @@ __all__ = [
 
 
 class Role:
-    """The roles; a server that asks for pre-votes is a follower in `specs.consensus.raft_server`."""
+    """The roles; a server that asks for pre-votes is a follower in `specs.consensus.raft.server`."""
 
     FOLLOWER = raft.Role.FOLLOWER
     PRE_CANDIDATE = "pre-candidate"

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Annotated, Any, Generic
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     Durable,
@@ -27,7 +27,8 @@ from checker.lang import (
     evolve,
     frozen,
 )
-from specs.consensus.raft_base import (
+
+from specs.consensus.raft.base import (
     Answers,
     Command,
     Entry,

@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Between,
     Cluster,
     Durable,
@@ -34,9 +34,10 @@ from checker.lang import (
     sometimes,
     tolerates,
 )
+
 from specs.consensus.raft import Raft
-from specs.consensus.raft_server import Command, Message, Node, RaftServer, Server, Timer
-from specs.consensus.raft_world import History
+from specs.consensus.raft.server import Command, Message, Node, RaftServer, Server, Timer
+from specs.consensus.raft.world import History
 
 Disk = Annotated[int, Between(0, 2)]
 """The identity of a server's disk: 1 for the first, 2 for the second, 0 if unknown."""
@@ -107,7 +108,7 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
         return 2 * len(behind) > self.nodes
 
     @always
-    def who_is_known_stays_known(self, before: State, after: State) -> bool:
+    def recorded_disk_ids_are_stable(self, before: State, after: State) -> bool:
         """A server never changes the disk it has recorded for a peer, unless it loses its own."""
         return all(
             before.nodes[a].known[b] in (0, after.nodes[a].known[b])
@@ -117,7 +118,7 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
         )
 
     @always
-    def who_has_forgotten_gets_no_vote(self, before: State, after: State) -> bool:
+    def no_votes_for_wiped_servers(self, before: State, after: State) -> bool:
         """A server that knows the first disk of another one does not vote for it once that disk is lost."""
         return not any(
             self.has_new_disk(after, b)
@@ -129,7 +130,7 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
         )
 
     @sometimes
-    def an_entry_is_committed_without_the_disk(self, w: State) -> bool:
+    def a_commit_despite_disk_loss(self, w: State) -> bool:
         """An entry is committed, and a server has lost its disk."""
         return any(self.has_new_disk(w, n) for n in w.nodes) and len(w.history.committed) > 0
 

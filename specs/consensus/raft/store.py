@@ -1,6 +1,6 @@
 """The store's Raft: all the layers that it runs, combined in one server.
 
-The store runs its subclass in `specs.consensus.raft_deployed`. A model of the whole is large, so each layer is
+The store runs its subclass in `specs.consensus.raft.deployed`. A model of the whole is large, so each layer is
 also checked separately, and larger clusters are tested by `quorate cluster simulate store`.
 """
 
@@ -9,8 +9,9 @@ from __future__ import annotations
 from enum import Enum
 from typing import TYPE_CHECKING, Any, Generic, Never
 
-from checker.lang import (
+from quorate import (
     Cluster,
+    Given,
     NodeProtocol,
     SetTimer,
     Step,
@@ -24,15 +25,15 @@ from checker.lang import (
     sometimes,
     subset_of,
 )
-from checker.lang.world import Given
-from specs.consensus import raft_server
-from specs.consensus.raft_membership import Changes, Configuration, MembershipServer, RaftMembership
-from specs.consensus.raft_pre_vote import Connected, PreVoteServer, PreVoting
-from specs.consensus.raft_reads import Read, Reader, ReadIndex, Reading, ReadServer
-from specs.consensus.raft_server import AppendReply, Command, InTerm, Node, Role, Timer
-from specs.consensus.raft_snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
-from specs.consensus.raft_transfer import TimeoutNow, Transfer, Transferring, TransferServer
-from specs.consensus.raft_world import Extended
+
+from specs.consensus.raft import server as raft_server
+from specs.consensus.raft.membership import Changes, Configuration, MembershipServer, RaftMembership
+from specs.consensus.raft.pre_vote import Connected, PreVoteServer, PreVoting
+from specs.consensus.raft.reads import Read, Reader, ReadIndex, Reading, ReadServer
+from specs.consensus.raft.server import AppendReply, Command, InTerm, Node, Role, Timer
+from specs.consensus.raft.snapshots import Compacted, Compaction, InstallSnapshot, SnapshotServer
+from specs.consensus.raft.transfer import TimeoutNow, Transfer, Transferring, TransferServer
+from specs.consensus.raft.world import Extended
 
 S = TypeVar("S", bound=Compacted, default=Compacted)
 M = TypeVar("M", bound=InTerm, default=Never)
@@ -140,7 +141,7 @@ class RaftStore(
         return super().offers(w, node) | {Read()}
 
     @always
-    def who_asks_may_stand_at_once(self, w: State) -> bool:
+    def pre_candidates_have_a_fallback_timer(self, w: State) -> bool:
         """A pre-candidate can start an election without pre-votes, in case a peer does not support them."""
         return all(
             self.timeout(n, w.nodes[n], Candidacy.AT_ONCE)[0].current_term > w.nodes[n].current_term
@@ -149,7 +150,7 @@ class RaftStore(
         )
 
     @always
-    def nobody_else_stands_at_once(self, w: State) -> bool:
+    def stale_fallback_timers_are_ignored(self, w: State) -> bool:
         """A late fallback timer starts no election on a server that is no longer a pre-candidate."""
         return all(
             self.timeout(n, w.nodes[n], Candidacy.AT_ONCE)[0].current_term == w.nodes[n].current_term
@@ -164,7 +165,7 @@ class RaftStore(
         )
 
     @always
-    def only_voters_are_told_to_stand(self, before: State, after: State) -> bool:
+    def timeout_now_goes_only_to_voters(self, before: State, after: State) -> bool:
         """TimeoutNow goes only to voters: a learner would not campaign, and requests would be blocked."""
         return all(
             p in before.in_flight or p.to in self.voters(after.nodes[p.sender])
@@ -177,7 +178,7 @@ class RaftStore(
         return self.receive(me, leader, follower, AppendReply(leader.current_term, False, length))[0]
 
     @always
-    def a_refusal_takes_the_leader_back(self, w: State) -> bool:
+    def rejection_decreases_next_index(self, w: State) -> bool:
         """After a rejection, a leader backs up by at least one entry, unless it is at the first.
 
         The refusal may be late, and the log of the follower longer by now.
@@ -191,7 +192,7 @@ class RaftStore(
         )
 
     @always
-    def no_refusal_goes_before_the_first_entry(self, w: State) -> bool:
+    def next_index_is_positive(self, w: State) -> bool:
         """`next_index` never drops below 1, even if a rejection arrives twice."""
         return all(
             self.refused(n, self.refused(n, w.nodes[n], peer, 0), peer, 0).next_index[peer] >= 1
@@ -201,7 +202,7 @@ class RaftStore(
         )
 
     @always
-    def a_refusal_leaves_no_gap(self, w: State) -> bool:
+    def rejection_leaves_no_log_gap(self, w: State) -> bool:
         """After a rejection, `next_index` is at most one past the end of the follower's log."""
         return all(
             self.refused(n, w.nodes[n], peer, length).next_index[peer] <= length + 1
@@ -212,7 +213,7 @@ class RaftStore(
         )
 
     @always
-    def a_refusal_repeats_little(self, w: State) -> bool:
+    def rejection_backs_up_minimally(self, w: State) -> bool:
         """A leader backs up only one entry, or to the end of the follower's log: long logs are not resent."""
         return all(
             self.refused(n, w.nodes[n], peer, length).next_index[peer]
@@ -224,7 +225,7 @@ class RaftStore(
         )
 
     @sometimes
-    def a_server_asks_before_it_stands(self, w: State) -> bool:
+    def pre_vote_precedes_an_election(self, w: State) -> bool:
         return any(self.is_asking(n, w.nodes[n]) for n in w.nodes)
 
     @always

@@ -1,4 +1,4 @@
-"""What `specs.consensus.raft_server` builds on: basic types, the model's size, and the hooks for layers.
+"""What `specs.consensus.raft.server` builds on: basic types, the model's size, and the hooks for layers.
 
 A layer, such as snapshots or membership changes, is a subclass of `RaftServer` that adds fields, messages or
 timers. The type parameters and most methods in this file exist for layers; Raft itself uses their defaults.
@@ -9,7 +9,7 @@ from __future__ import annotations
 from enum import Enum
 from typing import TYPE_CHECKING, Annotated, Any, Generic, Never, Protocol
 
-from checker.lang import (
+from quorate import (
     Between,
     CancelTimer,
     MaxLen,

@@ -6,12 +6,12 @@ Pre-vote and check-quorum restrain servers, which could cost liveness. Here a le
 from before a partition, and a partitioned server rejoins with a later term and without the last entry. The
 leader is healthy, down, or unable to receive. In each case the cluster converges on a leader.
 
-The servers are those of `specs.consensus.raft_pre_vote`, which checks the safety properties.
+The servers are those of `specs.consensus.raft.pre_vote`, which checks the safety properties.
 
 Modelling decisions.
 
 - Messages between reachable servers are timely: no timer fires while a message is in flight, and a follower
-  of a live leader does not time out. So elections never overlap; `specs.consensus.raft_elections` covers that
+  of a live leader does not time out. So elections never overlap; `specs.consensus.raft.elections` covers that
   case.
 - No server crashes, and there are no client requests.
 """
@@ -21,11 +21,12 @@ from __future__ import annotations
 from enum import Enum
 from typing import Annotated, Never
 
-from checker.lang import (
+from quorate import (
     Bag,
     Between,
     Cluster,
     Formula,
+    Given,
     Packet,
     SetTimer,
     World,
@@ -43,9 +44,9 @@ from checker.lang import (
     temporal,
     weakly_fair,
 )
-from checker.lang.world import Given
-from specs.consensus.raft_pre_vote import Connected, Message, Next, PreVote, PreVoteWords
-from specs.consensus.raft_server import AppendEntries, Command, Entry, Node, Timer
+
+from specs.consensus.raft.pre_vote import Connected, Message, Next, PreVote, PreVoteWords
+from specs.consensus.raft.server import AppendEntries, Command, Entry, Node, Timer
 
 
 class Leader(Enum):
@@ -137,7 +138,7 @@ class RaftReconnection(PreVoteWords, Cluster[Node, Connected, Message, Timer, Co
     # -- properties --
 
     @temporal
-    def everybody_follows_a_leader(self) -> Formula[State]:
+    def reachable_servers_follow_a_leader(self) -> Formula[State]:
         """Eventually some server leads, and every server that can hear it follows it."""
         return eventually(self.is_settled)
 
@@ -155,19 +156,19 @@ class RaftReconnection(PreVoteWords, Cluster[Node, Connected, Message, Timer, Co
         )
 
     @always
-    def nothing_reaches_the_deaf(self, w: State) -> bool:
+    def isolated_server_receives_nothing(self, w: State) -> bool:
         return not any(self.is_deaf(w, p.to) for p in w.in_flight)
 
     @sometimes
-    def a_deaf_leader_is_replaced(self, w: State) -> bool:
+    def an_isolated_leader_is_replaced(self, w: State) -> bool:
         return self.is_settled(w) and any(self.is_deaf(w, n) for n in w.nodes)
 
     @sometimes
-    def a_leader_that_is_down_is_replaced(self, w: State) -> bool:
+    def a_crashed_leader_is_replaced(self, w: State) -> bool:
         return self.is_settled(w) and len(w.down) > 0
 
     @sometimes
-    def a_leader_that_is_well_leads_again(self, w: State) -> bool:
+    def a_recovered_leader_is_reelected(self, w: State) -> bool:
         return self.is_settled(w) and w.history is not None and self.leads(w, w.history.leader)
 
 

@@ -1,0 +1,104 @@
+"""Keeps the former names of the library's properties working; `specs/former_names.py` lists them.
+
+A former name is a second attribute for the same method, so that a subclass can call, override or remove a property by
+either name. Only the current name is declared. Text reports print it; programs and JSON get the former name, which they
+may have stored.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from importlib import import_module
+from typing import Any
+
+LIBRARY = "quorate.specs."
+"""The prefix of the library's modules."""
+
+
+class Renamed(str):
+    """One name of a renamed property, which also knows the other."""
+
+    current: str
+    former: str
+
+    @classmethod
+    def of(cls, name: str, current: str, former: str) -> Renamed:
+        """Return `name`, which is `current` or `former`."""
+        renamed = cls(name)
+        renamed.current, renamed.former = current, former
+        return renamed
+
+
+def former_names(cls: type[Any]) -> dict[str, str]:
+    """Map the current name of each renamed property that a class defines or inherits to its former name."""
+    return {
+        name: former
+        for owner in cls.__mro__
+        if owner.__module__.startswith(LIBRARY)
+        for name, former in _table().get(owner.__module__.removeprefix(LIBRARY), {}).items()
+        if name in vars(owner)
+    }
+
+
+def _table() -> dict[str, dict[str, str]]:
+    table: dict[str, dict[str, str]] = import_module(LIBRARY + "former_names").FORMER_NAMES
+    return table
+
+
+def link_names(cls: type[Any]) -> None:
+    """Give each class in the MRO that defines one name of a property the other name too."""
+    for name, former in former_names(cls).items():
+        for owner in cls.__mro__:
+            members = vars(owner)
+            if name in members and former not in members:
+                setattr(owner, former, members[name])
+            elif former in members and name not in members:
+                setattr(owner, name, members[former])
+
+
+def aliases_in(cls: type[Any]) -> set[str]:
+    """Return the former names that are mere aliases. A class that gives the two names different methods has two."""
+    return {
+        former
+        for name, former in former_names(cls).items()
+        if getattr(cls, name, None) is getattr(cls, former, None)
+    }
+
+
+def declared_name(cls: type[Any], name: str) -> str:
+    """Return the current name of the property that has, or had, this name. Any other name is unchanged."""
+    for current, former in former_names(cls).items():
+        if name in (current, former) and former in aliases_in(cls):
+            return Renamed.of(current, current, former)
+    return name
+
+
+def declared_names(cls: type[Any], names: Iterable[str]) -> tuple[str, ...]:
+    """Apply `declared_name` to each name."""
+    return tuple(declared_name(cls, name) for name in names)
+
+
+def stable_name(name: str) -> str:
+    """Return the name under which programs know a property: its former name, if it has one."""
+    return Renamed.of(name.former, name.current, name.former) if isinstance(name, Renamed) else name
+
+
+def current_name(name: str) -> str:
+    """Undo `stable_name`."""
+    return name.current if isinstance(name, Renamed) else name
+
+
+def with_suffix(name: str, suffix: str) -> str:
+    """Append to a name, and to its other name if it has one."""
+    if isinstance(name, Renamed):
+        return Renamed.of(name + suffix, name.current + suffix, name.former + suffix)
+    return name + suffix
+
+
+def with_stable_names(data: Any) -> Any:
+    """Apply `stable_name` to the keys and strings of JSON data."""
+    if isinstance(data, dict):
+        return {stable_name(key): with_stable_names(value) for key, value in data.items()}
+    if isinstance(data, list | tuple):
+        return [with_stable_names(value) for value in data]
+    return stable_name(data)

@@ -1,0 +1,120 @@
+"""The names that library properties had in version 0.1 work in subclasses, options, results and stored files."""
+
+import json
+from importlib import import_module
+
+import pytest
+from click.testing import CliRunner
+from quorate import always, check, frozen, prove, simulate
+
+from checker.cli.app import group
+from checker.frontend.declarations import declare
+from checker.library.discovery import library
+from specs.former_names import FORMER_NAMES
+from specs.transactions.transaction_commit import Phase
+from specs.transactions.two_phase_commit import State, TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
+
+BROKEN = "two-phase-commit-unilateral-abort"
+
+run = CliRunner().invoke
+
+
+@frozen
+class Stricter(TwoPhaseCommit):
+    def no_disagreement(self, s: State) -> bool:
+        return super().no_disagreement(s) and Phase.ABORTED not in s.phase.values()
+
+
+class NeverDecides:
+    def everyone_decides(self):
+        raise AssertionError
+
+
+@frozen
+class Waived(TwoPhaseCommitUnilateralAbort):
+    no_disagreement = None
+
+
+@frozen
+class Both(TwoPhaseCommit):
+    @always
+    def no_disagreement(self, s: State) -> bool:
+        return s.decision is None
+
+    @always
+    def consistency(self, s: State) -> bool:
+        return len(s.heard) <= self.rms
+
+
+@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+def test_an_override_of_the_former_name_replaces_the_property(engine):
+    result = check(Stricter(rms=1), engine=engine)
+    assert [(prop.name, prop.title) for prop in result.violated] == [("no_disagreement", "consistency")]
+    assert not [note for note in result.notes if "nothing calls" in note]
+
+
+def test_an_override_in_a_mixin_replaces_the_property():
+    @frozen
+    class Mixed(NeverDecides, TwoPhaseCommit): ...
+
+    assert Mixed.termination is NeverDecides.everyone_decides
+
+
+def test_the_former_name_removes_the_property():
+    assert "consistency" not in [prop.name for prop in declare(Waived(rms=1)).properties]
+
+
+def test_a_class_that_defines_both_names_has_both_properties():
+    result = check(Both(rms=1), engine="python", keep_going=True)
+    assert result["consistency"].holds
+    assert not result["no_disagreement"].holds
+
+
+@pytest.mark.parametrize("name", ["no_disagreement", "consistency"])
+@pytest.mark.parametrize("run_model", [check, simulate, pytest.param(prove, marks=pytest.mark.slow)])
+def test_either_name_selects_and_programs_get_the_former(run_model, name):
+    result = run_model(Stricter(rms=1), properties=[name])
+    assert {prop.name for prop in result.violated} == {"no_disagreement"}
+    assert result["no_disagreement"] is result["consistency"]
+
+
+def test_json_has_the_former_name_and_text_the_current():
+    arguments = ["check", BROKEN, "-c", "rms=2", "--engine", "python", "--property", "no_disagreement"]
+    (prop,) = json.loads(run(group, [*arguments, "--format", "json"]).stdout)["properties"]
+    assert (prop["name"], prop["title"]) == ("no_disagreement", "consistency")
+    text = run(group, arguments).stdout
+    assert "consistency is violated" in text
+    assert "no_disagreement" not in text
+
+
+@pytest.mark.slow
+def test_tables_are_keyed_by_the_former_name():
+    options = ["-c", "rms=2", "--property", "no_disagreement", "--format", "json"]
+    (model,) = json.loads(run(group, ["matrix", BROKEN, *options]).stdout)["models"]
+    assert list(model["verdicts"]) == ["no_disagreement"]
+
+
+@pytest.mark.slow
+def test_a_former_name_of_a_fairness_assumption_can_be_dropped():
+    assumption = "whoever_can_end_it_does: weak tm_aborts"
+    done = run(group, ["check", "two-phase-commit", "-c", "rms=1", "--without", assumption])
+    assert "termination is violated" in done.stdout
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [["mutate", BROKEN], ["diff", "two-phase-commit", BROKEN]])
+def test_other_commands_find_the_violation_by_the_former_name(command):
+    done = run(group, [*command, "-c", "rms=2", "--property", "no_disagreement"])
+    assert "`consistency`" in done.output or " consistency " in done.output
+    assert done.exit_code != 0
+
+
+@pytest.mark.slow
+def test_every_former_name_is_an_attribute_of_a_class_in_its_module():
+    library()
+    for module, names in FORMER_NAMES.items():
+        classes = [cls for cls in vars(import_module(f"specs.{module}")).values() if isinstance(cls, type)]
+        for current, former in names.items():
+            owners = [cls for cls in classes if current in vars(cls)]
+            assert owners, current
+            assert all(vars(cls)[former] is vars(cls)[current] for cls in owners), former
