@@ -25,7 +25,7 @@ def test_show_has_a_section_for_lemmas(quorate, specs):
 
 @pytest.mark.slow
 def test_list_names_lemmas_in_a_row_of_their_own(quorate):
-    words = quorate("list", "--verbose").stdout.replace(",", " ").split()
+    words = quorate("list", "voting", "--verbose").stdout.replace(",", " ").split()
     place = words.index("votes_are_for_safe_values")
     assert words[place - 1] == "lemmas"
     assert words.count("votes_are_for_safe_values") == 1

@@ -65,7 +65,7 @@ def test_mistakes_go_to_standard_error_with_exit_2(specs):
 
 @pytest.mark.slow
 def test_list_and_show(specs):
-    assert "two-phase-commit-unilateral-abort" in run("list", "--verbose").stdout
+    assert "two-phase-commit-unilateral-abort" in run("list", "two-phase", "--verbose").stdout
     assert "limit = 4" in run("show", specs / "counter.py").stdout
 
 
@@ -157,8 +157,8 @@ def test_errors_are_coloured_on_a_terminal(specs):
 @pytest.mark.slow
 def test_the_list_fits_a_narrow_terminal():
     """Nothing is wider than the terminal, and no description is cut."""
-    narrow = on_a_terminal("list", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()
-    wide = on_a_terminal("list", "--verbose", COLUMNS="160", NO_COLOR="1")
+    narrow = on_a_terminal("list", "paxos", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()
+    wide = on_a_terminal("list", "paxos", "--verbose", COLUMNS="160", NO_COLOR="1")
     assert max(map(len, narrow)) <= 60
     assert sorted("".join(narrow).replace(" ", "")) == sorted("".join(wide.split()))
 

@@ -6,7 +6,6 @@ from math import inf, log10
 
 import pytest
 
-from checker.frontend.declarations import declare
 from checker.frontend.magnitude import magnitude
 from checker.lang.types import (
     NOTHING,
@@ -21,7 +20,6 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
-from checker.library.discovery import library
 
 DIGIT = IntType(0, 9)
 
@@ -58,10 +56,3 @@ def test_what_nobody_could_count_has_a_magnitude() -> None:
     assert magnitude(SetType(SetType(IntType(1, 100)))) == pytest.approx(2**100 * log10(2))
     assert magnitude(SetType(SetType(SetType(IntType(1, 100))))) == inf
     assert magnitude(IntType(0, None)) == inf
-
-
-@pytest.mark.slow
-def test_every_state_of_the_library_has_one() -> None:
-    """Whatever types it is made of."""
-    for entry in library()[0]:
-        assert magnitude(declare(entry.cls()).state) > 0

@@ -6,8 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from checker.frontend.declarations import declare
-from checker.library.discovery import library
 from tests.lang.slips import COUNTER, cluster, counter, declared
 
 ACTION = "looks like an action, and nothing calls it: is @action missing?"
@@ -181,10 +179,3 @@ def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
     start, end = text.index("    def receive("), text.index("    def timeout(")
     (note,) = declared(tmp_path, text[:start] + text[end:]).notes
     assert note.startswith("`Made` has messages (`Ping`) and no handler `receive`, so they are ignored")
-
-
-@pytest.mark.slow
-def test_the_library_has_no_note() -> None:
-    """Every spec of it: a note makes a result doubtful, so a false one is a fault."""
-    entries, _ = library()
-    assert [(entry.id, notes) for entry in entries if (notes := declare(entry.cls()).notes)] == []

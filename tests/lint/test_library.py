@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from checker.frontend.declarations import declare
+from checker.frontend.magnitude import magnitude
 from checker.library.discovery import Entry, library
 from checker.lint import lint
 from checker.lint.functions import functions_of
@@ -23,5 +24,7 @@ def marked(entry: Entry) -> object:
 def test_a_spec_of_the_library_is_clean(entry: Entry) -> None:
     """Neither a warning nor an error; and no fault of the lint itself, which `lint` would keep to itself."""
     declared = declare(entry.cls())
+    assert declared.notes == ()
+    assert magnitude(declared.state) > 0
     assert lint(declared) == ()
     assert [found for looked in functions_of(declared) for found in findings(looked)] == []
