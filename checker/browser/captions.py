@@ -43,6 +43,15 @@ def label_message(model: Model[Any], message: Any) -> str:
         return format_value(message)
 
 
+def has_own_label(model: Model[Any], action: str, arguments: dict[str, Any], after: Any) -> bool:
+    """True if the model's `lane_event` words a step. By default its label is the action and its arguments."""
+    try:
+        event = model.lane_event(action, arguments, after)
+    except Exception:
+        return False
+    return bool(event and (event[1][:1] if isinstance(event[1], tuple) else (event[1],)) != (action,))
+
+
 def build_step(
     model: Model[Any], action: str, arguments: dict[str, Any], before: Any, after: Any
 ) -> TraceStep:

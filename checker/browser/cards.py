@@ -51,7 +51,7 @@ class Cards:
         shared = []
         for name, kind in self.kind.fields:
             value, old = getattr(state, name), None if before is None else getattr(before, name)
-            if self.cluster and name in HIDDEN:
+            if self.cluster and (name in HIDDEN or (name == "replies" and not cast(Any, kind).item.count())):
                 continue
             if () in services or (name in service_fields and _has_only_services(value, (name,), services)):
                 continue
@@ -90,7 +90,7 @@ class Cards:
                 cards.append(
                     card := {**self._card(Lane(instance.name), state), "kind": instance.process.name}
                 )
-            now, old = (self._describe_process(instance, one) for one in (state, before or state))
+            now, old = (self._describe_process(instance, world) for world in (state, before or state))
             card["fields"] += [
                 self._field(name, value, old.get(name), known=True) | {"position": isinstance(value, Lane)}
                 for name, value in now.items()
@@ -141,6 +141,7 @@ class Cards:
         return {
             "name": show(member),
             "kind": type(member).__name__,
+            "node": isinstance(state, World) and member in state.nodes,
             "down": down,
             "marks": [],
             "hint": self._hint(member, state),

@@ -69,7 +69,7 @@ def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulat
         "constants": _format_differing_constants(game.model, other.model),
         "divergence": find_divergence(game, moments, other, played),
         "frames": [
-            {key: frame[key] for key in ("state", "scene", "picture", "verdict")}
+            {key: frame[key] for key in ("state", "scene", "picture", "listing", "verdict")}
             for frame in (build_frame(other, played.states[: at + 1]) for at in range(len(played.states)))
         ],
     }

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import Any, cast
 
 from attrs import define, evolve, field
 
@@ -20,12 +20,21 @@ from checker.browser.comparison import (
     find_related_models,
 )
 from checker.browser.indicators import explain_status
-from checker.browser.links import LinkedTrace, decode_link, encode_link, parse_step
+from checker.browser.links import (
+    LinkedTrace,
+    NamedStep,
+    decode_link,
+    encode_link,
+    parse_partition,
+    parse_step,
+)
 from checker.browser.network import lose_message
 from checker.browser.network_capacity import fit_capacity, raise_capacity
+from checker.browser.scheduler import CRASH, REQUEST, RESTART, Stop, schedule
 from checker.browser.simulator import Execution, Simulator, TraceState
 from checker.browser.steps import group_disabled_steps
 from checker.browser.trace_conversion import load_examples, steps_of_file, steps_of_property
+from checker.browser.verdict import describe_stop
 from checker.browser.view import build_view
 from checker.display.show import show
 from checker.explore.budget import ProgressSink
@@ -41,6 +50,9 @@ from checker.traces.recorded import RecordedTrace
 
 REQUESTS = (
     "look",
+    "advance",
+    "partition",
+    "crash",
     "lose",
     "choose",
     "why",
@@ -107,7 +119,13 @@ class Explorer:
         """Convert a saved trace, with its constants, to a link."""
         model = instantiate_recorded(self.cls, recorded.constants, self.assignments)
         run = LinkedTrace(constants=format_changed_constants(model, self.assignments))
-        return encode_link(evolve(run, steps=steps_of_file(self.get_simulator(run), recorded)))
+        steps = steps_of_file(self.get_simulator(run), recorded)
+        partitions = dict(
+            parse_partition([index, step["partition"]])
+            for index, step in enumerate(recorded.steps)
+            if "partition" in step
+        )
+        return encode_link(evolve(run, steps=steps, partitions=partitions))
 
     @restart_if_outgrown
     def link_of_property(self, name: str) -> str:
@@ -129,8 +147,63 @@ class Explorer:
             taken = parse_step(request["take"])
             steps = () if request.get("anew") else tuple(moment.taken for moment in played.states[: at + 1])
             played = game.follow((*steps, taken))
-            return self._build_response(run, game, played, len(played.states) - 1)
+            return self._build_response(run.truncate(len(steps) - 1), game, played, len(played.states) - 1)
         return self._build_response(run, game, played, at)
+
+    @restart_if_outgrown
+    def advance(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Let the scheduler take a step, which replaces the rest of the trace.
+
+        If it takes none, the view is `stopped`, and its verdict says why.
+        """
+        run, game, played, at = self._replay(request)
+        since, isolated = run.find_partition(at)
+        seed = request.get("seed")
+        choice = schedule(game, played.states[: at + 1], isolated, since, seed if type(seed) is int else 0)
+        if not isinstance(choice, Stop):
+            return self._take(run, game, played, at, choice.taken)
+        view = self._build_response(run, game, played, at)
+        verdict = describe_stop(choice, view["verdict"], game, isolated)
+        return {**view, "verdict": verdict, "stopped": True}
+
+    @restart_if_outgrown
+    def partition(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Cut the `nodes` off from the others from the current state on, and discard the later steps.
+
+        Without nodes, the partition heals.
+        """
+        run, game, played, at = self._replay(request)
+        names = _name_nodes(game, played.states[at], parse_partition([at, request.get("nodes")])[1])
+        run = run.truncate(at)
+        run = evolve(run, partitions={**run.partitions, at: names})
+        return self._build_response(run, game, Execution(played.states[: at + 1]), at)
+
+    @restart_if_outgrown
+    def crash(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Crash the `node`, or restart it if it is down. The constant `crashes` is raised if it is used up."""
+        run, game, played, at = self._replay(request)
+        (node,) = _name_nodes(game, played.states[at], [str(request.get("node"))])
+        world = played.states[at].state
+        action = RESTART if node in map(show, world.down) else CRASH
+        if action == CRASH and world.crashes >= cast(Any, game.model).crashes:
+            run = evolve(run, constants={**run.constants, "crashes": str(world.crashes + 1)})
+            run, game, played, at = self._replay({"run": encode_link(run), "at": at})
+        others = frozenset(game.system.action_names) - {action}
+        for choice in game.choices(played.states[at].state, others):
+            if show(choice.arguments[0]) == node:
+                return self._take(run, game, played, at, choice.taken)
+        raise CallError(
+            "explore/no-step",
+            f"the model does not let {node} {'crash' if action == CRASH else 'restart'} here",
+            instead="" if cast(Any, game.model).restarts else "Set the constant `restarts` to true.",
+        )
+
+    def _take(
+        self, run: LinkedTrace, game: Simulator, played: Execution, at: int, *steps: NamedStep
+    ) -> dict[str, Any]:
+        """Return the view after steps that replace those after the state at index `at`."""
+        prefix = tuple(moment.taken for moment in played.states[: at + 1])
+        return self._build_response(run.truncate(at), game, game.follow((*prefix, *steps)), at + len(steps))
 
     @restart_if_outgrown
     def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
@@ -243,9 +316,7 @@ class Explorer:
     def append(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Append steps at the current position, and return the view after them."""
         run, game, played, at = self._replay(request)
-        steps = tuple(moment.taken for moment in played.states[: at + 1])
-        more = tuple(map(parse_step, request.get("steps") or ()))
-        return self._build_response(run, game, game.follow((*steps, *more)), at + len(more))
+        return self._take(run, game, played, at, *map(parse_step, request.get("steps") or ()))
 
     # -- responses --
 
@@ -270,11 +341,12 @@ class Explorer:
             )
         at = min(at, len(played.states) - 1)
         steps = tuple(moment.taken for moment in played.states)
-        view = build_view(game, played.states, at, played.refused, "" if self.is_edited else self.name)
+        spec = "" if self.is_edited else self.name
+        view = build_view(game, played.states, at, played.refused, spec, run.find_partition(at)[1])
         if self.of_real_nodes:
             view["state"]["shared"] = []  # these are only indices into the search's tables
         return {
-            "run": encode_link(evolve(run, steps=steps)),
+            "run": encode_link(evolve(run, steps=steps).truncate(len(steps) - 1)),
             "about": self._describe_model(game, run),
             "starts": _starts(game) if at == 0 else [],
             "stories": self._link_examples(),
@@ -298,8 +370,12 @@ class Explorer:
             own = {} if is_path(self.name) else load_examples(self.name)
             self._examples = []
             for name, run in own.items():
+                # Without the recorded capacity, the network has room for free play after the last step.
+                constants = {key: value for key, value in run.constants.items() if key != "max_in_flight"}
                 with suppress(CallError):  # an edited protocol may no longer allow the example
-                    self._examples.append({"name": name, "run": self.link_of_file(run)})
+                    self._examples.append(
+                        {"name": name, "run": self.link_of_file(evolve(run, constants=constants))}
+                    )
         return self._examples
 
     def _describe_model(self, game: Simulator, run: LinkedTrace) -> dict[str, Any]:
@@ -320,6 +396,10 @@ class Explorer:
             "broken": is_broken(self.cls),
             "correct": next(iter(find_correct_model(self.name, self.cls)), None),
             "cluster": isinstance(game.model, Cluster),
+            "has_requests": any(
+                action.name == REQUEST and all(each.type.count() for each in action.parameters)
+                for action in declaration.actions
+            ),
             "constants": constants,
             "given": list(self.assignments),
             "whole_runs": [
@@ -327,6 +407,17 @@ class Explorer:
                 *(each.name for each in declaration.refinements),
             ],
         }
+
+
+def _name_nodes(game: Simulator, moment: TraceState, names: Sequence[str]) -> tuple[str, ...]:
+    """Return the names in the order of a cluster's nodes; raise CallError if there is no such node."""
+    nodes = list(map(show, moment.state.nodes)) if isinstance(game.model, Cluster) else []
+    for name in names:
+        if name not in nodes:
+            raise CallError(
+                "explore/no-step", f"the model has no node `{name}`", instead=suggestion(name, nodes)
+            )
+    return tuple(node for node in nodes if node in names)
 
 
 def _starts(game: Simulator) -> list[dict[str, Any]]:

@@ -1,7 +1,7 @@
 """Encodes a trace for a URL: the names and arguments of its steps, and any constants that differ from the defaults.
 
     {"constants": {"nodes": "5"}, "steps": [["boots", {"lost": ...}], ["timer_fires", {"node": "n1", ...}],
-      ...]}
+      ...], "partitions": [[4, ["n1"]], [9, []]]}
 
 This JSON is deflated and then encoded as URL-safe base64. It contains no states or indices, whose meaning
 could change between versions of a spec. A link is untrusted input: it is parsed as data, its size is limited,
@@ -17,7 +17,7 @@ from binascii import Error as NotBase64
 from collections.abc import Mapping
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.lang.errors import CallError
 
@@ -34,18 +34,35 @@ MAX_STEPS = 5_000
 
 @frozen
 class LinkedTrace:
-    """The content of a link: the steps of a trace, and the constants as the user typed them."""
+    """The content of a link: the steps of a trace, and the constants as the user typed them.
+
+    `partitions` has the nodes that are cut off from the others, by the index of the state from which they are.
+    A partition only delays messages, so it is no step, and the trace is valid without it.
+    """
 
     steps: tuple[NamedStep, ...] = ()
     constants: Mapping[str, str] = field(factory=dict)
+    partitions: Mapping[int, tuple[str, ...]] = field(factory=dict)
+
+    def find_partition(self, at: int) -> tuple[int, tuple[str, ...]]:
+        """Return the index of the last change of the partition up to `at`, and the nodes that it cuts off."""
+        since = max((index for index in self.partitions if index <= at), default=0)
+        return since, self.partitions.get(since, ())
+
+    def truncate(self, at: int) -> LinkedTrace:
+        """Return the trace up to the state at an index."""
+        partitions = {index: nodes for index, nodes in self.partitions.items() if index <= at}
+        return evolve(self, steps=self.steps[: at + 1], partitions=partitions)
 
 
 def encode_link(run: LinkedTrace) -> str:
     """Encode a trace as the text of a link."""
-    data = {
+    data: dict[str, Any] = {
         "constants": dict(run.constants),
         "steps": [[name, dict(arguments)] for name, arguments in run.steps],
     }
+    if run.partitions:
+        data["partitions"] = sorted(run.partitions.items())
     text = json.dumps(data, separators=(",", ":"), ensure_ascii=False)
     packed = zlib.compress(text.encode(), 9, wbits=-15)
     return urlsafe_b64encode(packed).decode().rstrip("=")
@@ -78,7 +95,18 @@ def _parse_trace(data: Any) -> LinkedTrace:
         raise _bad_link_error("its constants are not strings")
     if not isinstance(steps, list) or len(steps) > MAX_STEPS:
         raise _bad_link_error(f"it does not contain a list of at most {MAX_STEPS} steps")
-    return LinkedTrace(tuple(map(parse_step, steps)), constants)
+    partitions = data.get("partitions", [])
+    if not isinstance(partitions, list):
+        raise _bad_link_error("its partitions are not a list")
+    return LinkedTrace(tuple(map(parse_step, steps)), constants, dict(map(parse_partition, partitions)))
+
+
+def parse_partition(data: Any) -> tuple[int, tuple[str, ...]]:
+    """Parse the index of a state and the names of nodes from JSON; raise CallError if they are malformed."""
+    match data:
+        case [int(index), list(nodes)] if index >= 0 and all(isinstance(node, str) for node in nodes):
+            return index, tuple(nodes)
+    raise _bad_link_error("a partition is not a step with a list of nodes")
 
 
 def parse_step(data: Any) -> NamedStep:

@@ -1,4 +1,7 @@
-"""Lists the source of a model's processes, with the line at which each process and task waits."""
+"""Lists the source of a model's processes, with the line at which each process and task waits.
+
+For a model without processes, it lists the action of the last step.
+"""
 
 from __future__ import annotations
 
@@ -7,20 +10,24 @@ import textwrap
 from pathlib import Path
 from typing import Any, cast
 
-from checker.browser.simulator import Simulator
+from checker.browser.simulator import Simulator, TraceState
 from checker.display.process_view import Instance, ProcessView, locate_await
+from checker.frontend.owners import is_quorate_module
 from checker.lang import source
+from checker.lang.cluster import Cluster
 from checker.lang.errors import Location
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 
 
-def build_listing(simulator: Simulator, state: Any) -> list[dict[str, Any]]:
+def build_listing(simulator: Simulator, last: TraceState) -> list[dict[str, Any]]:
     """Return the function of each process, and then each helper in which one waits, as JSON.
 
     The `waiting` of a line names the processes at it. One that has not started is at its `def`.
     """
-    view = simulator.system.processes
+    view, state = simulator.system.processes, last.state
+    if not view.instances:
+        return _list_action(simulator, last.taken[0])
     functions: dict[tuple[str, Function], dict[int, list[str]]] = {}
     helpers: dict[tuple[str, Function], dict[int, list[str]]] = {}
     for instance in view.instances:
@@ -34,6 +41,15 @@ def build_listing(simulator: Simulator, state: Any) -> list[dict[str, Any]]:
                 marks = functions[place] if place in functions else helpers.setdefault(place, {})
                 marks.setdefault(place[1].lineno if at is None else at.line, []).append(instance.name)
     return [_encode_function(*place, marks) for place, marks in (functions | helpers).items()]
+
+
+def _list_action(simulator: Simulator, name: str) -> list[dict[str, Any]]:
+    """Return the function of an action or of an initial state, if the user wrote it. A cluster's are built in."""
+    function = getattr(type(simulator.model), name, None)
+    if function is None or isinstance(simulator.model, Cluster) or is_quorate_module(function.__module__):
+        return []
+    place = source.function_node(function)
+    return [] if place is None else [_encode_function(*place, {})]
 
 
 def _locate(view: ProcessView, instance: Instance, state: Any) -> list[Location | None]:

@@ -12,19 +12,21 @@ from typing import Any, cast
 
 from attrs import evolve
 
+from checker.frontend.constants import constant_types
 from checker.lang.cluster import Cluster
-from checker.lang.model import Model
+from checker.lang.model import Model, constants_of
 from checker.lang.world import World
 
-MIN_CAPACITY = 12
-"""Minimum network capacity in the explorer."""
+MIN_CAPACITY = 64
+"""The network capacity in the explorer, if its type allows it. A partition holds back several rounds of heartbeats."""
 
 
 def raise_capacity(model: Model[Any], chosen: Collection[str]) -> Model[Any]:
     """Return the model with a larger network capacity, unless the user has set `max_in_flight`."""
     if not isinstance(model, Cluster) or "max_in_flight" in chosen or model.max_in_flight >= MIN_CAPACITY:
         return model
-    return _set_capacity(model, MIN_CAPACITY)
+    declared = constant_types(type(model), constants_of(model))["max_in_flight"]
+    return _set_capacity(model, min(MIN_CAPACITY, getattr(declared, "high", None) or MIN_CAPACITY))
 
 
 def fit_capacity(model: Model[Any], default: Model[Any], state: Any) -> Model[Any]:

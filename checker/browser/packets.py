@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Any
 
+from checker.display.show import show
 from checker.lang.world import Packet
 
 
@@ -20,3 +21,8 @@ def extract_packet(argument: Any) -> Packet[Any, Any] | None:
     """Return the message in a step's argument, which may be a packet or a duplicate of one; otherwise None."""
     inner = getattr(argument, "packet", argument)
     return inner if isinstance(inner, Packet) else None
+
+
+def crosses(packet: Packet[Any, Any], isolated: Collection[str]) -> bool:
+    """True if a partition that cuts off the nodes named in `isolated` holds a message back."""
+    return (show(packet.sender) in isolated) != (show(packet.to) in isolated)

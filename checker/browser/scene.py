@@ -7,14 +7,17 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any
 
+import attrs
+
 from checker.browser.calls import list_arrows
-from checker.browser.captions import build_caption, build_step, format_text, label_message
+from checker.browser.captions import build_caption, build_step, format_text, has_own_label, label_message
 from checker.browser.network import list_messages
 from checker.browser.packets import extract_packet, iter_in_flight
 from checker.browser.pictures import narrate
 from checker.browser.simulator import Arrow, Simulator, TraceState
 from checker.display.process_view import strip_locations
 from checker.display.show import show
+from checker.frontend.lowering.lowered import Outcome
 from checker.lang.cluster import Cluster
 from checker.lang.model import Model
 from checker.lang.protocol import Reply, Send
@@ -25,7 +28,9 @@ MAX_DOC_LENGTH = 160
 """Maximum length of a sentence from a docstring that a caption quotes."""
 
 
-def build_scene(simulator: Simulator, states: Sequence[TraceState], spec: str) -> dict[str, Any]:
+def build_scene(
+    simulator: Simulator, states: Sequence[TraceState], spec: str, isolated: Sequence[str] = ()
+) -> dict[str, Any]:
     """Return the scene of the last step of a trace."""
     event, arrows = states[-1].event, list_arrows(simulator, states)[-1]
     caption = describe_step(simulator, states[-2], states[-1], arrows) if states[1:] else "The initial state."
@@ -34,6 +39,7 @@ def build_scene(simulator: Simulator, states: Sequence[TraceState], spec: str) -
         "narration": narrate(spec, simulator.drawing, states),
         "actor": None if event.at is None else show(event.at),
         "messages": _list_traffic(simulator, states),
+        "isolated": list(isolated),
         "calls": [
             {"from": arrow.sender, "to": arrow.receiver, "text": arrow.text, "fate": arrow.fate}
             | {"reply": arrow.is_reply}
@@ -60,19 +66,12 @@ def describe_step(
     arguments, event = _name_arguments(after), after.event
     caption = build_caption(model, action.name, arguments, before.state, after.state)
     if caption is None and action.name in simulator.system.processes.steps:
-        actor = re.sub(r"\('([^']*)'\)", r" \1", str(event.at))
-        # A call is worded with its values. The label of any other step names its await and its fault.
-        match arrows:
-            case [Arrow(is_reply=False) as request, Arrow(is_reply=True) as reply] if reply.fate != "lost":
-                return f"{actor} calls {request.text}, and {request.receiver} {reply.text}."
-        label = strip_locations(event.label)
-        verb = "runs " if label.startswith("`") else "gets " if label.startswith("the reply") else ""
-        return f"{actor}{' ' if verb or label.startswith('starts') else ': '}{verb}{label}."
+        return _describe_process_step(simulator, after, arrows)
     if caption is not None:
         # A cluster's caption names the losses of `begun` steps. Real nodes lose messages in any step.
         peers = [] if "begun" in arguments else [lost["to"] for lost in _list_lost(model, before, after)]
         return caption + (f" What it sends to {' and '.join(dict.fromkeys(peers))} is lost." if peers else "")
-    if event.at is None or event.label.startswith(action.name):
+    if event.at is None or not has_own_label(model, action.name, arguments, after.state):
         sentence = _word_action(model, action.name, arguments)
     else:
         route = [format_text(model, lane) for lane in (event.sender, event.at) if lane is not None]
@@ -80,6 +79,21 @@ def describe_step(
     doc = first_sentence(action.doc)
     is_useful = len(doc) <= MAX_DOC_LENGTH and action.function.__module__ != _REAL_NODES
     return f"{sentence}. {doc if is_useful else ''}".strip()
+
+
+def _describe_process_step(simulator: Simulator, after: TraceState, arrows: Sequence[Arrow]) -> str:
+    """Word a call with its values, and any other step with its await and its fault."""
+    step = simulator.system.processes.steps[after.taken[0]]
+    instance = simulator.system.processes.instance_of(step, after.arguments)
+    is_named = bool(instance.identity) and isinstance(instance.identity[0], str)
+    actor = f"{step.process.name} {instance.identity[0]}" if is_named else instance.name
+    match arrows:
+        case [Arrow(is_reply=False) as request, Arrow(is_reply=True) as reply] if reply.fate != "lost":
+            return f"{actor} calls {request.text}, and {request.receiver} {reply.text}."
+    if step.outcome is Outcome.CRASH:
+        return f"{actor} crashes{' and restarts' * step.process.restart}."
+    verb = ":" if step.start is None else {"start": "", "reply": " gets"}.get(step.start.kind, " runs")
+    return f"{actor}{verb} {strip_locations(after.event.label)}."
 
 
 _REAL_NODES = "checker.implementations.model"
@@ -107,7 +121,9 @@ def _word_action(model: Model[Any], name: str, arguments: dict[str, Any]) -> str
         del remaining[parameter]
     sentence = " ".join(words)
     details = ", ".join(
-        f"{parameter.replace('_', ' ')}: {format_text(model, value)}"
+        # A name such as `m` adds nothing to a record, whose text begins with its class.
+        ("" if len(parameter) == 1 and attrs.has(type(value)) else f"{parameter.replace('_', ' ')}: ")
+        + format_text(model, value)
         for parameter, value in remaining.items()
     )
     return (sentence if has_subject else sentence[0].upper() + sentence[1:]) + (

@@ -3,6 +3,9 @@
 Only a browser on this machine may use the server. The Host header must name localhost, which a foreign page
 cannot arrange, and requests must be JSON, which a foreign page may not send. The page loads nothing from
 other hosts.
+
+`/` explores the spec of the command line, `/library.html` is the start page, and `/explore.html?spec=ID` explores a
+spec of the library.
 """
 
 from __future__ import annotations
@@ -10,6 +13,7 @@ from __future__ import annotations
 import socket
 import threading
 from collections.abc import Callable, Mapping
+from functools import cache
 from typing import Any
 
 import uvicorn
@@ -22,9 +26,12 @@ from starlette.routing import Route
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from checker.browser.explorer import REQUESTS, Explorer
+from checker.browser.site_index import build_previews, start_page
 from checker.browser.site_scripts import PAGE
+from checker.browser.trace_conversion import load_featured
 from checker.explore.reference.watchdog import Watchdog
-from checker.lang.errors import QuorateError
+from checker.lang.errors import CallError, QuorateError
+from checker.library.discovery import library
 
 MEDIA_TYPES = {".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
@@ -45,21 +52,37 @@ REQUEST_TIMEOUT_S = 30.0
 MAX_REQUEST_BYTES = 8_000_000
 """Maximum size of a request in bytes."""
 
+GENERATED: Mapping[str, Callable[[], str]] = {
+    "library.html": cache(lambda: start_page(load_featured(), [], has_exercises=False)),
+    "previews.js": cache(lambda: build_previews(load_featured())),
+}
+"""The files of the start page, which are built when they are first requested."""
+
 
 def application(explorer: Explorer, port: int) -> Starlette:
     """Build the explorer's ASGI application, which only accepts requests addressed to localhost."""
-    handlers: Mapping[str, Callable[[Mapping[str, Any]], dict[str, Any]]] = {
-        name: getattr(explorer, name) for name in REQUESTS
-    }
     lock = threading.Lock()
 
-    def answer(name: str, body: Mapping[str, Any]) -> dict[str, Any]:
+    explorers: dict[str | None, Explorer] = {None: explorer}
+
+    def answer(spec: str | None, name: str, body: Mapping[str, Any]) -> dict[str, Any]:
         with lock:
-            return Watchdog(REQUEST_TIMEOUT_S).run(lambda: handlers[name](body))
+            if spec not in explorers:
+                explorers[spec] = _open_library_spec(spec)
+            if name == "hunt":  # only one search runs at a time
+                for other in explorers.values():
+                    other.end()
+            handler: Callable[[Mapping[str, Any]], dict[str, Any]] = getattr(explorers[spec], name)
+            return Watchdog(REQUEST_TIMEOUT_S).run(lambda: handler(body))
+
+    def generate(request: Request) -> Response:
+        path = PAGE / request.url.path.removeprefix("/")
+        with lock:
+            return Response(GENERATED[path.name](), media_type=MEDIA_TYPES[path.suffix])
 
     async def ask(request: Request) -> Response:
         name = request.path_params["question"]
-        if name not in handlers:
+        if name not in REQUESTS:
             return PlainTextResponse("unknown request", 404)
         if request.headers.get("content-type", "").partition(";")[0] != "application/json":
             return PlainTextResponse("the content type must be application/json", 415)
@@ -72,7 +95,7 @@ def application(explorer: Explorer, port: int) -> Starlette:
         if not isinstance(body, dict):
             return PlainTextResponse("the request must be a JSON object", 400)
         try:
-            return JSONResponse(await run_in_threadpool(answer, name, body))
+            return JSONResponse(await run_in_threadpool(answer, request.query_params.get("spec"), name, body))
         except QuorateError as error:
             problem = error.problem
             details = {
@@ -93,10 +116,22 @@ def application(explorer: Explorer, port: int) -> Starlette:
     return Starlette(
         routes=[
             Route("/", file),
+            Route("/explore.html", file),
+            *(Route(f"/{name}", generate) for name in GENERATED),
             Route("/ask/{question}", ask, methods=["POST"]),
             Route("/{name}", file),
         ],
         middleware=[Middleware(LocalhostOnly, port=port)],
+    )
+
+
+def _open_library_spec(spec: str | None) -> Explorer:
+    """Return an explorer for an id of the library. A URL is untrusted input, so it cannot name a file."""
+    for entry in library()[0]:
+        if entry.id == spec:
+            return Explorer(entry.id, entry.cls)
+    raise CallError(
+        "call/unknown-spec", f"the library has no spec `{spec}`", instead="Choose one on the start page."
     )
 
 

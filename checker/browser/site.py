@@ -1,6 +1,6 @@
 """Writes the explorer as a static site that any web server can host. Python runs in the visitor's browser.
 
-    index.html      a searchable list of the protocols
+    index.html      the featured traces, and a searchable list of the protocols
     explore.html    the explorer for `?spec=ID`, with `&trace=NAME` for a featured trace, or for `?exercise=ID`
     recordings/     precomputed traces, which play before Python has started, and from `file://`
     quorate.zip     the Python sources
@@ -23,7 +23,7 @@ from typing import Any
 from checker.browser import stand_ins
 from checker.browser.explorer import Explorer
 from checker.browser.recording import Recording, list_picture_errors, record_trace
-from checker.browser.site_index import POLICY, start_page
+from checker.browser.site_index import POLICY, build_previews, start_page
 from checker.browser.site_packages import Unavailable, load_codemirror, load_pyodide
 from checker.browser.site_scripts import PAGE, bundle
 from checker.browser.trace_conversion import SUFFIX, load_featured
@@ -113,6 +113,7 @@ class Site:
                 self._specs[entry.id] = {}
         texts = {
             "index.html": start_page(featured, self.own_specs),
+            "previews.js": build_previews(featured),
             "explore.html": explorer_page(),
             "explore.js": self._bundle_scripts(),
             "README.txt": README,

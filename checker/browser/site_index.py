@@ -1,7 +1,8 @@
-"""Renders the static site's start page: a searchable list of the featured traces and of all protocols."""
+"""Renders the start page: the featured traces as pictures, and a searchable list of all protocols."""
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape
@@ -10,7 +11,10 @@ from urllib.parse import quote
 
 from attrs import frozen
 
-from checker.library.discovery import Entry, library
+from checker.browser.explorer import Explorer
+from checker.browser.pictures import build_picture
+from checker.browser.site_scripts import bundle
+from checker.library.discovery import Entry, find, library
 from checker.traces.recorded import RecordedTrace
 
 POLICY = (
@@ -36,7 +40,9 @@ def list_families() -> Iterator[Family]:
         yield Family(family, doc, tuple(entry for entry in entries if entry.family == family))
 
 
-def start_page(featured: Mapping[str, RecordedTrace], own: Sequence[Entry]) -> str:
+def start_page(
+    featured: Mapping[str, RecordedTrace], own: Sequence[Entry], *, has_exercises: bool = True
+) -> str:
     """Return the start page. `featured` has the featured traces by name, and `own` a lecturer's models."""
     families = [Family("this_course", "", tuple(own))] if own else []
     sections = [
@@ -44,20 +50,31 @@ def start_page(featured: Mapping[str, RecordedTrace], own: Sequence[Entry]) -> s
         _render_featured(featured),
         *map(_render_family, list_families()),
     ]
+    exercises = '<a href="exercises.html">Exercises of the course</a>' if has_exercises else ""
     body = f"""<header>
 <h1>Quorate</h1>
 <p>Quorate is a model checker for distributed protocols written in Python. It explores every order of messages, timeouts
-and crashes within a model's bounds, and shows the steps that violate a property. Here it runs in your browser.</p>
-<p>Watch a featured trace. Or choose a protocol, take its steps yourself, and see what can go wrong. Then change it, and check it again.</p>
-<p><a href="exercises.html">Exercises of the course</a></p>
+and crashes within a model's bounds, and shows the steps that violate a property.
+Watch a featured trace, or choose a protocol, press Play, and crash or partition its nodes.</p>
 </header>
-<p><label>Search <input id="search" type="search" autocomplete="off"></label></p>
+<p class="choices"><label>Search <input id="search" type="search" autocomplete="off"></label>{exercises}</p>
 <main>
 {"".join(sections)}</main>
 <p id="none" role="status" hidden>No protocol matches all these words.</p>
 <script src="library.js"></script>
+<script src="previews.js" async></script>
 """
     return html_page("Quorate: protocols to try", body)
+
+
+def build_previews(featured: Mapping[str, RecordedTrace]) -> str:
+    """Return the script that draws the last state of each featured trace on the start page."""
+    pictures = {}
+    for name, trace in featured.items():
+        explorer = Explorer(trace.spec, find(trace.spec))
+        simulator, states = explorer.states(explorer.link_of_file(trace))
+        pictures[name] = build_picture(simulator.drawing, states)
+    return bundle(["previews.js"], {"catalog.js": f"export const pictures = {json.dumps(pictures)};"})
 
 
 def html_page(title: str, body: str) -> str:
@@ -73,6 +90,7 @@ def html_page(title: str, body: str) -> str:
 <link rel="icon" href="icon.svg" type="image/svg+xml">
 <link rel="stylesheet" href="page.css">
 <link rel="stylesheet" href="parts.css">
+<link rel="stylesheet" href="pictures.css">
 <link rel="stylesheet" href="site.css">
 </head>
 <body class="start">
@@ -84,7 +102,8 @@ def html_page(title: str, body: str) -> str:
 def _render_featured(featured: Mapping[str, RecordedTrace]) -> str:
     """List the featured traces. The narration of a trace's first state introduces it."""
     items = "".join(
-        f'<li class="spec"><h3><a href="explore.html?spec={trace.spec}&amp;trace={name}">{name.replace("-", " ")}</a></h3>\n'
+        f'<li class="spec"><div class="preview" data-trace="{name}" aria-hidden="true" inert></div>\n'
+        f'<h3><a href="explore.html?spec={trace.spec}&amp;trace={name}">{name.replace("-", " ")}</a></h3>\n'
         f"<p>{render_prose(trace.steps[0].get('caption', ''))}</p></li>\n"
         for name, trace in sorted(featured.items())
     )

@@ -8,13 +8,14 @@ them.
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from itertools import islice
 from typing import Any
 
-from checker.browser.captions import build_caption
+from checker.browser.captions import build_caption, has_own_label
 from checker.browser.drawing import format_label
 from checker.browser.network import LOSSY_ACTIONS, list_messages
+from checker.browser.packets import crosses
 from checker.browser.simulator import Choice, Simulator, TraceState
 from checker.display.show import show
 from checker.explore.system import State
@@ -28,7 +29,9 @@ DELIVER = "network_delivers"
 DELIVER_COPY = "network_delivers_a_copy"
 
 
-def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
+def group_enabled_steps(
+    game: Simulator, moments: Sequence[TraceState], isolated: Collection[str] = ()
+) -> dict[str, Any]:
     """Return the enabled steps at the end of a trace, grouped by where the page shows their buttons.
 
     The `moves` entry is true if any of these steps changes the state, and is not an optional fault.
@@ -44,8 +47,12 @@ def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[
         moves = moves or (choice.changes and not choice.bound and not (choice.fault and is_optional))
         step = _encode_choice(choice)
         name, parameters = choice.taken
-        if not cluster and choice.event.label.startswith(name):  # a bare name such as `phase1b 0` says little
-            arguments = dict(zip(parameters, choice.arguments, strict=True))
+        arguments = dict(zip(parameters, choice.arguments, strict=True))
+        # A bare name such as `phase1b 0` says little.
+        is_labelled = name in game.system.processes.steps or has_own_label(
+            game.drawing, name, arguments, choice.after
+        )
+        if not cluster and not is_labelled:
             step["caption"] = build_caption(game.drawing, name, arguments, state, choice.after)
         if cluster and choice.taken[0] in (DELIVER, DELIVER_COPY):
             key = json.dumps(choice.taken[1]["packet"])
@@ -55,7 +62,7 @@ def group_enabled_steps(game: Simulator, moments: Sequence[TraceState]) -> dict[
         else:
             others.append(step)
     return {
-        "messages": _messages(game, moments, arrivals) if cluster else [],
+        "messages": _messages(game, moments, arrivals, isolated) if cluster else [],
         "cards": cards,
         "others": others,
         "moves": moves,
@@ -76,7 +83,10 @@ def _encode_choice(choice: Choice) -> dict[str, Any]:
 
 
 def _messages(
-    game: Simulator, moments: Sequence[TraceState], arrivals: dict[str, dict[str, Any]]
+    game: Simulator,
+    moments: Sequence[TraceState],
+    arrivals: dict[str, dict[str, Any]],
+    isolated: Collection[str],
 ) -> list[dict[str, Any]]:
     """Return the messages in flight, each with the steps that deliver, duplicate or lose it."""
     actions = {action.name: action for action in game.system.declaration.actions}
@@ -87,10 +97,13 @@ def _messages(
     entries = []
     for sent in list_messages(moments):
         packet = encode(sent.packet, kind)
-        steps = arrivals.get(json.dumps(packet), {})
+        is_held = crosses(sent.packet, isolated)
+        steps = {} if is_held else arrivals.get(json.dumps(packet), {})
         blocked = (
             f"{show(sent.packet.to)} is down"
             if sent.packet.to in down
+            else "the partition holds it back"
+            if is_held
             else "an earlier message must be delivered first"
         )
         entries.append(

@@ -10,6 +10,7 @@ from typing import Any
 
 from checker.browser.packets import iter_in_flight
 from checker.browser.scene import first_sentence
+from checker.browser.scheduler import MAX_FREE_STEPS, Stop, StopReason
 from checker.browser.simulator import Simulator
 from checker.display.show import show
 from checker.explore.search import DEADLOCK
@@ -53,6 +54,36 @@ def build_verdict(
     if all(step["bound"] for step in regular):
         return _verdict("bounded", "At a bound", f"Going on would exceed {regular[0]['bound']}.")
     return _verdict("calm", "", safe)
+
+
+def describe_stop(
+    stop: Stop, verdict: dict[str, str], simulator: Simulator, isolated: Sequence[str]
+) -> dict[str, str]:
+    """Return the verdict at the end of free play, given that on its last state."""
+    if stop.reason is StopReason.VIOLATION:
+        return verdict
+    if stop.reason is StopReason.LENGTH:
+        return _verdict("stopped", "Stopped", f"Free play ends after {MAX_FREE_STEPS} steps.")
+    if stop.reason is StopReason.BOUND:
+        text = f"The next step would exceed the bound `{stop.bound}`."
+        return {**_verdict("bounded", "Stopped at a bound", text), "bound": stop.bound}
+    if verdict["status"] != "calm" and not isolated:  # a deadlock, or beyond the bounds
+        return verdict
+    if not isinstance(simulator.model, Cluster):
+        return _verdict(
+            "stopped",
+            "Finished",
+            "Without a fault, nothing more happens. This trace violates no safety property.",
+        )
+    repeats = stop.reason is StopReason.REPETITION
+    text = (
+        "On this schedule, the nodes only repeat themselves."
+        if repeats
+        else "No delivery or timeout changes anything."
+    )
+    if isolated:
+        text += " The network is still partitioned."
+    return _verdict("stopped", "Steady state" if repeats else "Quiescent", text)
 
 
 def _verdict(status: str, title: str, text: str) -> dict[str, str]:

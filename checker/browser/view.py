@@ -27,11 +27,12 @@ def build_view(
     at: int,
     refused: RefusedStep | None = None,
     spec: str = "",
+    isolated: Sequence[str] = (),
 ) -> dict[str, Any]:
     """Return the view at index `at`: its frame, and the sequence chart of the whole trace."""
     chart = build_chart(simulator, states)  # first, so that one replay finds the calls of all steps
     return {
-        **build_frame(simulator, states[: at + 1], spec),
+        **build_frame(simulator, states[: at + 1], spec, isolated),
         "chart": chart,
         "parted": None
         if refused is None
@@ -39,16 +40,21 @@ def build_view(
     }
 
 
-def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = "") -> dict[str, Any]:
-    """Return what the page shows of the last state of a trace. `spec` selects the narration of a featured trace."""
+def build_frame(
+    simulator: Simulator, states: Sequence[TraceState], spec: str = "", isolated: Sequence[str] = ()
+) -> dict[str, Any]:
+    """Return what the page shows of the last state of a trace. `spec` selects the narration of a featured trace.
+
+    `isolated` names the nodes that a partition cuts off.
+    """
     state = states[-1].state
-    steps = group_enabled_steps(simulator, states)
+    steps = group_enabled_steps(simulator, states, isolated)
     buttons = [*steps["others"], *(step for card in steps["cards"].values() for step in card)]
     inside = not simulator.is_out_of_bounds(state) and simulator.system.inside(state)
     indicators = build_indicators(simulator, states, stuck=inside and is_deadlock(simulator.system, state))
     deliveries = [message["deliver"] for message in steps["messages"] if message["deliver"]]
     before = states[-2].state if len(states) > 1 else None
-    scene, picture = build_scene(simulator, states, spec), build_picture(simulator.drawing, states)
+    scene, picture = build_scene(simulator, states, spec, isolated), build_picture(simulator.drawing, states)
     if declared := [{**view, "fate": "received"} for view in picture if view["view"] == "message"]:
         scene["messages"] = declared + [each for each in scene["messages"] if each["fate"] != "received"]
     return {
@@ -58,7 +64,7 @@ def build_frame(simulator: Simulator, states: Sequence[TraceState], spec: str = 
         "lights": indicators,
         "scene": scene,
         "picture": picture,
-        "listing": build_listing(simulator, state),
+        "listing": build_listing(simulator, states[-1]),
         "verdict": build_verdict(simulator, state, indicators, [*buttons, *deliveries]),
     }
 

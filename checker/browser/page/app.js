@@ -1,8 +1,9 @@
 // The page's controller: holds the current view, mirrors it in the URL, and handles buttons and keys.
 import { fill, h, prose, words } from "./dom.js";
-import { ask, opening, saved } from "./source.js";
+import { ask, isLive, opening, saved } from "./source.js";
 import { stateParts } from "./state.js";
 import { chartParts } from "./chart.js";
+import { faultParts } from "./faults.js";
 import { lightParts } from "./lights.js";
 import { createPlayer } from "./player.js";
 import { drawComparison, drawScene, verdictParts } from "./stage.js";
@@ -21,17 +22,21 @@ let revealed = null; // the trace whose decisive step is revealed; hidden by def
 let other = ""; // the name of the model that plays beside this one
 let comparison = null; // the trace as that model plays it
 
-const player = createPlayer({ here, last: () => view.chart.rows.length - 1, go });
+const mayRun = isLive && !isExercise && !isEmbedded;
+const player = createPlayer({ here, last: () => view.chart.rows.length - 1, go, advance, canRun: () => mayRun && view.verdict.status !== "violated" });
 
 const act = {
   take: (step) => change("look", { take: step }),
   lose: (packet) => change("lose", { packet }),
   begin: (step) => change("look", { take: step, anew: true }),
   choose: (constants) => change("choose", { constants }),
+  crash: (node) => injectFault("crash", { node }),
+  partition: (nodes) => injectFault("partition", { nodes }),
+  allowRequests: (requests) => injectFault("choose", { constants: { requests } }),
   refuse(why, bound) {
     announce(why);
     const written = bound.slice(bound.lastIndexOf("(")); // the bound as written in the spec, without the field name before it
-    const constant = view.about.constants.find((one) => new RegExp(`\\b${one.name}\\b`).test(written));
+    const constant = view.about.constants.find((candidate) => new RegExp(`\\b${candidate.name}\\b`).test(written));
     if (!constant) return;
     document.querySelector('[data-keep="constants"]').open = true;
     const field = document.querySelector(`[data-keep="constants"] [name="${constant.name}"]`);
@@ -75,7 +80,7 @@ async function tryAsk(question, data) {
   return ask(question, data).catch((error) => showError(error));
 }
 
-async function change(question, data) {
+async function change(question, data, shouldRun = false) {
   const request = ++turn;
   aim = null;
   player.pause();
@@ -83,10 +88,27 @@ async function change(question, data) {
     const next = await ask(question, { run: view.run, at: view.at, ...data });
     if (request !== turn) return;
     forget();
+    if (shouldRun) player.run();
     show(next, true);
   } catch (error) {
     showError(error);
   }
+}
+
+// A cluster that was running, or had run to a stop, goes on after the fault.
+function injectFault(question, data) {
+  return change(question, data, player.isRunning() || Boolean(view.stopped));
+}
+
+async function advance() {
+  const request = ++turn;
+  const isFirst = view.chart.rows.length === 1;
+  const next = await tryAsk("advance", { run: view.run, at: view.at, seed: Math.floor(Math.random() * 2 ** 31) });
+  if (!next || request !== turn || !player.isRunning()) return;
+  if (next.stopped || next.verdict.status === "violated") player.pause();
+  if (isFirst) setDrawer(false);
+  forget();
+  show(next, isFirst);
 }
 
 async function go(at) {
@@ -166,9 +188,9 @@ function tools() {
 
 // Redraw a section, keeping its expanded <details> elements open.
 function redraw(id, parts) {
-  const open = new Set([...document.querySelectorAll(`#${id} details[open][data-keep]`)].map((one) => one.dataset.keep));
+  const open = new Set([...document.querySelectorAll(`#${id} details[open][data-keep]`)].map((details) => details.dataset.keep));
   const made = [parts()].flat(4).filter(Boolean);
-  for (const part of made) for (const one of [part, ...part.querySelectorAll("details")]) if (open.has(one.dataset.keep)) one.open = true;
+  for (const part of made) for (const details of [part, ...part.querySelectorAll("details")]) if (open.has(details.dataset.keep)) details.open = true;
   fill(id, made);
 }
 
@@ -185,7 +207,8 @@ function draw(isNextStep = false) {
   fill("caption", captionParts());
   byId("verdict").hidden = Boolean(comparison);
   byId("verdict").className = "strip " + view.verdict.status;
-  fill("verdict", verdictParts(view.verdict));
+  fill("verdict", verdictParts(view.verdict), view.verdict.bound && h("button", { type: "button", onclick: changeBound }, "Change the bound"));
+  fill("faults", mayRun && about.cluster && faultParts(view, act));
   fill("refusal", view.parted && refusalPart());
   redraw("about", aboutParts);
   lights();
@@ -197,6 +220,11 @@ function draw(isNextStep = false) {
   showRow(scrolled);
 }
 
+function changeBound() {
+  setDrawer(true);
+  act.refuse(view.verdict.text, view.verdict.bound);
+}
+
 const paragraphs = () => (isExercise ? [] : view.about.doc.replace(/^Broken:\s*(.)/, (_, first) => first.toUpperCase()).split("\n\n").filter(Boolean));
 const withoutDecisiveStep = (all) => ({ ...all, chart: { ...all.chart, rows: all.chart.rows.map((row) => ({ ...row, late: "" })) } });
 
@@ -204,7 +232,8 @@ function captionParts() {
   const { caption, narration } = view.scene;
   const text = (!isExercise && narration) || (view.at === 0 && paragraphs()[0]) || caption;
   const isEmpty = view.chart.rows.length === 1 && !saved;
-  return [h("p", {}, prose(text)), isEmpty && featuredPart()];
+  const hint = mayRun && h("p", { class: "featured faint" }, "Press Play to let it run, or choose its steps in Controls.");
+  return [h("p", {}, prose(text)), isEmpty && (featuredPart() || hint)];
 }
 
 function featuredPart() {
@@ -328,7 +357,7 @@ document.addEventListener("keydown", (event) => {
 });
 
 // After a click with the mouse, the space bar should play, and not press the same button again.
-for (const id of ["head", "bar"]) byId(id).addEventListener("click", (event) => event.detail > 0 && event.target.closest("#head > button, #bar > button")?.blur());
+for (const id of ["head", "bar"]) byId(id).addEventListener("click", (event) => event.detail > 0 && event.target.closest("#head button, #bar > button")?.blur());
 
 for (const [id, handler] of Object.entries({ "drawer-button": toggleDrawer, compare: toggleComparison, "full-screen": toggleFullScreen, "help-button": KEYS["?"], "help-close": () => byId("help").close(), copy })) {
   byId(id).addEventListener("click", handler);

@@ -16,16 +16,22 @@ export function drawCluster(frame, motion, controls) {
   if (frame.picture.length) for (const card of cards) if (card.progress && !roles.has(card.name)) roles.set(card.name, { status: card.progress });
   const services = cards.filter((card) => card.service).length;
   const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, controls)]));
-  const all = frame.scene.messages.map((message) => ({ ...message, from: resolve(message.from), to: resolve(message.to) }));
-  const recent = all.filter((message) => message.fate === "waiting" && message.age <= MAX_AGE).slice(0, MAX_WAITING);
+  const isIsolated = (name) => frame.scene.isolated.includes(name);
+  const all = frame.scene.messages.map((message) => ({ ...message, from: resolve(message.from), to: resolve(message.to), isHeld: "index" in message && isIsolated(message.from) !== isIsolated(message.to) }));
+  const recent = all.filter((message) => message.fate === "waiting" && !message.isHeld && message.age <= MAX_AGE).slice(0, MAX_WAITING);
   const messages = all.filter((message) => message.fate !== "waiting" || recent.includes(message)).map((message) => ({ ...message, element: drawMessage(message, nodes, controls) }));
   const count = h("span", { class: "older" });
   const network = h("div", { class: "traffic" });
   const wires = svg("svg", { class: "wires", "aria-hidden": "true" });
-  const elements = [...nodes.values()];
+  // The isolated nodes are above the partition, with the messages that they have sent.
+  const upper = h("div", { class: "traffic upper" });
+  const held = all.reduce((sum, message) => sum + (message.isHeld ? message.copies : 0), 0);
+  const isolatedCount = [...nodes.keys()].filter(isIsolated).length;
+  const partition = isolatedCount > 0 && [upper, h("div", { class: "partition" }, h("b", {}, "partition" + (held ? `: ${held} held back` : "")))];
+  const elements = [...nodes.keys()].toSorted((a, b) => isIsolated(b) - isIsolated(a)).map((name) => nodes.get(name));
   // Calls go from the processes above to the services below.
-  const half = (services && cards.length - services) || (frame.state.cards.length && added.length) || Math.max(1, Math.floor(elements.length / 2));
-  const cluster = h("div", { class: "cluster" }, wires, h("div", { class: "nodes" }, elements.slice(0, half)), network, h("div", { class: "nodes" }, elements.slice(half)), count);
+  const half = isolatedCount || (services && cards.length - services) || (frame.state.cards.length && added.length) || Math.max(1, Math.floor(elements.length / 2));
+  const cluster = h("div", { class: "cluster" + (partition ? " partitioned" : "") }, wires, h("div", { class: "nodes" }, elements.slice(0, half)), partition, network, h("div", { class: "nodes" }, elements.slice(half)), count);
 
   let speed = matchMedia("(prefers-reduced-motion: reduce)").matches ? 0 : motion;
   whenLaidOut(cluster, () => {
@@ -34,14 +40,15 @@ export function drawCluster(frame, motion, controls) {
     const links = new Map();
     for (const message of messages.toSorted((a, b) => middle(a) - middle(b))) {
       // A request and its reply get a column each, or their wires would lie on each other.
-      const pair = JSON.stringify([[message.from, message.to].sort(), message.reply]);
-      if (!links.has(pair)) links.set(pair, h("div", { class: "link" }));
+      const pair = JSON.stringify([[message.from, message.to].sort(), message.reply, isIsolated(message.from)]);
+      if (!links.has(pair)) links.set(pair, h("div", { class: "link" + (isIsolated(message.from) ? " isolated" : "") }));
       links.get(pair).append(message.element);
     }
     network.replaceChildren(...links.values());
+    upper.replaceChildren(...network.querySelectorAll(".isolated"));
     const shown = [...messages];
     const updateCount = () => {
-      const hidden = all.filter((message) => "index" in message).length - shown.filter((message) => "index" in message).length;
+      const hidden = all.filter((message) => "index" in message && !message.isHeld && !shown.some((other) => other.index === message.index)).length;
       count.textContent = hidden ? `+${hidden} in flight` : "";
     };
     const dropMessage = (isDispensable) => () => {
@@ -96,7 +103,7 @@ function drawMessage(message, nodes, controls) {
   const button = controls.deliver && "index" in message && { type: "button", title: "Deliver this message", onclick: () => controls.deliver(message.index) };
   const needsRoute = "index" in message || !nodes.has(message.from) || !nodes.has(message.to);
   const route = isLost ? `✖ lost, to ${message.to}` : needsRoute && `${message.from} → ${message.to}` + (message.copies > 1 ? ` ×${message.copies}` : "");
-  return h(button ? "button" : "div", { class: "packet " + message.fate, ...button }, h("b", {}, prose(words(message.text))), route && h("span", {}, route));
+  return h(button ? "button" : "div", { class: "packet " + message.fate + (message.isHeld ? " held" : ""), ...button }, h("b", {}, prose(words(message.text))), route && h("span", {}, route));
 }
 
 // -- fitting --
@@ -143,7 +150,7 @@ function center({ offsetLeft, offsetTop, offsetWidth: width, offsetHeight: heigh
   return { x: offsetLeft + width / 2, y: offsetTop + height / 2, width, height };
 }
 
-// An arrow from the sender through the message to the receiver. That of a lost message ends at the message.
+// An arrow from the sender through the message to the receiver. That of a lost or held message ends at the message.
 function drawWire(message, nodes) {
   const packet = center(message.element);
   const point = (x, y) => `${x} ${y}`;
@@ -157,7 +164,7 @@ function drawWire(message, nodes) {
   };
   const curve = (end) => `M${point(packet.x, packet.y)} C${point((packet.x + end.x) / 2, packet.y)} ${point(end.x, (packet.y + end.y) / 2)} ${point(end.x, end.y)}`;
   const parts = nodes.has(message.from) ? [svg("path", { d: curve(port(message.from, 0)) })] : [];
-  if (message.fate !== "lost" && nodes.has(message.to)) {
+  if (message.fate !== "lost" && !message.isHeld && nodes.has(message.to)) {
     const end = port(message.to, 18);
     parts.push(svg("path", { d: curve(end) }), svg("path", { class: "tip", d: `M${point(end.x - 9, end.y)} h18 l-9 ${-15 * end.side} z` }));
   }

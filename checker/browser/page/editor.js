@@ -102,7 +102,7 @@ function parts() {
     const match = text.match(/^( *)(?:class|(?:async )?def) (\w+)/);
     return match ? [{ line: index + 1, name: (match[1] ? "\u00a0\u00a0" : "") + match[2] }] : [];
   });
-  partChoice.replaceChildren(h("option", { value: "1" }, "go to …"), ...found.map((one) => h("option", { value: one.line }, one.name)));
+  partChoice.replaceChildren(h("option", { value: "1" }, "go to …"), ...found.map((part) => h("option", { value: part.line }, part.name)));
 }
 
 async function start() {
@@ -123,7 +123,7 @@ async function start() {
     else {
       const seconds = ((performance.now() - began) / 1000).toFixed(1);
       answer.replaceChildren(...renderResult(result), h("p", { class: "faint small" }, `${seconds} s in this browser`));
-      const broken = result.properties.find((one) => one.state === "violated" && one.run);
+      const broken = result.properties.find((outcome) => outcome.state === "violated" && outcome.run);
       show(broken ? broken.run : here);
     }
   } catch (error) {
@@ -146,14 +146,14 @@ function renderResult(result) {
   ].filter(Boolean);
 }
 
-function property(one) {
-  const sign = { violated: "✖", holds: "✔", open: "?" }[one.state];
+function property(outcome) {
+  const sign = { violated: "✖", holds: "✔", open: "?" }[outcome.state];
   return h(
     "li",
-    { class: one.state },
+    { class: outcome.state },
     h("span", { class: "sign", "aria-hidden": "true" }, sign),
-    h("span", {}, h("strong", {}, words(one.name)), " ", h("span", { class: "faint" }, one.evidence), one.why.length > 0 && h("pre", {}, one.why.join("\n"))),
-    one.run && h("button", { type: "button", onclick: () => show(one.run) }, `Show the trace: ${one.steps} step${one.steps === 1 ? "" : "s"}`),
+    h("span", {}, h("strong", {}, words(outcome.name)), " ", h("span", { class: "faint" }, outcome.evidence), outcome.why.length > 0 && h("pre", {}, outcome.why.join("\n"))),
+    outcome.run && h("button", { type: "button", onclick: () => show(outcome.run) }, `Show the trace: ${outcome.steps} step${outcome.steps === 1 ? "" : "s"}`),
   );
 }
 

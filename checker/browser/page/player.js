@@ -18,8 +18,10 @@ const ICONS = {
 const icon = (name) => svg("svg", { viewBox: "0 0 24 24", "aria-hidden": "true" }, svg("path", { d: ICONS[name] }));
 
 // `trace` has the current position `here()`, the `last()` one, and `go(position)`, after which `update` is called.
+// If it `canRun()`, then `advance()` adds a step at its end.
 export function createPlayer(trace) {
   let isPlaying = false;
+  let isRunning = false; // true in free play; a trace that is only played back pauses at its end
   let speed = 1;
   let timer = null;
 
@@ -50,6 +52,7 @@ export function createPlayer(trace) {
 
   function setPlaying(value) {
     isPlaying = value;
+    isRunning = false;
     clearTimeout(timer);
     play.replaceChildren(icon(value ? "pause" : "play"));
     play.setAttribute("aria-label", value ? "Pause" : "Play");
@@ -59,7 +62,13 @@ export function createPlayer(trace) {
     setPlaying(false);
   }
 
+  function run() {
+    setPlaying(true);
+    isRunning = true;
+  }
+
   function toggle() {
+    if (!isPlaying && trace.here() === trace.last() && trace.canRun()) return run(), trace.advance();
     setPlaying(!isPlaying && trace.last() > 0);
     if (isPlaying) trace.go(trace.here() < trace.last() ? trace.here() + 1 : 0);
   }
@@ -71,13 +80,14 @@ export function createPlayer(trace) {
     position.textContent = `step ${here} of ${last}`;
     for (const name of ["first", "back"]) buttons[name].setAttribute("aria-disabled", String(here === 0));
     for (const name of ["forward", "last"]) buttons[name].setAttribute("aria-disabled", String(here === last));
-    play.setAttribute("aria-disabled", String(last === 0));
+    play.setAttribute("aria-disabled", String(last === 0 && !trace.canRun()));
     clearTimeout(timer);
-    if (here === last) pause();
-    if (isPlaying) timer = setTimeout(() => trace.go(trace.here() + 1), (STEP_MS + CHARACTER_MS * captionLength) / speed);
+    if (here === last && !isRunning) pause();
+    if (isRunning) timer = setTimeout(trace.advance, STEP_MS / speed);
+    else if (isPlaying) timer = setTimeout(() => trace.go(trace.here() + 1), (STEP_MS + CHARACTER_MS * captionLength) / speed);
   }
 
   const faster = () => setSpeed(SPEEDS.indexOf(speed) + 1);
   const keys = { " ": toggle, ArrowRight: moves.forward, PageDown: moves.forward, ArrowLeft: moves.back, PageUp: moves.back, Home: moves.first, End: moves.last, "+": faster, "=": faster, "-": () => setSpeed(SPEEDS.indexOf(speed) - 1) };
-  return { update, pause, keys, speed: () => speed };
+  return { update, pause, run, keys, isRunning: () => isRunning, speed: () => speed };
 }

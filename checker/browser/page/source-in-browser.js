@@ -12,6 +12,7 @@ export const exercise = lookUp(exercises, query.get("exercise"));
 export const spec = exercise?.spec ?? (query.get("spec") || "two-phase-commit");
 // Taking the next step would answer a prediction, and a changed trace has another point of no return.
 export const saved = ["predict", "too late"].includes(exercise?.kind);
+export const isLive = !saved && !isFile;
 export const opening = { at: exercise?.kind === "predict" ? null : 0, drawer: !saved && exercise?.kind !== "fix" };
 
 export const entry = query.has("exercise") ? exercise : lookUp(specs, spec);

@@ -1,4 +1,5 @@
 // Sends requests to the local server, or answers them from the data embedded in a saved page.
+import { h } from "./dom.js";
 import { replay } from "./recording.js";
 
 const kept = document.getElementById("saved");
@@ -9,9 +10,15 @@ export const saved = Boolean(recording);
 // The step at which such a trace opens, and whether an empty trace opens with the drawer.
 export const opening = { at: 0, drawer: !saved };
 
+// True if there is a Python that can take new steps.
+export const isLive = !saved;
+
+const spec = new URLSearchParams(location.search).get("spec");
+if (!saved) document.getElementById("home").append(h("a", { href: "library.html" }, "All protocols"));
+
 export async function ask(question, data) {
   if (saved) return replay(recording, question, data);
-  const answer = await fetch("ask/" + question, {
+  const answer = await fetch("ask/" + question + (spec ? "?spec=" + encodeURIComponent(spec) : ""), {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(data || {}),

@@ -4,7 +4,7 @@ import { h, prose } from "./dom.js";
 import { drawListing } from "./listing.js";
 import { drawPicture } from "./pictures.js";
 
-const SIGNS = { violated: "✖", blocked: "■", bounded: "▲" };
+const SIGNS = { violated: "✖", blocked: "■", bounded: "▲", stopped: "■" };
 
 const hasPicture = (frame) => frame.picture.some((view) => !["role", "message"].includes(view.view));
 
@@ -41,8 +41,8 @@ export function drawComparison(view, name, comparison, otherName, motion) {
       "section",
       { class: "side " + (isBroken ? "broken" : "correct") },
       h("h2", {}, h("b", {}, isBroken ? "Broken" : shown?.verdict.status === "violated" ? "Fails here" : "Correct"), " ", title.split(/[\\/]/).pop()),
-      shown ? drawScene(shown, speed, {}, true) : h("div"),
-      hasDiverged && divergence.method ? drawSource(divergence, index) : drawConstants(comparison.constants[index]),
+      shown ? drawScene({ ...shown, scene: { ...shown.scene, isolated: view.scene.isolated } }, speed, {}, true) : h("div"),
+      hasDiverged && divergence.method ? drawSource(divergence, index) : drawConstants(comparison.constants[index]) || drawCode(shown),
       h("p", { class: "strip " + verdict.status }, verdictParts(verdict.status === "violated" ? { ...verdict, text: "" } : verdict)),
     );
   const note = !hasDiverged ? (divergence ? "In step: both are in the same state." : "In step: they never diverge on this trace.") : view.at === divergence.step ? "They diverge at this step." : `They diverged at step ${divergence.step}.`;
@@ -56,7 +56,12 @@ export function drawComparison(view, name, comparison, otherName, motion) {
 }
 
 function drawConstants(lines) {
-  return lines.length ? h("div", { class: "source" }, lines.map((line) => h("mark", { class: "line" }, line))) : h("div");
+  return lines.length ? h("div", { class: "source" }, lines.map((line) => h("mark", { class: "line" }, line))) : null;
+}
+
+// The listing has the room of the differing method until that is shown.
+function drawCode(frame) {
+  return frame?.listing.length && !frame.picture.length ? h("div", { class: "source" }, drawListing(frame.listing, frame.scene.actor)) : h("div");
 }
 
 function drawSource({ method, sources }, index) {

@@ -52,7 +52,7 @@ function besidePart(act, other, beside) {
     relatives && relatives.length > 0 && h(
       "p",
       {},
-      h("select", { "aria-label": "protocol", "data-key": "other", onchange: (event) => act.beside(event.target.value) }, h("option", { value: "" }, "choose …"), relatives.map((one) => h("option", { value: one.name, selected: one.name === other }, one.name + (one.broken ? " (broken)" : "")))),
+      h("select", { "aria-label": "protocol", "data-key": "other", onchange: (event) => act.beside(event.target.value) }, h("option", { value: "" }, "choose …"), relatives.map((relative) => h("option", { value: relative.name, selected: relative.name === other }, relative.name + (relative.broken ? " (broken)" : "")))),
     ),
     beside && besideAnswer(beside),
   );
@@ -66,7 +66,7 @@ function besideAnswer(beside) {
     { class: "answer" },
     h("p", { class: "faint" }, doc.split("\n")[0]),
     parted ? [h("p", {}, h("strong", {}, `They diverge at step ${parted.step}. `), `${name} cannot ${parted.what}.`), h("pre", {}, parted.why.join("\n"))] : h("p", {}, `${name} takes ${steps === 1 ? "this step" : `all ${steps} steps`} as well.`),
-    differs && [h("p", {}, `Since step ${differs.step} their states differ:`), h("table", {}, h("thead", {}, h("tr", {}, ["", "here", name].map((text) => h("th", { scope: "col" }, text)))), h("tbody", {}, differs.changes.map((one) => h("tr", {}, h("th", { scope: "row" }, one.where), h("td", {}, one.here || "–"), h("td", {}, one.there || "–")))))],
+    differs && [h("p", {}, `Since step ${differs.step} their states differ:`), h("table", {}, h("thead", {}, h("tr", {}, ["", "here", name].map((text) => h("th", { scope: "col" }, text)))), h("tbody", {}, differs.changes.map((change) => h("tr", {}, h("th", { scope: "row" }, change.where), h("td", {}, change.here || "–"), h("td", {}, change.there || "–")))))],
     h("p", {}, bad.length ? "Violated there: " + bad.map((light) => words(light.name)).join(", ") + "." : "No property is violated there."),
   );
 }
@@ -79,19 +79,19 @@ function forbiddenPart(act) {
     (event) => event.target.open && act.forbidden(),
     !forbidden && h("p", { class: "faint" }, "Evaluating the guards …"),
     forbidden && !forbidden.length && h("p", { class: "faint" }, "No step is disabled here."),
-    forbidden && h("ul", { class: "forbidden" }, forbidden.map((one) => h("li", {}, h("span", {}, one.steps.map((step) => h("s", {}, words(step)))), h("small", {}, one.why)))),
+    forbidden && h("ul", { class: "forbidden" }, forbidden.map((group) => h("li", {}, h("span", {}, group.steps.map((step) => h("s", {}, words(step)))), h("small", {}, group.why)))),
   );
 }
 
 function constantsPart(view, act) {
   if (!view.about.constants.length) return null;
-  const fields = view.about.constants.map((one) =>
-    h("label", {}, h("span", {}, one.name.replaceAll("_", " ")), one.type === "bool" ? h("select", { name: one.name }, ["False", "True"].map((text) => h("option", { value: text, selected: text === one.value }, text === "True" ? "yes" : "no"))) : h("input", { name: one.name, value: one.value, title: one.type, autocomplete: "off", spellcheck: "false" })),
+  const fields = view.about.constants.map((constant) =>
+    h("label", {}, h("span", {}, constant.name.replaceAll("_", " ")), constant.type === "bool" ? h("select", { name: constant.name }, ["False", "True"].map((text) => h("option", { value: text, selected: text === constant.value }, text === "True" ? "yes" : "no"))) : h("input", { name: constant.name, value: constant.value, title: constant.type, autocomplete: "off", spellcheck: "false" })),
   );
   const chosen = (event) => {
     event.preventDefault();
-    const changed = view.about.constants.filter((one) => event.target.elements[one.name].value !== one.value);
-    act.choose(Object.fromEntries(changed.map((one) => [one.name, event.target.elements[one.name].value])));
+    const changed = view.about.constants.filter((constant) => event.target.elements[constant.name].value !== constant.value);
+    act.choose(Object.fromEntries(changed.map((constant) => [constant.name, event.target.elements[constant.name].value])));
   };
   return tool("constants", "How many nodes, crashes, terms …", null, h("form", { onsubmit: chosen }, fields, h("button", { type: "submit", "data-key": "choose" }, "Use these")), h("p", { class: "faint small" }, "The trace is replayed with these constants, up to the first impossible step."));
 }
