@@ -369,8 +369,9 @@ class Model(Universe, Generic[S]):
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
         link_names(cls)
-        if cls.__module__.startswith(LIBRARY):
-            _attach_pictures(cls)
+        for owner in cls.__mro__:  # a mixin need not be a model
+            if owner.__module__.startswith(LIBRARY):
+                _attach_pictures(owner)
 
     def lanes(self, s: S) -> tuple[Any, ...]:
         """Return the identities that get their own lane in a trace diagram. By default there are none."""

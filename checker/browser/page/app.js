@@ -263,11 +263,11 @@ function revealDecisive() {
   else go(step);
 }
 
-// Show what the correct protocol would do, followed by the variant's own description of its bug.
+// Show what the original protocol would do, followed by the variant's own description of its bug.
 function decisive() {
   const { late } = view.chart.rows[view.at];
   if (!late || isExercise || !isRevealed()) return null;
-  return h("div", { class: "welcome" }, h("p", {}, h("strong", {}, "This is the decisive step. "), `The correct protocol behaves differently: ${late}. It could take all the later steps.`), paragraphs().slice(1).map((text) => h("p", {}, prose(text))));
+  return h("div", { class: "welcome" }, h("p", {}, h("strong", {}, "This is the decisive step. "), `The original protocol behaves differently: ${late}. It could take all the later steps.`), paragraphs().slice(1).map((text) => h("p", {}, prose(text))));
 }
 
 function refusalPart() {

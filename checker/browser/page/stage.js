@@ -40,7 +40,7 @@ export function drawComparison(view, name, comparison, otherName, motion) {
     h(
       "section",
       { class: "side " + (isBroken ? "broken" : "correct") },
-      h("h2", {}, h("b", {}, isBroken ? "Broken" : shown?.verdict.status === "violated" ? "Fails here" : "Correct"), " ", title.split(/[\\/]/).pop()),
+      h("h2", {}, h("b", {}, isBroken ? "Broken" : shown?.verdict.status === "violated" ? "Fails here" : "Original"), " ", title.split(/[\\/]/).pop()),
       shown ? drawScene({ ...shown, scene: { ...shown.scene, isolated: view.scene.isolated } }, speed, {}, true) : h("div"),
       hasDiverged && divergence.method ? drawSource(divergence, index) : drawConstants(comparison.constants[index]) || drawCode(shown),
       h("p", { class: "strip " + verdict.status }, verdictParts(verdict.status === "violated" ? { ...verdict, text: "" } : verdict)),
