@@ -141,7 +141,9 @@ def test_every_command_of_a_page_does_what_the_page_says(
 
 
 @pytest.mark.full
-@pytest.mark.parametrize(("page", "command"), TABLES, ids=[command for _, command in TABLES])
+@pytest.mark.parametrize(
+    ("page", "command"), TABLES, ids=[f"{page.name} {command}" for page, command in TABLES]
+)
 def test_every_table_of_assumptions_is_what_is_computed(
     page: Path, command: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -52,18 +52,15 @@ def name_of(entry: dict[str, Any]) -> str:
 
 
 def cases() -> Iterator[Any]:
-    """Every entry on the cheapest engine that can check it, and what holds on both where Python is fast enough.
-
-    The pages under docs/protocols run the native engine on most broken variants.
-    """
+    """Every entry on each engine that can check it in reasonable time."""
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
             expensive = entry["spec"].startswith(("raft-", "zab")) or entry["spec"] in AUXILIARY
             marks = [pytest.mark.full] if expensive else []
             yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
-        if large or (entry["verdict"] != "violated" and entry.get("engine") != "python"):
-            marks = [pytest.mark.full] if large else tier_of(entry["spec"])
+        if large or entry.get("engine") != "python":
+            marks = [pytest.mark.full] if large or entry["verdict"] == "violated" else tier_of(entry["spec"])
             yield pytest.param("native", entry, id=f"native {name_of(entry)}", marks=marks)
 
 

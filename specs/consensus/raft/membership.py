@@ -15,7 +15,7 @@ Modelling decisions.
   4.2.2): it may be needed to commit its own removal. It counts no vote and no copy of its own.
 - A cluster begins with a leader that all have elected in term 1, and a first configuration that all have in their logs.
   How a first leader is elected is in `raft`.
-- A removed server need not shut down. `raft_pre_vote` keeps removed servers from disrupting elections.
+- A removed server need not shut down. `pre_vote.py` keeps removed servers from disrupting elections.
 """
 
 from __future__ import annotations

@@ -6,12 +6,12 @@ Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consen
 `RaftServer` is the protocol: how one server handles a message, a timeout or a request. `Raft` runs the
 servers on an unreliable network with crashes, and states the properties.
 
-    raft_server.py         the protocol: figure 2
-    raft_base.py           its basic types, and the hooks for layers
-    raft.py                the cluster, what it guarantees (figure 3), and broken variants
-    raft_world.py          the state of a cluster, its history, and helper definitions
-    raft_log_lemmas.py     the proof: election safety, log matching
-    raft_commit_lemmas.py  the proof: leader completeness, state machine safety
+    server.py         the protocol: figure 2
+    base.py           its basic types, and the hooks for layers
+    raft.py           the cluster, what it guarantees (figure 3), and broken variants
+    world.py          the state of a cluster, its history, and helper definitions
+    log_lemmas.py     the proof: election safety, log matching
+    commit_lemmas.py  the proof: leader completeness, state machine safety
 
 Modelling decisions.
 
@@ -221,7 +221,7 @@ class RaftLosesDisk(Raft):
     """Broken: a server that has lost its disk comes back under its old name, as if it had never run.
 
     It may vote twice in a term, and no longer has entries that it acknowledged. A server that has lost its
-    state must join as a new server, through a membership change (`raft_membership`).
+    state must join as a new server, through a membership change (`membership.py`).
     """
 
     max_log: Annotated[int, Between(1, 99)] = 1

@@ -7,7 +7,7 @@ Each handler takes the server's state and returns `Next`: the new state, and the
 result. `evolve(server, x=1)` is a copy of the state in which x is 1. `me` is the server's own id, and `sender`
 is the paper's candidateId or leaderId. Persistent state is on disk before any of the messages is sent.
 
-`specs.consensus.raft` has the guarantees and the modelling decisions, and `raft_base` the basic types.
+`specs.consensus.raft` has the guarantees and the modelling decisions, and `base.py` the basic types.
 """
 
 from __future__ import annotations
@@ -351,7 +351,7 @@ class RaftServer(RaftBase[ServerState, Message | M, T], Generic[ServerState, M, 
         return self.term_at(leader.log, index) == leader.current_term
 
 
-# -- End of figure 2. The rest is for the type annotations of layers; see `raft_base`. ------------
+# -- End of figure 2. The rest is for the type annotations of layers; see `base.py`. ------------
 
 if TYPE_CHECKING:
     S = TypeVar("S", bound=Server, default=Any)

@@ -71,7 +71,7 @@ StoreTimer = Timer | Transfer | Compaction | Candidacy
 StoreRequest = Command | Read | Configuration
 
 if TYPE_CHECKING:
-    Answer = Any  # as in `raft_server`
+    Answer = Any  # as in `server.py`
 else:
     Answer = ReadIndex
 
@@ -112,7 +112,7 @@ class StoreServer(
 
 
 if TYPE_CHECKING:
-    State = Extended  # as in `raft_membership`
+    State = Extended  # as in `membership.py`
 else:
     State = World[Node, StoreState, StoreMessage, StoreTimer, ReadIndex, Changes]
 
