@@ -113,7 +113,9 @@ def _last_refused(
         start, end = (correct.freeze(declaration.thaw(state)) for state in (before, move.state))
         given = _thawed(declaration.actions[move.action], move.arguments)
         same = (
-            one for one in system.available(index, start) if _thawed(correct.actions[index], one) == given
+            candidate
+            for candidate in system.available(index, start)
+            if _thawed(correct.actions[index], candidate) == given
         )
         arguments = next(same, None)
         after = None if arguments is None else system.apply(index, start, arguments)

@@ -50,7 +50,11 @@ def add_process_lanes(
             label = " ".join([step.action or "", *(show(value) for _, value in step.arguments)])
             steps.append(evolve(step, event=Event(ACTIONS, label)) if step.action else step)
     has_actions = any(action.name not in view.steps for action in declaration.actions)
-    lanes = (*(Lane(one.name) for one in view.instances), *services.values(), *[ACTIONS] * has_actions)
+    lanes = (
+        *(Lane(instance.name) for instance in view.instances),
+        *services.values(),
+        *[ACTIONS] * has_actions,
+    )
     return evolve(trace, steps=tuple(steps), lanes=lanes, has_processes=True)
 
 

@@ -45,7 +45,7 @@ def _of(value: Any, within: tuple[int, ...]) -> Any:
         return partial, _of(value.func, within), _of(value.args, within), _of(value.keywords, within)
     parts = _parts(value)
     if parts is not None:
-        found = [_of(one, within) for one in parts]
+        found = [_of(part, within) for part in parts]
         return type(value), frozenset(found) if _has_no_order(value) else tuple(found)
     return type(value), value if _is_constant(value) else id(value)
 
@@ -70,7 +70,7 @@ def _parts(value: Any) -> list[Any] | None:
     if type(value) is dict or isinstance(value, Bag):
         return list(value.items())
     if attrs.has(type(value)) and _is_constant(value) and "__hash__" in vars(type(value)):
-        return [getattr(value, one.name) for one in attrs.fields(type(value))]
+        return [getattr(value, field.name) for field in attrs.fields(type(value))]
     return None
 
 

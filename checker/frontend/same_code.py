@@ -79,26 +79,26 @@ class SameCode:
     _alive: list[Any] = field(factory=list, init=False)
     """Keeps the ids in `_answers` from being reused."""
 
-    def functions(self, one: FunctionType, other: FunctionType) -> bool:
+    def functions(self, left: FunctionType, right: FunctionType) -> bool:
         """True if two functions compute the same."""
-        return self.values(one, other)
+        return self.values(left, right)
 
-    def classes(self, one: type[Any], other: type[Any]) -> bool:
+    def classes(self, left: type[Any], right: type[Any]) -> bool:
         """True if two classes have the same definition, bases and attributes."""
-        return self.values(one, other)
+        return self.values(left, right)
 
-    def values(self, one: Any, other: Any) -> bool:
+    def values(self, left: Any, right: Any) -> bool:
         """True if one value can replace the other."""
-        if one is other:
+        if left is right:
             return True
-        key = (id(one), id(other))
+        key = (id(left), id(right))
         if key in self._answers:
             return self._answers[key]
-        self._alive += [one, other]
+        self._alive += [left, right]
         earlier = len(self._answers)
         self._answers[key] = True  # assumed while the parts are compared, which may refer back to the whole
         try:
-            same = self._compare(one, other)
+            same = self._compare(left, right)
         except Exception:  # user-defined attributes and `__reduce__` may raise anything
             same = False
         if not same:
@@ -107,55 +107,55 @@ class SameCode:
             self._answers[key] = False
         return same
 
-    def _compare(self, one: Any, other: Any) -> bool:
-        if get_args(one) or get_args(other):
-            return self.values((get_origin(one), *get_args(one)), (get_origin(other), *get_args(other)))
-        if isinstance(one, type):
-            return isinstance(other, type) and self._classes(one, other)
-        if isinstance(one, Enum):
-            paired = self.counterparts.get(type(other)) is type(one)
-            return (paired or self.values(type(one), type(other))) and one.name == other.name
-        if not self.values(type(one), type(other)):
+    def _compare(self, left: Any, right: Any) -> bool:
+        if get_args(left) or get_args(right):
+            return self.values((get_origin(left), *get_args(left)), (get_origin(right), *get_args(right)))
+        if isinstance(left, type):
+            return isinstance(right, type) and self._classes(left, right)
+        if isinstance(left, Enum):
+            paired = self.counterparts.get(type(right)) is type(left)
+            return (paired or self.values(type(left), type(right))) and left.name == right.name
+        if not self.values(type(left), type(right)):
             return False
-        if isinstance(one, FunctionType):
-            return self._functions(one, other)
-        if type(one) in _SCALARS:
-            return repr(one) == repr(other)
-        if type(one) in (tuple, list):
-            return len(one) == len(other) and all(map(self.values, one, other))
-        return self.values(_parts(one), _parts(other))
+        if isinstance(left, FunctionType):
+            return self._functions(left, right)
+        if type(left) in _SCALARS:
+            return repr(left) == repr(right)
+        if type(left) in (tuple, list):
+            return len(left) == len(right) and all(map(self.values, left, right))
+        return self.values(_parts(left), _parts(right))
 
-    def _functions(self, one: FunctionType, other: FunctionType) -> bool:
-        if has_hidden_inputs(one) or _body(one) != _body(other):
+    def _functions(self, left: FunctionType, right: FunctionType) -> bool:
+        if has_hidden_inputs(left) or _body(left) != _body(right):
             return False
-        if not self.values(_settings(one), _settings(other)):
+        if not self.values(_settings(left), _settings(right)):
             return False
         return all(
-            self._same_at(lookup(one, name), lookup(other, name), path) for name, *path in free_paths(one)
+            self._same_at(lookup(left, name), lookup(right, name), path) for name, *path in free_paths(left)
         )
 
-    def _same_at(self, one: Any, other: Any, path: list[str]) -> bool:
+    def _same_at(self, left: Any, right: Any, path: list[str]) -> bool:
         """Compare only the part of two values that the code reads: for `limits.MOST`, `MOST` and not all of
         `limits`.
 
         If the path cannot be followed to its end, the last values reached are compared.
         """
         for name in path:
-            inner = member(one, name), member(other, name)
+            inner = member(left, name), member(right, name)
             if inner[0] is MISSING or inner[1] is MISSING:
                 break
-            one, other = inner
-        return self.values(one, other)
+            left, right = inner
+        return self.values(left, right)
 
-    def _classes(self, one: type[Any], other: type[Any]) -> bool:
-        if self.counterparts.get(other) is one and attrs.has(one):
-            old, new = _fields(one), _fields(other)
-            bases = [[base.__name__ for base in cls.__mro__] for cls in (one, other)]
+    def _classes(self, left: type[Any], right: type[Any]) -> bool:
+        if self.counterparts.get(right) is left and attrs.has(left):
+            old, new = _fields(left), _fields(right)
+            bases = [[base.__name__ for base in cls.__mro__] for cls in (left, right)]
             return bases[0] == bases[1] and self.values(old, new[: len(old)])
-        first, second = source.class_node(one), source.class_node(other)
+        first, second = source.class_node(left), source.class_node(right)
         if first is None or second is None or _syntax(first[1]) != _syntax(second[1]):
             return False
-        return self.values(_class_parts(one, first[1]), _class_parts(other, second[1]))
+        return self.values(_class_parts(left, first[1]), _class_parts(right, second[1]))
 
 
 def _parts(value: Any) -> Any:
@@ -243,9 +243,11 @@ def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
     elif is_plain_class(cls) and not issubclass(cls, Universe):
         parts += [[default_of(cls, name) for name in field_names(cls)], field_hints(cls)]
     if issubclass(cls, Enum):
-        parts.append([[name, one.value, _own_vars(one)] for name, one in cls.__members__.items()])
+        parts.append([[name, member.value, _own_vars(member)] for name, member in cls.__members__.items()])
     if issubclass(cls, Universe):  # parameters of actions range over their types
-        parts += [[getattr(one, ROLE, None), function_hints(one)] for _, one in functions_in(cls)]
+        parts += [
+            [getattr(function, ROLE, None), function_hints(function)] for _, function in functions_in(cls)
+        ]
     parts.append(_cached_properties(cls))
     module = getattr(sys.modules.get(cls.__module__), "__dict__", {})
     header = (inner for part in (*node.decorator_list, *node.keywords) for inner in ast.walk(part))
@@ -262,4 +264,4 @@ def _cached_properties(cls: type[Any]) -> Any:
     if not isinstance(generated, FunctionType):
         return None
     cells = map(content, generated.__closure__ or ())
-    return [one for one in (*(generated.__defaults__ or ()), *cells) if one is not cls]
+    return [value for value in (*(generated.__defaults__ or ()), *cells) if value is not cls]

@@ -201,7 +201,11 @@ class Analysis:
             case ast.Attribute(ast.Name(whole)) | ast.Subscript(ast.Name(whole), ast.Constant()) as part:
                 objects = {whole: whole} | _objects(self._facts[index])
                 changed = {variable for i in (*since, index) for variable in writes(self.operations[i])}
-                holders = [one for one in stored if objects.get(one) == objects[whole] and one not in changed]
+                holders = [
+                    holder
+                    for holder in stored
+                    if objects.get(holder) == objects[whole] and holder not in changed
+                ]
                 if holders and self._is_read_only(whole, getattr(part, "attr", None)):
                     return holders[0] + ast.unparse(part).removeprefix(whole)
         return None
@@ -383,10 +387,12 @@ def _aliases(objects: Mapping[str, Hashable]) -> Facts:
     }
 
 
-def _meet(one: Facts, other: Facts) -> Facts:
+def _meet(first: Facts, second: Facts) -> Facts:
     """Return the facts that hold on both of two paths."""
-    left, right = _objects(one), _objects(other)
-    places = {name: fact for name, fact in one.items() if fact.path is not None and other.get(name) == fact}
+    left, right = _objects(first), _objects(second)
+    places = {
+        name: fact for name, fact in first.items() if fact.path is not None and second.get(name) == fact
+    }
     return places | _aliases({name: (left[name], right[name]) for name in left.keys() & right.keys()})
 
 

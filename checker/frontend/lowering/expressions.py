@@ -168,12 +168,13 @@ def rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
         return INVALID
     if isinstance(node, ast.Compare) and isinstance(node.ops[0], ast.Is | ast.IsNot) and len(operands) == 2:
         exists = [
-            not isinstance(one, Value | Known) or getattr(one, "hint", None) is not None for one in operands
+            not isinstance(operand, Value | Known) or getattr(operand, "hint", None) is not None
+            for operand in operands
         ]
         if NONE in operands and any(exists):
             return Known(isinstance(node.ops[0], ast.IsNot))
         if not any(map(_has_identity, operands)):
-            call = f"{b.globals.code(support.is_same)}({', '.join(b.value(one).code for one in operands)})"
+            call = f"{b.globals.code(support.is_same)}({', '.join(b.value(operand).code for operand in operands)})"
             return Value(call if isinstance(node.ops[0], ast.Is) else f"(not {call})")
     if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
         truth = b.truth(operands[0])
@@ -181,7 +182,9 @@ def rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
     if isinstance(node, ast.Compare | ast.BinOp | ast.UnaryOp | ast.JoinedStr) and all(
         map(_is_literal, operands)
     ):
-        values = {f"operand{number}": getattr(one, "value", None) for number, one in enumerate(operands)}
+        values = {
+            f"operand{number}": getattr(operand, "value", None) for number, operand in enumerate(operands)
+        }
         with suppress(ArithmeticError, TypeError, ValueError):  # the step reports these, if it is ever taken
             return Known(eval(_with_leaves(node, list(values)), values))  # noqa: S307 - an operator on literals
     return Value(_with_leaves(node, [b.value(operand).code for operand in operands]))
@@ -205,9 +208,13 @@ def _is_literal(binding: Binding) -> bool:
 
 def _sequence(b: Builder, node: ast.Tuple | ast.List) -> Binding:
     operands = lower_leaves(b, node)
-    classes = [one.value for one in operands if isinstance(one, Known) and is_exception_class(one.value)]
+    classes = [
+        operand.value
+        for operand in operands
+        if isinstance(operand, Known) and is_exception_class(operand.value)
+    ]
     is_plain_tuple = isinstance(node, ast.Tuple) and not any(
-        isinstance(one, ast.Starred) for one in node.elts
+        isinstance(element, ast.Starred) for element in node.elts
     )
     if (
         is_plain_tuple and classes and len(classes) == len(operands)

@@ -176,10 +176,14 @@ def bind_arguments(
     b: Builder, name: str, signature: inspect.Signature, arguments: Sequence[Binding], named: Named
 ) -> dict[str, Binding] | None:
     """Match arguments to parameters. Records an error and returns None if they do not fit."""
-    if "**" in named or any(isinstance(one, Value) and one.code.startswith("*") for one in arguments):
+    if "**" in named or any(
+        isinstance(argument, Value) and argument.code.startswith("*") for argument in arguments
+    ):
         b.refuse("arguments", f"the number of arguments of `{name}` is not fixed", "Pass them one by one.")
         return None
-    is_variadic = any(one.kind is Parameter.VAR_POSITIONAL for one in signature.parameters.values())
+    is_variadic = any(
+        parameter.kind is Parameter.VAR_POSITIONAL for parameter in signature.parameters.values()
+    )
     if (named or is_variadic) and not b.pure:  # these are bound in another order than they are evaluated in
         arguments = [b.settle(argument) for argument in arguments]
         named = {key: b.settle(argument, key) for key, argument in named.items()}
@@ -238,7 +242,7 @@ def _substitute(b: Builder, scope: Scope, arguments: Named) -> Binding | None:
     """
     assert scope.node is not None
     body = _statements(scope.node)
-    codes = [one.code for one in arguments.values() if isinstance(one, Value)]
+    codes = [argument.code for argument in arguments.values() if isinstance(argument, Value)]
     has_call = any("(" in code.lstrip("(") or " for " in code for code in codes)
     if has_call or len(body) != 1 or not isinstance(body[0], ast.Return) or body[0].value is None:
         return None
@@ -365,7 +369,10 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
 def _initialise_dataclass(b: Builder, instance: Instance, arguments: Sequence[Binding], named: Named) -> None:
     cls = instance.cls
     parameters = introspection.signature(cls).parameters.values()
-    optional = [one if one.default is Parameter.empty else one.replace(default=None) for one in parameters]
+    optional = [
+        parameter if parameter.default is Parameter.empty else parameter.replace(default=None)
+        for parameter in parameters
+    ]
     bound = bind_arguments(b, cls.__name__, inspect.Signature(optional), arguments, named)
     for field in dataclasses.fields(cls) if bound is not None else ():
         if (argument := (bound or {}).get(field.name)) is not None:

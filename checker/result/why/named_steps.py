@@ -85,9 +85,9 @@ def explain_refused(
     """
     action = system.declaration.actions[index]
     if (step := system.processes.steps.get(action.name)) is not None:
-        own = [one for one in system.processes.instances if one.process == step.process]
+        own = [instance for instance in system.processes.instances if instance.process == step.process]
         name = show if system.declaration.tabulation else lambda me: me
-        own = [one for one in own if all(matches(0, name(me)) for me in one.identity)]
+        own = [instance for instance in own if all(matches(0, name(me)) for me in instance.identity)]
         return Disabled(tuple(system.processes.whereabouts(state, own)) if own else ("no such process",))
     candidates = system.available(index, state)
     for position, parameter in enumerate(action.parameters):
