@@ -58,9 +58,8 @@ def search_notes(
         )
         notes.append(Diagnostic(NoteCode.PYTHON_FALLBACK, text))
     if results and not _checks_progress(results) and _declares_progress(declaration):
-        notes.append(
-            Diagnostic(NoteCode.SOMETIMES_SKIPPED, NO_SOMETIMES)
-        )  # no warning: the user chose the properties
+        # No warning: the user chose the properties.
+        notes.append(Diagnostic(NoteCode.SOMETIMES_SKIPPED, NO_SOMETIMES))
     return notes
 
 

@@ -241,9 +241,8 @@ def bind_parameters(
     given: dict[Any, Any] = {}
     for parameter, argument in zip_longest(parameters, arguments[: len(parameters)], fillvalue=_OMITTED):
         default = default_of(parameter)
-        if (
-            argument is _OMITTED or argument is default
-        ):  # `typing` fills in a default without substituting in it
+        # `typing` fills in a default without substituting in it.
+        if argument is _OMITTED or argument is default:
             argument = substitute(evaluate(default), given)
         given[parameter] = argument
     return given

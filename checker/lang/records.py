@@ -98,10 +98,8 @@ def _build_without_slots(cls: type[Any], options: dict[str, Any]) -> type[Any]:
     """Build a frozen class without slots that otherwise behaves like a slotted one."""
     result = _build_class(cls, {"getstate_setstate": True, **options, "slots": False})
     own = [field.name for field in attrs.fields(result) if not field.inherited]
-    for name in (
-        *own,
-        "_attrs_cached_hash",
-    ):  # otherwise a default, or a base's slot of the same name, would show through
+    # Otherwise a default, or a base's slot of the same name, would show through.
+    for name in (*own, "_attrs_cached_hash"):
         setattr(result, name, FieldOfClass(result, name))
     return result
 
@@ -170,9 +168,8 @@ def _evolver(cls: type[Any]) -> Callable[..., Any]:
     """Generate a version of `evolve` that is specialised to one class, because searches call it on every step."""
     fields = [(a.name, a.alias or a.name) for a in attrs.fields(cls)]
     parameters = "".join(f", {alias}=__same__" for _, alias in fields)
-    in_order = _takes_in_order(
-        cls, [alias for _, alias in fields]
-    )  # a call with keywords takes a third longer
+    # A call with keywords takes a third longer.
+    in_order = _takes_in_order(cls, [alias for _, alias in fields])
     values = ", ".join(
         f"{'' if in_order else f'{alias}='}__record__.{name} if {alias} is __same__ else {alias}"
         for name, alias in fields

@@ -225,9 +225,8 @@ def _read(folder: Path, files: Files) -> StoppedNode:
         )
     if not info.fits:
         raise _unreadable_error(folder, "the files are damaged, or date from different times")
-    is_whole = not find_integrity_problem(
-        files, UNKNOWN_OWNER
-    )  # check first: opening the database empties the WAL
+    # Check first: opening the database empties the WAL.
+    is_whole = not find_integrity_problem(files, UNKNOWN_OWNER)
     owner = info.owner or UNKNOWN_OWNER
     service, nodes = _read_origin(folder)
     if service == SPEC or service not in BUILDERS:

@@ -48,9 +48,8 @@ def _name(node: ast.Name, names: Scope) -> Hint:
     if names.is_local(node.id):
         return names.hint(node.id)
     value = names.static(node)
-    return (
-        Any if value is MISSING or value is None else type_of_value(value)
-    )  # None may be a placeholder that is replaced later
+    # None may be a placeholder that is replaced later.
+    return Any if value is MISSING or value is None else type_of_value(value)
 
 
 def _attribute(node: ast.Attribute, names: Scope) -> Hint:

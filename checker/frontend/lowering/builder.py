@@ -515,9 +515,8 @@ class Builder(ABC):
 
     def spill(self, value: Value, name: str = "value") -> Value:
         """Evaluate code now, and return code for the result that can be used later and repeatedly."""
-        if self.is_constant(value) or value.code.startswith(
-            "*"
-        ):  # unpacked arguments are refused where they are bound
+        # Unpacked arguments are refused where they are bound.
+        if self.is_constant(value) or value.code.startswith("*"):
             return value
         variable = self.variable(name)
         if self.catchable(value.code):

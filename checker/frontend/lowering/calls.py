@@ -213,9 +213,8 @@ def _call_known(
             return constant
     if isinstance(callee, FunctionType) and _is_inlined(b, callee, operands):
         return inline(b, callee, arguments, named)
-    if name == "__init__" and not isinstance(
-        callee, FunctionType
-    ):  # `super().__init__(...)` of a built-in class
+    # `super().__init__(...)` of a built-in class.
+    if name == "__init__" and not isinstance(callee, FunctionType):
         for operand in operands:
             b.settle(operand)
         return NONE

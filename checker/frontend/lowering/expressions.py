@@ -216,9 +216,8 @@ def _sequence(b: Builder, node: ast.Tuple | ast.List) -> Binding:
     is_plain_tuple = isinstance(node, ast.Tuple) and not any(
         isinstance(element, ast.Starred) for element in node.elts
     )
-    if (
-        is_plain_tuple and classes and len(classes) == len(operands)
-    ):  # for `except`, and for a constant object
+    # This is needed for `except`, and for a constant object.
+    if is_plain_tuple and classes and len(classes) == len(operands):
         return Known(tuple(classes), "classes")
     if not any(map(is_static, operands)):
         return rebuild(b, node, operands)
