@@ -44,6 +44,7 @@ FORMER_NAMES = {
         "deposed_primaries_cannot_reply": "a_late_request_finds_no_majority",
     },
     "availability.failure_detector": {
+        "clocks_keep_ticking": "time_goes_on",
         "crashed_processes_suspect_none": "only_the_living_watch",
         "no_self_monitoring": "nobody_watches_itself",
         "fair_clocks_and_network": "the_world_goes_on",

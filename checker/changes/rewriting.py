@@ -23,6 +23,7 @@ from checker.frontend.methods import Method, calls_in, mangled, name_of_model
 from checker.lang import source
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
+from checker.lang.former_names import keep_aliases
 from checker.lang.hints import readable_hints, type_arguments
 from checker.lang.introspection import (
     annotated_namespace,
@@ -31,7 +32,7 @@ from checker.lang.introspection import (
     set_annotations,
     type_parameters_in_scope,
 )
-from checker.lang.model import ROLE
+from checker.lang.model import ROLE, Role
 from checker.lang.records import frozen as as_model
 
 Naming = Callable[[Method], str | None]
@@ -44,13 +45,14 @@ class Draft:
 
     It gets the globals and closure variables of the function `like`. If `marked` is true, it also gets that
     function's role, such as property or action. `around` is the descriptor that wraps it in its class:
-    `property`, `staticmethod` or None.
+    `property`, `staticmethod` or None. `role` gives the role explicitly, since an undecorated override has none itself.
     """
 
     node: source.Definition
     like: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
     marked: bool = True
     around: Callable[[Any], Any] | None = None
+    role: Role | None = None
 
     def named(self, name: str) -> Draft:
         """Return a copy of this function draft with another name."""
@@ -201,6 +203,7 @@ def derived(
     namespace |= {constant: default for constant, (_, default) in extra.items()}
     sys.modules[module.__name__] = module
     cls = as_model(types.new_class(name, (base, *more_bases), exec_body=lambda body: body.update(namespace)))
+    keep_aliases(cls, base)
     setattr(module, name, cls)
     return cast("type[Any]", cls)
 
@@ -257,8 +260,8 @@ def _function(
     # Strings would lose their scope.
     set_annotations(function, {**own_annotations(like), **readable_hints(like)})
     function.__doc__, function.__qualname__, function.__module__ = like.__doc__, title, module
-    if draft.marked and hasattr(like, ROLE):
-        setattr(function, ROLE, getattr(like, ROLE))
+    if draft.marked and (role := draft.role or getattr(like, ROLE, None)):
+        setattr(function, ROLE, role)
     return function
 
 

@@ -14,10 +14,10 @@ from typing import Any, get_args, get_origin
 from checker.lang import source
 from checker.lang.closures import capture
 from checker.lang.errors import Errors, SpecError
-from checker.lang.former_names import aliases_in
+from checker.lang.former_names import aliases_in, link_names
 from checker.lang.hints import function_hints
 from checker.lang.introspection import signature
-from checker.lang.model import ROLE, Kind, Role
+from checker.lang.model import ROLE, Kind, Role, is_requirement
 from checker.lang.temporal import Always, Formula, Now
 from checker.lang.wrappers import method_of, strip_wrappers
 
@@ -35,6 +35,7 @@ def marked_methods(cls: type[Any], errors: Errors | None = None) -> Marked:
 
     Given `errors`, adds the mistakes there instead, and leaves those methods out.
     """
+    link_names(cls, is_requirement)  # again, since a class decorator may have added an override
     found = Errors() if errors is None else errors
     for owner in reversed(cls.__mro__):
         for name, value in vars(owner).items():

@@ -7,8 +7,9 @@ may have stored.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from importlib import import_module
+from inspect import getattr_static
 from typing import Any
 
 LIBRARY = "quorate.specs."
@@ -45,15 +46,37 @@ def _table() -> dict[str, dict[str, str]]:
     return table
 
 
-def link_names(cls: type[Any]) -> None:
-    """Give each class in the MRO that defines one name of a property the other name too."""
+def link_names(cls: type[Any], adds_property: Callable[[Any], bool]) -> None:
+    """Make both names of each renamed property refer to its last definition in the MRO.
+
+    A user's class may have had a property of its own with the name that the library took later. So a definition of the
+    current name that `adds_property` is no override: the library's property stays, under its former name.
+    """
     for name, former in former_names(cls).items():
-        for owner in cls.__mro__:
+        definition = None
+        for owner in reversed(cls.__mro__):
             members = vars(owner)
-            if name in members and former not in members:
+            if owner.__module__.startswith(LIBRARY) and name in members and former not in members:
                 setattr(owner, former, members[name])
-            elif former in members and name not in members:
-                setattr(owner, name, members[former])
+            if former in members and members.get(name, members[former]) is members[former]:
+                definition = members[former]
+            elif name in members and (former in members or adds_property(members[name])):
+                break  # from here on, the two names are two properties
+            elif name in members:
+                definition = members[name]
+        else:
+            # Not on a mixin, which an unrelated model may use too.
+            if any(getattr_static(cls, key, None) is not definition for key in (name, former)):
+                setattr(cls, name, definition)
+                setattr(cls, former, definition)
+
+
+def keep_aliases(generated: type[Any], base: type[Any]) -> None:
+    """Make the properties of a generated subclass override those of its base, although they are marked."""
+    aliases = aliases_in(base)
+    for name, former in former_names(base).items():
+        if former in aliases and name in vars(generated):
+            setattr(generated, former, vars(generated)[name])
 
 
 def aliases_in(cls: type[Any]) -> set[str]:

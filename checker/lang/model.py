@@ -125,6 +125,12 @@ def _mark(function: T, role: Role) -> T:
     return function
 
 
+def is_requirement(value: Any) -> bool:
+    """True for a method that is marked as something to check, so that keeping it can hide no bug."""
+    role = getattr(strip_wrappers(value), ROLE, None)
+    return role is not None and role.kind not in ("fairness", "final")
+
+
 VARIANT_OF = "__quorate_varies__"
 """The class attribute in which `variant_of` stores the original model."""
 
@@ -368,7 +374,7 @@ class Model(Universe, Generic[S]):
 
     def __init_subclass__(cls, **options: Any) -> None:
         super().__init_subclass__(**options)
-        link_names(cls)
+        link_names(cls, is_requirement)
         for owner in cls.__mro__:  # a mixin need not be a model
             if owner.__module__.startswith(LIBRARY):
                 _attach_pictures(owner)

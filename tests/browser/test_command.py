@@ -66,7 +66,7 @@ def test_a_witness_is_a_run_too(tmp_path: Path) -> None:
 
 def test_where_a_check_has_no_run_to_show_it_says_its_verdict(tmp_path: Path) -> None:
     done = quorate(
-        "explore", "two-phase-commit", "--property", "no_disagreement", "--save", tmp_path / "page.html"
+        "explore", "two-phase-commit", "--property", "consistency", "--save", tmp_path / "page.html"
     )
     assert done.exit_code == 2
     assert "explore/no-run" in done.output

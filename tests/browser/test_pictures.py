@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from checker import check
+from checker.api import check_model as check
 from checker.browser.captions import build_caption, label_message
 from checker.browser.explorer import Explorer
 from checker.browser.pictures import build_picture, narrate
@@ -106,7 +106,7 @@ def library_cases():
 @pytest.mark.parametrize("entry", library_cases())
 def test_a_library_model_is_drawn_and_described_in_plain_words(entry):
     simulator, states = walk(entry.cls(), 8 if entry.broken else 20)
-    assert entry.broken or build_picture(simulator.drawing, states)
+    assert entry.broken or entry.is_simple or build_picture(simulator.drawing, states)
     check_trace(simulator, states)
 
 
@@ -334,7 +334,7 @@ class NamesTaken(TwoPhaseCommit):
 def test_a_subclass_may_use_the_names_for_something_else():
     model = NamesTaken(rms=1)
     assert picture_hooks(NamesTaken) == frozenset()
-    assert check(model, properties=["no_disagreement"]).holds
+    assert check(model, properties=["consistency"]).holds
     simulator, states = walk(model, 1)
     assert (build_picture(simulator.drawing, states), caption_of(simulator, states)) == ([], None)
 

@@ -160,7 +160,7 @@ def test_a_check_says_what_the_command_says(ask: Ask) -> None:
     assert result["good"]
     assert result["said"] == "Every property holds: 288 states in 80 orbits."
     assert result["states"] == 80
-    assert {one["name"]: one["state"] for one in result["properties"]}["everyone_decides"] == "holds"
+    assert {one["name"]: one["state"] for one in result["properties"]}["termination"] == "holds"
 
 
 def test_a_run_of_a_broken_variant_can_be_shown(ask: Ask) -> None:

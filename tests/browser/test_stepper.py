@@ -37,6 +37,6 @@ def test_a_run_can_be_stored_and_shows_what_it_violates() -> None:
         "rm2: tm_receives_prepared",
     ):
         buttons(stepper)[name].click()
-    assert "● commits_only_what_all_prepared" in stepper.children[1].value
+    assert "● commit_validity" in stepper.children[1].value
     again = Stepper(TwoPhaseCommitDecidesEarly(rms=2), stepper.steps)
     assert again.children[1].value == stepper.children[1].value

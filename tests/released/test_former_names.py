@@ -10,6 +10,8 @@ from quorate import always, check, frozen, prove, simulate
 from checker.cli.app import group
 from checker.frontend.declarations import declare
 from checker.library.discovery import library
+from specs.availability.failure_detector import FailureDetector
+from specs.backend.cache_aside import CacheAside
 from specs.former_names import FORMER_NAMES
 from specs.transactions.transaction_commit import Phase
 from specs.transactions.two_phase_commit import State, TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
@@ -60,6 +62,51 @@ def test_an_override_in_a_mixin_replaces_the_property():
     assert Mixed.termination is NeverDecides.everyone_decides
 
 
+def test_a_mixin_is_left_as_it_is():
+    @frozen
+    class Mixed(NeverDecides, TwoPhaseCommit): ...
+
+    assert not hasattr(NeverDecides, "termination")
+
+
+def test_an_override_after_the_class_statement_counts():
+    @frozen
+    class Unfair(TwoPhaseCommit): ...
+
+    Unfair.whoever_can_end_it_does = None
+    assert declare(Unfair(rms=1)).fairness == ()
+
+
+@frozen
+class OwnConsistency(TwoPhaseCommitUnilateralAbort):
+    @always
+    def consistency(self, s: State) -> bool:
+        return s.decision is not None or self.no_disagreement(s)
+
+
+@frozen
+class OwnConsistencyOnly(OwnConsistency):
+    no_disagreement = None
+
+
+@frozen
+class Overridden(TwoPhaseCommitUnilateralAbort):
+    def consistency(self, s: State) -> bool:
+        return s.decision is None
+
+
+def test_a_users_property_with_the_current_name_does_not_replace_the_librarys():
+    result = check(OwnConsistency(rms=2), engine="python", keep_going=True)
+    assert result["consistency"].holds
+    assert not result["no_disagreement"].holds
+    assert "consistency" in [prop.name for prop in declare(OwnConsistencyOnly(rms=2)).properties]
+
+
+def test_an_undecorated_override_of_the_current_name_replaces_it():
+    assert Overridden.no_disagreement is Overridden.consistency
+    assert len(declare(Overridden(rms=1)).properties) == len(declare(TwoPhaseCommit(rms=1)).properties)
+
+
 def test_the_former_name_removes_the_property():
     assert "consistency" not in [prop.name for prop in declare(Waived(rms=1)).properties]
 
@@ -85,6 +132,7 @@ def test_json_has_the_former_name_and_text_the_current():
     text = run(group, arguments).stdout
     assert "consistency is violated" in text
     assert "no_disagreement" not in text
+    assert 'name="no_disagreement' in run(group, [*arguments, "--format", "junit"]).stdout
 
 
 @pytest.mark.slow
@@ -107,6 +155,19 @@ def test_other_commands_find_the_violation_by_the_former_name(command):
     done = run(group, [*command, "-c", "rms=2", "--property", "no_disagreement"])
     assert "`consistency`" in done.output or " consistency " in done.output
     assert done.exit_code != 0
+
+
+@pytest.mark.slow
+def test_lowering_a_subclass_adds_no_property():
+    @frozen
+    class Mine(CacheAside): ...
+
+    lowered = type(declare(Mine()).model)
+    assert lowered.nothing_stale_remains is lowered.cache_converges_to_database
+
+
+def test_a_renamed_helper_keeps_its_former_name():
+    assert FailureDetector.time_goes_on is FailureDetector.clocks_keep_ticking
 
 
 @pytest.mark.slow

@@ -6,8 +6,6 @@ from typing import Any, Generic, Never
 
 import pytest
 from quorate import Cluster, Receive, Request, Send, Start, Timeout, Volatile, check, evolve, extend, frozen
-
-from specs.consensus.raft import History, Raft
 from specs.consensus.raft_server import (
     Answers,
     AppendEntries,
@@ -26,6 +24,8 @@ from specs.consensus.raft_server import (
     Timer,
     TimerChange,
 )
+
+from specs.consensus.raft import History, Raft
 
 HOOKS = {
     "boot": "me",

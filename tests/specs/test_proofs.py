@@ -278,7 +278,6 @@ class ConsensusOnNothing(Consensus):
 class HearsAllThatIsSent(TwoPhaseCommit):
     """A subset the wrong way round: what is sent need not be heard yet."""
 
-    @always
     def commit_validity(self, s: CommitState) -> bool:
         return all(rm in s.heard for rm in self.every(RM) if Prepared(rm) in s.sent)
 
@@ -287,7 +286,6 @@ class HearsAllThatIsSent(TwoPhaseCommit):
 class VotesLieStrictlyBehind(Voting):
     """`<` for `<=`: a vote is cast in the very ballot that has been reached."""
 
-    @always
     def no_vote_above_max_bal(self, s: VotingState) -> bool:
         return all(vote.bal < s.max_bal[a] for a in s.votes for vote in s.votes[a])
 

@@ -269,5 +269,5 @@ def test_a_wrong_type_is_a_mistake_in_the_spec() -> None:
 def test_an_unknown_property_is_a_mistake_in_the_call() -> None:
     """The nearest name is offered before anything runs."""
     with pytest.raises(CallError) as raised:
-        state_machine(TwoPhaseCommit(), ["no_disagrement"])
+        state_machine(TwoPhaseCommit(), ["consistancy"])
     assert "did you mean" in str(raised.value).lower()

@@ -27,7 +27,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records, source
 from checker.lang.errors import CallError, SpecError, suggestion
-from checker.lang.former_names import stable_name, with_suffix
+from checker.lang.former_names import declared_name, stable_name, with_suffix
 from checker.lang.hints import durability, function_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
@@ -256,7 +256,8 @@ def _drop_helper(declaration: Declaration, name: str) -> Assumption:
     """Return the assumption that a helper method states. In its relaxed model, the method is trivially true."""
     function = inspect.getattr_static(type(declaration.model), name)
     model = _override_methods(declaration.model, {name: lambda _: all_of()})
-    return Assumption("fairness", name, _describe_absence(function), declare(model))
+    title = declared_name(type(declaration.model), name)
+    return Assumption("fairness", title, _describe_absence(function), declare(model))
 
 
 def _describe_absence(function: Callable[..., Any]) -> str:
