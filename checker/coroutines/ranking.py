@@ -1,8 +1,7 @@
 """Ranking functions for the loops of suspended coroutines: numbers that fall as a finite loop nears its end.
 
-They only decide how far a loop is followed, so a wrong one hides nothing that the verdict does not report. Ranks are
-natural numbers under finitely many keys. By Dickson's lemma, an endless loop therefore passes infinitely many heaps
-between which no rank falls.
+They only decide how far a loop is followed, so a wrong one hides nothing that the verdict does not report. They need not
+be well-founded either: `checker.coroutines.rows` caps the iterations of a loop even if some rank falls in each.
 """
 
 from __future__ import annotations

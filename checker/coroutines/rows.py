@@ -36,6 +36,9 @@ RERUN_WORK, KEY_BYTES_PER_WORK = 10, 400
 RANK_PER_REPEAT = 8
 """A loop with a known end is followed to it, if it has at most this multiple of `max_repeats` iterations."""
 
+ITERATIONS_PER_REPEAT = 16
+"""Any loop is cut off after this multiple of `max_repeats` iterations in all, whatever its ranks do."""
+
 OTHER_DATE = 3_457_777 * 10**6
 """An offset in microseconds that changes every part of a date and a time."""
 
@@ -98,7 +101,8 @@ class Heap:
     """A local state of a machine. `held` are the paths of the shared objects that it refers to.
 
     It can change the fields in `exposed` without going through the state. `fault` is the bound that it exceeds.
-    `ranks` fall as its finite loops advance, and `repeats` counts the iterations of the others.
+    `ranks` fall as its finite loops advance, `iterations` counts those of all loops, and `repeats` those in which no
+    rank has fallen.
     """
 
     machine: Machine
@@ -111,6 +115,7 @@ class Heap:
     fault: Fault | None = None
     has_failed: bool = False
     ranks: Counter[Any] = field(factory=Counter, repr=False)
+    iterations: dict[Any, int] = field(factory=dict, repr=False)
     repeats: dict[Any, int] = field(factory=dict, repr=False)
     rows: dict[Event, Memo[tuple[Row, ...]]] = field(factory=dict, repr=False)
 
@@ -342,19 +347,21 @@ class Machine:
         )
         heap.ranks = measure_ranks(serialiser.objects, RANK_PER_REPEAT * self.max_repeats)
         heap.ranks[WaitKind.TIMER] = sum(wait.kind is WaitKind.TIMER for wait in heap.waits)
-        heap.repeats = _count_repeats(heap, mover)
+        heap.iterations, heap.repeats = _count_iterations(heap, mover)
         heap.fault = self._find_fault(heap, mover)
         return self._heaps.setdefault(key, heap)
 
     def _find_fault(self, heap: Heap, mover: int) -> Fault | None:
         """Bound a loop whose heap never repeats, because it counts, draws ids or reads the clock."""
-        status = heap.statuses[mover]
-        looping = [wait.at for wait in heap.waits if heap.repeats.get(wait.position, 0) >= self.max_repeats]
-        if heap.repeats[mover] < self.max_repeats and not looping:
-            return None
-        places = ", ".join(dict.fromkeys(format_place(at) for at in looping or dict(status.tasks) if at))
-        title = f"the loop at {places}" if places else f"a loop of `{self.instances[mover].process}`"
-        return Fault(title, None, "", f"at most {self.max_repeats} iterations", guess=Guess.CAPPED)
+        max_iterations = ITERATIONS_PER_REPEAT * self.max_repeats
+        for counts, cap in ((heap.repeats, self.max_repeats), (heap.iterations, max_iterations)):
+            looping = [wait.at for wait in heap.waits if counts.get(wait.position, 0) >= cap]
+            if looping or counts[mover] >= cap:
+                lines = looping or dict(heap.statuses[mover].tasks)
+                places = ", ".join(dict.fromkeys(format_place(at) for at in lines if at))
+                title = f"the loop at {places}" if places else f"a loop of `{self.instances[mover].process}`"
+                return Fault(title, None, "", f"at most {cap} iterations", guess=Guess.CAPPED)
+        return None
 
     def _nondeterministic(self, heap: Heap, event: Event) -> SpecError:
         instance = self.instances[event.member]
@@ -370,13 +377,13 @@ class Machine:
         )
 
 
-def _count_repeats(heap: Heap, mover: int) -> dict[Any, int]:
-    """Count the iterations in which no rank has fallen: of the process that has moved, and of each waiting task.
+def _count_iterations(heap: Heap, mover: int) -> tuple[dict[Any, int], dict[Any, int]]:
+    """Count all iterations, and those in which no rank has fallen: of the process that has moved, and of each waiting task.
 
     Each count is the length of the longest chain of heaps, so that an iteration of many steps counts once.
     """
     repeats: dict[Any, int] = {mover: 0} | {wait.position: 0 for wait in heap.waits if wait.position}
-    position = heap.statuses[mover].position
+    iterations, position = dict(repeats), heap.statuses[mover].position
     for origin in heap.history():
         earlier = origin.parent
         # One task may also go round while the others move on.
@@ -384,9 +391,11 @@ def _count_repeats(heap: Heap, mover: int) -> dict[Any, int]:
         if _is_covered(earlier.statuses[mover].position, position):
             keys.append(mover)
         for key in keys:
-            if key in repeats and key in earlier.repeats and earlier.ranks <= heap.ranks:
-                repeats[key] = max(repeats[key], earlier.repeats[key] + 1)
-    return repeats
+            if key in repeats and key in earlier.repeats:
+                iterations[key] = max(iterations[key], earlier.iterations[key] + 1)
+                if earlier.repeats[key] >= repeats[key] and earlier.ranks <= heap.ranks:
+                    repeats[key] = earlier.repeats[key] + 1
+    return iterations, repeats
 
 
 def _is_covered(earlier: tuple[Any, ...], later: tuple[Any, ...]) -> bool:

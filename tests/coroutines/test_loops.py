@@ -135,3 +135,26 @@ def test_an_endless_loop_is_cut_off(name, tmp_path):
     assert str(result.verdict) == "exhaustive within bounds"
     assert "at most 4 iterations" in result.bounds_reached[0].bound
     assert "guessed-bound" in codes(result)
+
+
+ALWAYS_ADVANCING = {
+    "nested ranks": "for _ in itertools.count():\n    for _ in range(30):\n        for _ in range(30):\n"
+    "            await s.db.get()",
+    "a new rank in each iteration": """
+        queues = []
+        while True:
+            queues.append(asyncio.Queue())
+            queues[-1].put_nowait(1)
+            await s.db.get()
+            queues[-1].get_nowait()
+        """,
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ALWAYS_ADVANCING)
+def test_falling_ranks_do_not_excuse_a_loop_for_ever(name, tmp_path):
+    result = run(tmp_path, ALWAYS_ADVANCING[name])
+    assert str(result.verdict) == "exhaustive within bounds"
+    assert "at most 64 iterations" in result.bounds_reached[0].bound
+    assert "guessed-bound" in codes(result)
