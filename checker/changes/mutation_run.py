@@ -37,7 +37,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
 from checker.lang.errors import CallError
-from checker.lang.former_names import declared_names
+from checker.lang.former_names import declared_name, declared_names
 from checker.library.constants import instantiate
 from checker.library.discovery import find, is_path
 from checker.library.imports import ROOT
@@ -216,7 +216,7 @@ def accepted_for(request: MutationRequest, cls: type[Any], about: MutationTarget
     return [
         entry
         for entry in read_baseline(file, request.spec)
-        if (entry.method.rpartition(".")[2] in properties) == (about == "properties")
+        if (declared_name(cls, entry.method.rpartition(".")[2]) in properties) == (about == "properties")
     ]
 
 

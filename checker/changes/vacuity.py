@@ -31,11 +31,11 @@ from checker.changes.mutation_run import (
 from checker.changes.operators import Change, apply_changes
 from checker.changes.rewriting import Draft, derived
 from checker.changes.survival import ReferenceRun, tried
-from checker.frontend.marks import marked_methods
+from checker.frontend.marks import marked_methods, roles_in
 from checker.frontend.methods import Method, calls_in, find_method
 from checker.lang import source
 from checker.lang.errors import SpecError
-from checker.lang.former_names import declared_names
+from checker.lang.former_names import declared_name, declared_names
 from checker.library.discovery import find
 from checker.result.mutation import Mutation
 
@@ -69,7 +69,7 @@ def check_vacuity(
             sizes += [] if larger_instance is None else [larger_instance]
             waiting += [] if larger_instance is None else [larger_instance]
     outcomes = [
-        tried(part, "noticed", (part.method.name,), needed[part])
+        tried(part, "noticed", (declared_name(cls, part.method.name),), needed[part])
         if part in needed
         else tried(part, "same states" if stop_reason is None else "undecided", note=stop_reason or "")
         for part in parts
@@ -160,7 +160,7 @@ def _needed(
     Return a dict from each such part to a note, and the stop reason if the search did not finish.
     """
     named = {f"{part.method.name}_{number}": part for number, part in enumerate(parts)}
-    model = derived(cls, cls.__name__, [_draft(part, name) for name, part in named.items()])
+    model = derived(cls, cls.__name__, [_draft(cls, part, name) for name, part in named.items()])
     needed: dict[Mutant, str] = {}
     batches = [list(named)]
     for batch in batches:
@@ -187,9 +187,10 @@ def _needed(
     return needed, None
 
 
-def _draft(mutant: Mutant, name: str) -> Draft:
+def _draft(cls: type[Any], mutant: Mutant, name: str) -> Draft:
     node = mutant.method.node
     assert node is not None
     assert mutant.place is not None
     assert mutant.rewrite is not None
-    return Draft(apply_changes(node, {mutant.place: [mutant.rewrite]}), mutant.method.function).named(name)
+    node = apply_changes(node, {mutant.place: [mutant.rewrite]})
+    return Draft(node, mutant.method.function, role=roles_in(cls)[mutant.method.name]).named(name)
