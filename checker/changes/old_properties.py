@@ -323,7 +323,7 @@ class _Hybrid:
             return None
         if sort_sizes(cls, constants[0]) != sort_sizes(type(self.new.model), constants[1]):
             return None
-        prefix = f"old{len(self.drafts)}"
+        prefix = f"_old{len(self.drafts)}"  # private, or the copies would be reviewed as misspelt overrides
         copies = {method: f"{prefix}_{index}_{method.name}" for index, method in enumerate(reads.methods)}
         changed = {
             key: value
