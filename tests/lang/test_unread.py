@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from checker.frontend.declarations import declare
+from checker.lang import frozen
+from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.lang.slips import COUNTER, cluster, counter, declared
 
 ACTION = "looks like an action, and nothing calls it: is @action missing?"
@@ -179,3 +182,15 @@ def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
     start, end = text.index("    def receive("), text.index("    def timeout(")
     (note,) = declared(tmp_path, text[:start] + text[end:]).notes
     assert note.startswith("`Made` has messages (`Ping`) and no handler `receive`, so they are ignored")
+
+
+def test_a_name_may_resemble_a_removed_method() -> None:
+    @frozen
+    class Renamed(TwoPhaseCommit):
+        as_transaction_commit = None
+
+        def as_transaction_commit2(self, s) -> bool:
+            return True
+
+    (note,) = declare(Renamed(rms=1)).notes
+    assert note == f"`as_transaction_commit2` {PROPERTY}"

@@ -128,7 +128,8 @@ def _check_spelling(owner: type[Any], name: str, function: FunctionType) -> Prob
     if name in inherited:
         return None
     for intended in get_close_matches(name, inherited, n=3, cutoff=MIN_SIMILARITY):
-        if _arity(getattr(owner, intended)) != _arity(function):
+        method = getattr(owner, intended)  # None if a subclass has removed it
+        if not callable(method) or _arity(method) != _arity(function):
             continue
         return note(
             "unused/misspelt-override",
