@@ -20,7 +20,7 @@ from checker.lang import source
 from checker.lang.errors import CallError
 
 if TYPE_CHECKING:
-    from checker.coroutines.faults import Budget
+    from checker.coroutines.faults import FaultBudget
     from checker.coroutines.tables import Tables
 
 
@@ -92,7 +92,7 @@ def _is_common(package: str) -> bool:
     return False
 
 
-def list_budgets(declaration: Declaration) -> list[Budget]:
+def list_budgets(declaration: Declaration) -> list[FaultBudget]:
     """Return the budgets of faults of a tabulated model, and none for any other."""
     return [] if declaration.tabulation is None else list(tables_of(declaration).budgets)
 
@@ -108,7 +108,7 @@ def find_smaller_budgets(old: Declaration, new: Declaration) -> Iterator[str]:
             yield budget.name
 
 
-def _covers(new: Budget, old: Budget) -> bool:
+def _covers(new: FaultBudget, old: FaultBudget) -> bool:
     services = tuple(f"{call}." for call in new.calls)
     has_calls = all(call in new.calls or call.startswith(services) for call in old.calls)
     return (

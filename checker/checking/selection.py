@@ -39,7 +39,7 @@ def select(
     names = declared_names(type(declaration.model), names)
     states = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
     temporal = {prop.name: prop for prop in declaration.temporal}
-    refinements = {one.name: one for one in declaration.refinements}
+    refinements = {refinement.name: refinement for refinement in declaration.refinements}
     known = names_of(declaration)
     for name in names:
         if name.endswith(FAIRNESS) and name.removesuffix(FAIRNESS) in refinements:
@@ -72,9 +72,9 @@ def select(
         tuple(prop for prop in states.values() if prop.name in names or prop in added),
         tuple(prop for prop in temporal.values() if prop.name in names),
         tuple(
-            one if one.name in names else one.steps
-            for one in refinements.values()
-            if one.name in names or one.steps.name in names
+            refinement if refinement.name in names else refinement.steps
+            for refinement in refinements.values()
+            if refinement.name in names or refinement.steps.name in names
         ),
         DEADLOCK in names,
     )

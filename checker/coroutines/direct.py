@@ -15,7 +15,7 @@ from checker.coroutines.rows import Heap, Writes
 from checker.coroutines.run import Reply, Request
 from checker.coroutines.shared_state import Memo, View
 from checker.coroutines.snapshots import Path, Unstorable, follow, freeze, thaw, to_display
-from checker.coroutines.step import Blocked, Script, Step, list_scripts
+from checker.coroutines.step import Blocked, ProcessStep, Script, list_scripts
 from checker.display.show import call, show
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
@@ -72,7 +72,7 @@ class Atomic:
                 context.warn_of_order(step.order_site)
         return self._memo.put(view, frozenset(reads), tuple(found.values()))
 
-    def _attempt(self, step: Step, view: View) -> Outcome | None:
+    def _attempt(self, step: ProcessStep, view: View) -> Outcome | None:
         scheduler.set(step)
         limit_sink.set(self._context.warn)
         try:
@@ -106,7 +106,7 @@ class Atomic:
         return Outcome(result, writes, replaced, tuple(step.notes))
 
     @contextmanager
-    def _entered(self, step: Step, view: View) -> Iterator[None]:
+    def _entered(self, step: ProcessStep, view: View) -> Iterator[None]:
         """Enter the sandbox. If the processes keep state outside the view, bring that about first."""
         context = self._context
         if self._is_external:
@@ -143,7 +143,7 @@ class Atomic:
         )
 
 
-def make_step(context: Context, view: View, script: Script) -> Step:
+def make_step(context: Context, view: View, script: Script) -> ProcessStep:
     """Return a step in which `s.at(...)` tests the labels of the view."""
 
     def is_at(who: object, label: str | None) -> bool:
@@ -152,7 +152,7 @@ def make_step(context: Context, view: View, script: Script) -> Step:
         context.tested_labels.setdefault(str(name))
         return (identity, name) in view[context.layout.labels]
 
-    step = Step(context, is_at)
+    step = ProcessStep(context, is_at)
     step.begin(view, script)
     return step
 

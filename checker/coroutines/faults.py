@@ -21,7 +21,7 @@ DEFAULTS: dict[str, Faults] = {"timeouts": Timeouts(), "crashes": Crashes()}
 
 
 @frozen
-class Budget:
+class FaultBudget:
     """At most `limit` faults of one type. With `processes` or `calls`, only those are hit, and with both, both must fit."""
 
     name: str
@@ -37,7 +37,7 @@ class Budget:
         )
 
 
-def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> tuple[Budget, ...]:
+def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> tuple[FaultBudget, ...]:
     """Return the budgets of a model. Raises SpecError for a target that names nothing."""
     cls, errors, budgets = type(model), Errors(), []
     services = dict(_list_services(state, ""))
@@ -71,7 +71,7 @@ def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> t
                 )
             aimed = frozenset(mark.targets)
             budgets.append(
-                Budget(name, mark, getattr(model, name), aimed & {*processes}, aimed - {*processes})
+                FaultBudget(name, mark, getattr(model, name), aimed & {*processes}, aimed - {*processes})
             )
     errors.raise_all()
     return tuple(budgets)

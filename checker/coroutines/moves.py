@@ -14,7 +14,7 @@ from attrs import define
 
 from checker.coroutines.context import Context
 from checker.coroutines.direct import Call, Outcome
-from checker.coroutines.faults import Budget
+from checker.coroutines.faults import FaultBudget
 from checker.coroutines.loop import WaitKind
 from checker.coroutines.rows import Heap, Row, Waiting, Writes
 from checker.coroutines.run import MAX_ITERATIONS, Event, EventKind, Reply, Request
@@ -114,7 +114,7 @@ def apply_writes(view: View, writes: Writes) -> View:
 class Mover:
     """Lists moves. With `late`, a call stays in flight when its caller gives up. `used` are the budgets that have hit."""
 
-    def __init__(self, context: Context, budgets: Sequence[Budget], *, late: bool) -> None:
+    def __init__(self, context: Context, budgets: Sequence[FaultBudget], *, late: bool) -> None:
         self._context, self._budgets, self._late = context, budgets, late
         self._locals: dict[Any, Local] = {}
         self.calls: dict[Request, Call] = {}
@@ -203,7 +203,7 @@ class Mover:
 
     def _list_budgets(
         self, move: Move, mark: type[Any], calls: Sequence[Call] | None = None
-    ) -> Iterator[tuple[int, Budget]]:
+    ) -> Iterator[tuple[int, FaultBudget]]:
         """Yield the budgets of a type that are not spent, and are aimed at the calls: by default, all pending ones."""
         heap = move.local.heap
         for number, budget in enumerate(self._budgets):
@@ -415,9 +415,9 @@ def _note_reply(move: Move, event: Event) -> Move:
     return move._replace(parts=(*move.parts[:-1], last._replace(notes=notes)))
 
 
-def _fail(budget: Budget) -> Reply:
+def _fail(budget: FaultBudget) -> Reply:
     return Reply(True, freeze(budget.mark.raises()))
 
 
-def _name_error(budget: Budget) -> str:
+def _name_error(budget: FaultBudget) -> str:
     return "timeout" if budget.mark.raises is TimeoutError else budget.mark.raises.__name__

@@ -31,7 +31,7 @@ from checker.coroutines.loop import Callback, Future, Loop, Member, Wait, WaitKi
 from checker.coroutines.sandbox import locate, refuse
 from checker.coroutines.shared_state import Time, View
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
-from checker.coroutines.step import Abort, Blocked, Script, Step, is_statement
+from checker.coroutines.step import Abort, Blocked, ProcessStep, Script, is_statement
 from checker.diagnostics import WarningCode
 from checker.display.process_view import format_locals, format_place
 from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
@@ -112,7 +112,7 @@ class Progress(NamedTuple):
     boundaries: tuple[tuple[int, frozenset[tuple[WaitKind, bool]]], ...] = ()
 
 
-class Run(Step):
+class Run(ProcessStep):
     """The processes of one machine on a real event loop. `seeds` has the initial value of each live field,
     and the machine's own clock shows `start` at first.
     """

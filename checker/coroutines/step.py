@@ -1,6 +1,6 @@
 """One execution of the user's code in one view: its choices, its clock, and what it reports.
 
-`Step` serves a property, an action or the method of a service. `run.Run` adds an event loop for processes.
+`ProcessStep` serves a property, an action or the method of a service. `run.Run` adds an event loop for processes.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ MAX_CHOICES = 40
 
 
 class Abort(BaseException):
-    """Unwinds the user's code. The reason is in `Step.aborted`, where no handler can lose it."""
+    """Unwinds the user's code. The reason is in `ProcessStep.aborted`, where no handler can lose it."""
 
 
 class Blocked(BaseException):
@@ -89,7 +89,7 @@ def _iterate(source: Sized, size: int, members: list[Any]) -> Iterator[Any]:
             raise RuntimeError("Set changed size during iteration")
 
 
-class Step:
+class ProcessStep:
     """The host and the scheduler of the user's code. `notes` describe the choices of the current step."""
 
     def __init__(self, context: Context, is_at: Callable[[object, str | None], bool] | None = None) -> None:

@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 
 from checker.coroutines.context import Context
 from checker.coroutines.direct import Atomic, make_step
-from checker.coroutines.faults import Budget
+from checker.coroutines.faults import FaultBudget
 from checker.coroutines.moves import Local, Move, Mover, Part, Spent, apply_writes
 from checker.coroutines.rows import Machine
 from checker.coroutines.run import Instance
@@ -68,7 +68,7 @@ class Tables:
         self,
         context: Context,
         instances: Sequence[Instance],
-        budgets: Sequence[Budget],
+        budgets: Sequence[FaultBudget],
         initial: Sequence[Action],
         actions: Sequence[Action],
         max_repeats: int,

@@ -93,7 +93,7 @@ class CheckReport(Report):
     @property
     def findings(self) -> Sequence[Finding]:
         """The verdicts, warnings and notes of each spec."""
-        return [finding for one in self.outcomes for finding in findings_of(one)]
+        return [finding for checked in self.outcomes for finding in findings_of(checked)]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """Return the report of each spec, followed by the verdict line."""
@@ -131,12 +131,12 @@ class CheckReport(Report):
         from checker.report.sequence import Run
 
         violated, reached = [], []
-        for one in self.outcomes:
-            for prop in one.result.properties if isinstance(one, Checked) else ():
+        for checked in self.outcomes:
+            for prop in checked.result.properties if isinstance(checked, Checked) else ():
                 if prop.trace is not None and prop.verdict.evidence is Evidence.VIOLATED:
-                    violated.append(Run(f"{one.spec}: {prop.name} is violated", prop.trace))
+                    violated.append(Run(f"{checked.spec}: {prop.name} is violated", prop.trace))
                 elif prop.trace is not None and self.witnesses:
-                    reached.append(Run(f"{one.spec}: {prop.name} is reached", prop.trace))
+                    reached.append(Run(f"{checked.spec}: {prop.name} is reached", prop.trace))
         return violated + reached
 
     def json(self) -> str:
@@ -149,7 +149,7 @@ class CheckReport(Report):
             {
                 "schema": "quorate.results/1",
                 "exit_code": exit_code(self.outcomes),
-                "results": [_data(one) for one in self.outcomes],
+                "results": [_data(checked) for checked in self.outcomes],
             }
         )
 
@@ -157,10 +157,10 @@ class CheckReport(Report):
         """Return JUnit XML with one test suite for each spec."""
         return junit.serialise_suites(
             [
-                junit.suite(one.result, one.exit_code)
-                if isinstance(one, Checked)
-                else build_junit_suite(one.spec, findings_of(one))
-                for one in self.outcomes
+                junit.suite(checked.result, checked.exit_code)
+                if isinstance(checked, Checked)
+                else build_junit_suite(checked.spec, findings_of(checked))
+                for checked in self.outcomes
             ]
         )
 

@@ -52,7 +52,11 @@ def render(diff: Difference, *, width: int = WIDTH, colour: bool = False) -> str
         *_format_untested(diff, width),
     ]
     parts.append(lines_of(lines))
-    for prop in (*diff.lost, *diff.unconfirmed, *(one for one in diff.properties if one.mixed is not None)):
+    for prop in (
+        *diff.lost,
+        *diff.unconfirmed,
+        *(item for item in diff.properties if item.mixed is not None),
+    ):
         parts.append(lines_of(_format_counterexample(prop, diff, width)))
     return to_text(parts, width, colour)
 
@@ -73,8 +77,8 @@ def format_headline(diff: Difference) -> str:
 
 def _describe_losses(diff: Difference) -> str:
     if diff.lost:
-        names = ", ".join(one.name for one in diff.lost)
-        outcome = "violated" if any(one.outcome != "lost" for one in diff.lost) else "lost"
+        names = ", ".join(item.name for item in diff.lost)
+        outcome = "violated" if any(item.outcome != "lost" for item in diff.lost) else "lost"
         return f"NOT safe: {names} {'is' if len(diff.lost) == 1 else 'are'} {outcome}"
     if diff.unsafe_together:
         return "NOT safe to roll out node by node"
@@ -89,7 +93,7 @@ def _describe_losses(diff: Difference) -> str:
 
 def _format_scope(diff: Difference, width: int) -> list[Line]:
     names = ", ".join(
-        one.name if one.where == "changed" else f"{one.name} ({one.where})" for one in diff.methods
+        item.name if item.where == "changed" else f"{item.name} ({item.where})" for item in diff.methods
     )
     constants = " ".join(f"{name}={show(value)}" for name, value in diff.constants)
     names = ", ".join(
@@ -106,9 +110,9 @@ def _format_scope(diff: Difference, width: int) -> list[Line]:
         *wrapped(f"constants: {constants or 'none'}", width),
         *(wrapped(f"observed by: {', '.join(diff.observed_by)}", width) if diff.observed_by else ()),
         *(
-            one
+            item
             for name, version in diff.given_to_one
-            for one in wrapped(f"only the {version} version has the constant {name}", width, 0, "yellow")
+            for item in wrapped(f"only the {version} version has the constant {name}", width, 0, "yellow")
         ),
     ]
 

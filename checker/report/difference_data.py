@@ -25,8 +25,8 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "constants": {name: encode_plain(value) for name, value in diff.constants},
             "given_to_one": dict(diff.given_to_one),
             "methods": [
-                {"name": one.name, "change": one.where, "file": one.at and one.at.file, "line": one.at and one.at.line}
-                for one in diff.methods
+                {"name": item.name, "change": item.where, "file": item.at and item.at.file, "line": item.at and item.at.line}
+                for item in diff.methods
             ],
             "same_steps": diff.same_steps,
             "open": list(diff.open),
@@ -39,20 +39,20 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "warnings": [{"code": warning.code.value, "message": str(warning)} for warning in diff.warnings],
             "only_new": _encode_side(diff.only_new),
             "only_old": _encode_side(diff.only_old),
-            "properties": [_encode_property(one) for one in diff.properties],
+            "properties": [_encode_property(item) for item in diff.properties],
             "mixture": None if diff.mixture is None else {
                 "old_nodes": [show(node) for node in diff.mixture.old_nodes],
                 "refuted": None if diff.mixture.refuted is None else diff.mixture.refuted.name,
                 "stopped": diff.mixture.stopped,
                 "upgraded": diff.mixture.upgraded,
             },
-            "order": [list(one.methods) for one in diff.order],
+            "order": [list(item.methods) for item in diff.order],
             "unnoticed": [
-                {"condition": one.condition, "method": one.method, "noticed_with": {name: encode_plain(value) for name, value in one.noticed_with}}
-                for one in diff.unnoticed
+                {"condition": item.condition, "method": item.method, "noticed_with": {name: encode_plain(value) for name, value in item.noticed_with}}
+                for item in diff.unnoticed
             ],
             "needs": None if diff.needs is None else [
-                {"kind": one.kind, "name": one.name, "without": one.without, "properties": list(one.properties)} for one in diff.needs
+                {"kind": item.kind, "name": item.name, "without": item.without, "properties": list(item.properties)} for item in diff.needs
             ],
             "seconds": round(diff.seconds, 3),
     }  # fmt: skip

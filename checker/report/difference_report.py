@@ -27,20 +27,20 @@ class DifferenceReport(Report):
     @property
     def exit_code(self) -> int:
         """1 if a property has regressed, otherwise 3 if anything is inconclusive or was not compared, otherwise 0."""
-        codes = {one.exit_code for one in self.differences} | ({3} if self.left_out else set())
+        codes = {item.exit_code for item in self.differences} | ({3} if self.left_out else set())
         return next((code for code in (1, 3) if code in codes), 0)
 
     @property
     def findings(self) -> Sequence[Finding]:
         """A finding for each compared property, each caveat and each spec that was not compared."""
-        missing = [Finding(one, "not compared", "warning", "not compared", one) for one in self.left_out]
-        return [*(finding for one in self.differences for finding in _collect_findings(one)), *missing]
+        missing = [Finding(item, "not compared", "warning", "not compared", item) for item in self.left_out]
+        return [*(finding for item in self.differences for finding in _collect_findings(item)), *missing]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """Format each comparison in turn, followed by the verdict line."""
-        parts = [difference.render(one, width=width, colour=colour) for one in self.differences]
+        parts = [difference.render(item, width=width, colour=colour) for item in self.differences]
         if self.left_out:
-            parts.append("".join(f"not compared: {one}\n" for one in self.left_out))
+            parts.append("".join(f"not compared: {item}\n" for item in self.left_out))
         return "\n".join([*parts, format_verdict_line(self.exit_code, self._summarise()) + "\n"])
 
     def _summarise(self) -> str:
@@ -48,7 +48,7 @@ class DifferenceReport(Report):
         if len(self.differences) == 1:
             parts = [_summarise_difference(self.differences[0])]
         elif self.differences:
-            codes = [one.exit_code for one in self.differences]
+            codes = [item.exit_code for item in self.differences]
             parts = [
                 f"{len(codes)} specs compared, {codes.count(1)} with losses, {codes.count(3)} inconclusive"
             ]
@@ -65,7 +65,7 @@ class DifferenceReport(Report):
 
     def json(self) -> str:
         """Format a single comparison as one JSON object, and any other number as an object with a list of them."""
-        encoded = [difference_data(one) for one in self.differences]
+        encoded = [difference_data(item) for item in self.differences]
         if len(encoded) == 1 and not self.left_out:
             return dump(encoded[0])
         return dump(

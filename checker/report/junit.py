@@ -92,7 +92,7 @@ def _case(result: Result, prop: PropertyResult) -> ET.Element:
 
 def _explain_undecided(result: Result) -> str:
     """Explain that a property is undecided because another one was violated, and how to continue."""
-    names = ", ".join(one.name for one in result.violated)
+    names = ", ".join(item.name for item in result.violated)
     option = "--skip-property NAME" if result.of_real_nodes else "--keep-going"
     more = f" {option} looks for further violations." if result.mode == "check" else ""
     return f"This is not a pass: {names} ended the run before this was known.{more}"
@@ -200,9 +200,10 @@ def build_suite(name: str, cases: Sequence[ET.Element], time: str = "0") -> ET.E
 def serialise_suites(suites: Sequence[ET.Element]) -> str:
     """Serialise test suites as one XML document, with totals."""
     totals = {
-        name: str(sum(int(one.get(name, "0")) for one in suites)) for name in ("tests", "failures", "errors")
+        name: str(sum(int(item.get(name, "0")) for item in suites))
+        for name in ("tests", "failures", "errors")
     }
-    time = f"{sum(float(one.get('time', '0')) for one in suites):.3f}"
+    time = f"{sum(float(item.get('time', '0')) for item in suites):.3f}"
     root = ET.Element("testsuites", {"name": "quorate", **totals, "time": time})
     root.extend(suites)
     ET.indent(root)

@@ -95,5 +95,5 @@ def escaped(text: str) -> str:
     """
     line = escape(" ".join(text.split()))
     special = r"[&<>|\\`*~\[\]$!]|(?<![A-Za-z0-9])_+|_+(?![A-Za-z0-9])"
-    plain = re.sub(special, lambda found: "".join(f"&#{ord(one)};" for one in found[0]), line)
+    plain = re.sub(special, lambda found: "".join(f"&#{ord(char)};" for char in found[0]), line)
     return re.sub(r"(@|#|://|www\.|GH-)(?=\w)", "\\1\u200b", plain.replace("&#", "\0")).replace("\0", "&#")

@@ -69,14 +69,16 @@ class MutationReport(Report):
 def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False) -> str:
     """Format the mutants grouped by outcome, with the survivors last, followed by the verdict line."""
     head = wrapped(mutation.spec, width, 0, "bold")
-    parts = [lines_of([*head, *(each for one in _describe_scope(mutation) for each in wrapped(one, width))])]
+    parts = [
+        lines_of([*head, *(each for item in _describe_scope(mutation) for each in wrapped(item, width))])
+    ]
     for title, mutants in _group_by_outcome(mutation):
         if mutants:
             lines = [line(f"{title} ({len(mutants)})", "bold")]
-            lines += [each for one in mutants for each in _format_mutant(one, mutation, width)]
+            lines += [each for item in mutants for each in _format_mutant(item, mutation, width)]
             parts += [Text(), lines_of(lines)]
     if mutation.stale:
-        entries = [each for one in mutation.stale for each in wrapped(one, width, 2, "yellow")]
+        entries = [each for item in mutation.stale for each in wrapped(item, width, 2, "yellow")]
         parts += [Text(), lines_of([line("baseline entries that match no mutant", "bold"), *entries])]
     verdict = format_verdict_line(mutation.exit_code, _count_outcomes(mutation))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
@@ -93,17 +95,17 @@ def _count_outcomes(mutation: Mutation) -> str:
     if not mutation.total:
         return "there is nothing to mutate, so nothing was tested"
     of_steps = mutation.about == "steps"
-    one, several = ("mutant", "mutants") if of_steps else ("part of a property", "parts of properties")
-    survive = sum(one.survives for one in mutation.tried)
-    fates = Counter(one.fate for one in mutation.tried if one.accepted is None)
+    item, several = ("mutant", "mutants") if of_steps else ("part of a property", "parts of properties")
+    survive = sum(item.survives for item in mutation.tried)
+    fates = Counter(item.fate for item in mutation.tried if item.accepted is None)
     numbers = {
         "with the same program": fates["same program"],
-        "accepted": sum(one.accepted is not None for one in mutation.tried),
+        "accepted": sum(item.accepted is not None for item in mutation.tried),
         "survives" if survive == 1 else "survive": survive,
         "undecided": fates["undecided"],
         "not tried": mutation.total - len(mutation.tried),
     }
-    parts = [f"{mutation.total} {one if mutation.total == 1 else several}"]
+    parts = [f"{mutation.total} {item if mutation.total == 1 else several}"]
     parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
     stopped = f" ({mutation.stopped})" if mutation.stopped else ""
@@ -112,7 +114,7 @@ def _count_outcomes(mutation: Mutation) -> str:
 
 def _describe_inherited(mutation: Mutation) -> str:
     """Return a clause that names the specs in which inherited methods are tested, or ""."""
-    methods = [f"{one.methods} in {one.spec}" for one in mutation.elsewhere]
+    methods = [f"{item.methods} in {item.spec}" for item in mutation.elsewhere]
     return f"; methods tested elsewhere: {', '.join(methods)}" if methods else ""
 
 
@@ -124,8 +126,8 @@ def _describe_scope(mutation: Mutation) -> Iterator[str]:
     if not mutation.elsewhere:
         return
     what, option = ("methods", "") if mutation.about == "steps" else ("properties", " --weaker")
-    shared = ", ".join(f"{one.methods} in {one.spec}" for one in mutation.elsewhere)
-    most = max(mutation.elsewhere, key=lambda one: one.methods)
+    shared = ", ".join(f"{item.methods} in {item.spec}" for item in mutation.elsewhere)
+    most = max(mutation.elsewhere, key=lambda item: item.methods)
     if mutation.total:
         yield f"changed: the {what} that are tested in {mutation.spec}"
     yield f"not changed: {what} that are tested in other specs, {shared}"
@@ -172,8 +174,8 @@ def render_json(mutation: Mutation) -> str:
             "total": mutation.total,
             "stopped": mutation.stopped,
             "seconds": round(mutation.seconds, 3),
-            "mutants": [{**attrs.asdict(one), "survives": one.survives} for one in mutation.tried],
+            "mutants": [{**attrs.asdict(item), "survives": item.survives} for item in mutation.tried],
             "stale": list(mutation.stale),
-            "elsewhere": [attrs.asdict(one) for one in mutation.elsewhere],
+            "elsewhere": [attrs.asdict(item) for item in mutation.elsewhere],
         }
     )

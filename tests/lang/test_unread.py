@@ -8,7 +8,7 @@ import pytest
 
 from checker.frontend.declarations import declare
 from checker.lang import frozen
-from specs.transactions.two_phase_commit import TwoPhaseCommit
+from specs.transactions.two_phase_commit import State, TwoPhaseCommit
 from tests.lang.slips import COUNTER, cluster, counter, declared
 
 ACTION = "looks like an action, and nothing calls it: is @action missing?"
@@ -184,13 +184,13 @@ def test_messages_without_a_handler_are_noted(tmp_path: Path) -> None:
     assert note.startswith("`Made` has messages (`Ping`) and no handler `receive`, so they are ignored")
 
 
+@frozen
+class Renamed(TwoPhaseCommit):
+    as_transaction_commit = None
+
+    def as_transaction_commit2(self, s: State) -> bool:
+        return True
+
+
 def test_a_name_may_resemble_a_removed_method() -> None:
-    @frozen
-    class Renamed(TwoPhaseCommit):
-        as_transaction_commit = None
-
-        def as_transaction_commit2(self, s) -> bool:
-            return True
-
-    (note,) = declare(Renamed(rms=1)).notes
-    assert note == f"`as_transaction_commit2` {PROPERTY}"
+    assert declare(Renamed(rms=1)).notes == (f"`as_transaction_commit2` {PROPERTY}",)
