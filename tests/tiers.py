@@ -31,6 +31,7 @@ CI_SPECS = {
     "cas-counter",
     "optimistic-lock",
     "two-phase-commit",
+    "simple-two-phase-commit",
 }
 CI_FAMILIES = ("voting-", "mutex", "transaction-commit")
 """Small specs whose broken variants run in CI too."""

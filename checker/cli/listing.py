@@ -36,7 +36,7 @@ def command(words: tuple[str, ...], verbose: bool) -> None:
     selected = matches(entries, words)
     if words and not selected:
         raise broken[0].error if broken else no_match_error(entries, words)
-    selected.sort(key=lambda match: match.entry.family)
+    selected.sort(key=lambda match: (match.entry.family, not match.entry.is_simple))
     render = _render_details if verbose or any(words) else _render_overview
     stream = reports()
     Destination().echo(render(selected, width_of(stream), wants_colour(stream)))

@@ -30,6 +30,8 @@ DONE = [
     "counter-replicas", "sequential-servers",
     "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
     "timestamp-snapshots", "acked-counter-replicas",
+    "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
+    "simple-failover",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -40,6 +42,7 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
+    "simple-paxos", "simple-raft",
     "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
     "zab-snapshots", "sequential-snapshots", "causal-snapshots",
     "store-leases", "store-locks", "store-sessions", "store-transactions",
@@ -52,7 +55,7 @@ SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
     "grow-only-counter", "versioned-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
     "majority-vote", "retry", "optimistic-lock", "forgotten-outcomes", "fifo-broadcast", "causal-broadcast",
-    "total-order-broadcast",
+    "total-order-broadcast", "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry",
 ]  # fmt: skip
 """The specs whose mutants take seconds.  Others take up to 20 minutes each: run `quorate mutate ID` after changing one."""
 

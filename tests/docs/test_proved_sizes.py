@@ -175,11 +175,16 @@ def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
 
 @pytest.mark.slow
 def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
-    """Never both.  A new spec fails here until the manifest says which."""
+    """Never both.  A new spec fails here until the manifest says which.
+
+    A one-page spec has no room for lemmas. It is tied to a full spec instead, in `test_simple_specs.py`.
+    """
     proved = PROOFS.keys() | {one["spec"] for one in OF_ONE_SIZE} | set(PROVES.values())
     assert not proved & OBSTACLES.keys()
     assert proved | OBSTACLES.keys() | UNCOMPILED | AUXILIARY == {
-        spec.id for spec in library()[0] if not spec.broken and promises(spec.id)
+        spec.id
+        for spec in library()[0]
+        if not spec.broken and (spec.id in proved or not spec.is_simple) and promises(spec.id)
     }
 
 
