@@ -67,7 +67,7 @@ def _render_overview(protocols: Sequence[Match], width: int, colour: bool) -> st
     variants = {variant.id for match in protocols for variant in match.variants}
     footer = (
         f"{counted(len(protocols), 'protocol')} with {counted(len(variants), 'variant')}. "
-        "For details, run `quorate list WORD` or `quorate list --verbose`."
+        "Read the `simple-` ones first. For details, run `quorate list WORD` or `quorate list --verbose`."
     )
     return render_lines([*lines, line(), *wrapped(footer, width, hang=0)], width=width, colour=colour)
 

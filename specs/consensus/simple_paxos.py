@@ -103,13 +103,19 @@ class SimplePaxos(Model[State]):
         """At most one value is chosen."""
         return len(self.chosen(s)) <= 1
 
+    @always
+    def promised_is_highest(self, s: State) -> bool:
+        """An acceptor remembers the highest ballot that it has promised or voted in."""
+        covers_votes = all(p.ballot <= s.promised[a] for a, p in s.votes)
+        return covers_votes and all(m.ballot <= s.promised[m.acceptor] for m in s.promises)
+
     @sometimes
     def value_chosen(self, s: State) -> bool:
         return len(self.chosen(s)) > 0
 
     @sometimes
-    def vote_reported(self, s: State) -> bool:
-        return any(m.accepted is not None for m in s.promises)
+    def every_ballot_succeeds(self, s: State) -> bool:
+        return len(s.votes) == self.acceptors * (self.max_ballot + 1)
 
     @final
     def out_of_ballots(self, s: State) -> bool:

@@ -3,7 +3,7 @@
 Source: Diego Ongaro and John Ousterhout, "In Search of an Understandable Consensus Algorithm", USENIX ATC 2014.
 
 A call and its reply are one step, which may happen at any time or never. A crashed server takes no more steps, and a
-log entry is just its term. Left out: messages in flight, timers, restarts and commands, which `raft` has.
+log entry is just its term. Left out: messages in flight, rejections, timers, restarts and commands, which `raft` has.
 """
 
 from typing import Annotated, Literal

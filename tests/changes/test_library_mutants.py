@@ -31,7 +31,7 @@ DONE = [
     "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
     "timestamp-snapshots", "acked-counter-replicas",
     "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
-    "simple-failover",
+    "simple-failover", "simple-paxos",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -42,7 +42,7 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
-    "simple-paxos", "simple-raft",
+    "simple-raft",
     "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
     "zab-snapshots", "sequential-snapshots", "causal-snapshots",
     "store-leases", "store-locks", "store-sessions", "store-transactions",

@@ -160,6 +160,36 @@ def test_a_reply_that_writes_shared_state_is_a_step_of_its_own(tmp_path):
     assert violated(result) == ["is_current"]
 
 
+ENDS = """
+class Job(Service):
+    stage: int = 0
+
+    async def start(self):
+        self.stage = 1
+
+    async def done(self):
+        self.stage = 2
+
+class JobState(Shared):
+    job: Job
+
+@frozen
+class Finishes(Model[JobState]):
+    @process
+    async def runner(self, s):
+        await s.job.start()
+        await s.job.done()
+
+    @at_end
+    def is_finished(self, s):
+        return s.job.stage == 2
+"""
+
+
+def test_a_call_of_a_method_named_done_is_not_the_end(tmp_path):
+    assert check(declare_lowered(load(ENDS, tmp_path).Finishes()), engine="python").holds
+
+
 # -- production code --
 
 REPOSITORY = '''

@@ -84,14 +84,16 @@ class ProcessWriter:
         self.identity_type, me = identity_type, builder.setting.identity
         self.parameters = f"self, s: {module.state}" + (f", {me}: {identity_type}" if me else "")
         self.each = f" for {me} in self.every({identity_type})" if me else ""
+        reachable = [analysis.operations[index] for index in analysis.graph.reachable]
+        self.failures = sorted({op.failure for op in reachable if isinstance(op, End) and op.failure})
+        # An await of a method called `done` or `failed` must not share the frame of a process that has ended.
+        module.taken |= {f"{name}_done", *[f"{name}_failed"] * bool(self.failures)}
         self.names: dict[Point, str] = {}
         for point in (*analysis.points, *analysis.folded):
             self.names[point] = module.name(f"{name}_{point.name}")
         self.frames = {point: module.globals.type_name(self.names[point]) for point in analysis.points}
         self.calls = [frame for point, frame in self.frames.items() if point.kind == "call"]
         self.done, self.failed = (module.globals.type_name(f"{name}_{end}") for end in ("done", "failed"))
-        reachable = [analysis.operations[index] for index in analysis.graph.reachable]
-        self.failures = sorted({op.failure for op in reachable if isinstance(op, End) and op.failure})
         self._ends = [self.done, self.failed] if self.failures else [self.done]
         own = self.setting.field
         self.process = Process(
