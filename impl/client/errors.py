@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Mapping
+from contextlib import ContextDecorator
 
 import httpx
 
@@ -55,17 +55,22 @@ class WatchCompacted(StoreError):
     """No node retains the requested changes. Read the keys again, and start a new watch."""
 
 
-@contextmanager
-def translate_errors() -> Iterator[None]:
-    """Convert the exceptions of the HTTP clients to `StoreError`."""
-    try:
-        yield
-    except Unanswered as error:
-        raise StoreUnavailable(str(error), outcome_unknown=error.done is None) from error
-    except Forgotten as error:
-        raise WatchCompacted(str(error)) from error
-    except (Refused, CallError) as error:
-        raise StoreError(str(error)) from error
+class TranslatedErrors(ContextDecorator):
+    """Converts the exceptions of the HTTP clients to `StoreError`.
+
+    A class, because mypy cannot infer the type of a `@contextmanager` inside the import cycle of `quorate`'s stub.
+    """
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        if isinstance(error, Unanswered):
+            raise StoreUnavailable(str(error), outcome_unknown=error.done is None) from error
+        if isinstance(error, Forgotten):
+            raise WatchCompacted(str(error)) from error
+        if isinstance(error, Refused | CallError):
+            raise StoreError(str(error)) from error
 
 
 def require_success(response: httpx.Response) -> httpx.Response:

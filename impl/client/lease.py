@@ -14,7 +14,7 @@ from contextlib import suppress
 
 from attrs import frozen
 
-from impl.client.errors import LeaseLost, LockTimeout, StoreError, require_success, translate_errors
+from impl.client.errors import LeaseLost, LockTimeout, StoreError, TranslatedErrors, require_success
 from impl.coroutines import run_blocking
 from impl.services.store.client import StoreClient
 from specs.client.lease_lock import LeaseLock
@@ -40,16 +40,16 @@ class _StoreLock:
         return time.monotonic()
 
     async def acquire(self, owner: str, ttl: float) -> int:
-        with translate_errors():
+        with TranslatedErrors():
             response = self.client.acquire(self.name, owner, math.ceil(ttl * 1000))
         return 0 if response.status_code == 409 else int(require_success(response).json()["token"])
 
     async def release(self, token: int) -> bool:
-        with translate_errors():
+        with TranslatedErrors():
             return bool(require_success(self.client.release(self.name, token)).json()["released"])
 
     async def write(self, token: int, key: str, value: bytes) -> bool:
-        with translate_errors():
+        with TranslatedErrors():
             response = self.client.transact([Fence(self.name, token)], {key: value})
         return response.status_code != 412 and require_success(response).is_success
 

@@ -20,8 +20,8 @@ from impl.client.errors import (
     LeaseLost,
     StoreError,
     StoreUnavailable,
+    TranslatedErrors,
     require_success,
-    translate_errors,
 )
 from impl.client.keys import (
     StoreKeys,
@@ -104,7 +104,7 @@ def connect(
         return Store(StoreClient(Endpoints({url: url for url in urls}, token.strip(), tls), timeout))
     if token is not None or authority is not None:
         raise ValueError("`token` and `authority` are for URLs: a cluster's folder contains both")
-    with translate_errors():
+    with TranslatedErrors():
         if node is not None:
             local.select_nodes(settings.read(Path(target)), [node])
         client = StoreClient(Path(target), timeout, node)
@@ -142,7 +142,7 @@ class Store:
 
     # -- keys --
 
-    @translate_errors()
+    @TranslatedErrors()
     def get(self, key: str) -> bytes | None:
         """Return the value of a key, or None if it does not exist."""
         response = self._client.get(key)
@@ -150,7 +150,7 @@ class Store:
             return None
         return require_success(response).content
 
-    @translate_errors()
+    @TranslatedErrors()
     def entry(self, key: str) -> Entry | None:
         """Return the value and revision of a key, or None if it does not exist."""
         response = self._client.get(key)
@@ -160,7 +160,7 @@ class Store:
             raise StoreError(f"the service of this cluster has no revisions: read {key!r} with `get`")
         return Entry(response.content, int(response.headers["Revision"]))
 
-    @translate_errors()
+    @TranslatedErrors()
     def put(self, key: str, value: Value, *, revision: int | None = None, ttl: float | None = None) -> int:
         """Set a key and return its new revision, or 0 if the service has none. With `ttl`, the key expires.
 
@@ -172,7 +172,7 @@ class Store:
             raise _revision_error(key, revision, response.json()["revision"])
         return int(require_success(response).json().get("revision", 0))
 
-    @translate_errors()
+    @TranslatedErrors()
     def delete(self, key: str, *, revision: int | None = None) -> bool:
         """Delete a key. Return False if it did not exist.
 
@@ -202,7 +202,7 @@ class Store:
             return False
         return True
 
-    @translate_errors()
+    @TranslatedErrors()
     def transact(
         self,
         conditions: Iterable[Condition | Lease] = (),
@@ -263,7 +263,7 @@ class Store:
         self, key: str, *, prefix: bool = False, after: int | None = None
     ) -> Iterator[builtins.list[Change]]:
         """Like `watch`, but yield the changes of each revision together, and an empty list now and then while idle."""
-        with translate_errors():
+        with TranslatedErrors():
             watching = Watching(
                 self._client, key, prefix=prefix, after=self.revision() if after is None else after
             )
@@ -318,12 +318,12 @@ class Store:
 
     # -- counters --
 
-    @translate_errors()
+    @TranslatedErrors()
     def add(self, counter: str, amount: int = 1) -> int:
         """Add to a counter, which starts at 0, and return its new value."""
         return int(require_success(self._client.add(counter, amount)).json()["value"])
 
-    @translate_errors()
+    @TranslatedErrors()
     def counter(self, name: str) -> int:
         """Return the value of a counter."""
         response = self._client.persist("GET", f"/v1/counters/{quote_name(name)}")
@@ -386,13 +386,13 @@ class Store:
             if not page["more"]:
                 return items
 
-    @translate_errors()
+    @TranslatedErrors()
     def _read_page(self, collection: str, prefix: str, after: str, limit: int = 1000) -> Any:
         return require_success(self._client.list_page(collection, prefix, after, limit)).json()
 
 
 def _read_batches(watching: Watching) -> Iterator[list[Change]]:
-    with translate_errors():
+    with TranslatedErrors():
         for line in watching.lines():
             yield [
                 Change(each["key"], value_from_json(each), line["revision"], "expired" in each)
