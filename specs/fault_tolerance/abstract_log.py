@@ -132,6 +132,13 @@ class AbstractLog(Model[Files]):
         """The files hold only commands of the application, and none that an earlier recovery has discarded."""
         return s.log | s.durable_log | s.checkpoint | s.durable_checkpoint <= s.memory
 
+    @always
+    def prefix_consistency(self, before: Files, after: Files) -> bool:
+        """A command is acknowledged or recovered only together with all earlier ones."""
+        return all(
+            x in after.acknowledged for x in before.memory for y in after.acknowledged if x.number < y.number
+        )
+
     @sometimes
     def a_power_failure_leaves_a_gap(self, s: Files) -> bool:
         return any(self.is_after_gap(s, entry) for entry in s.durable_log)
@@ -142,6 +149,11 @@ class AbstractLog(Model[Files]):
         return s.durable_checkpoint <= s.checkpoint and s.acknowledged <= s.durable_checkpoint | (
             s.log & s.durable_log
         )
+
+    @lemma
+    def checkpoints_are_prefixes(self, s: Files) -> bool:
+        """Only the log can have a gap."""
+        return self.is_prefix(s.checkpoint, s.memory) and self.is_prefix(s.durable_checkpoint, s.memory)
 
 
 # -- broken variants ------------------------------------------------------------------------------

@@ -209,6 +209,11 @@ class AbstractRegister(Model[Register]):
     def reads_return_the_write_of_their_timestamp(self, s: Register) -> bool:
         return all(self.is_written(s, c) or (c.timestamp == 0 and c.value is None) for c in s.choices)
 
+    @always
+    def linearization_points_are_unique(self, s: Register) -> bool:
+        """A request takes one timestamp and value, and returns no other."""
+        return s.returned <= s.choices and all(a == b for a in s.choices for b in s.choices if a.id == b.id)
+
     @sometimes
     def a_read_returns_a_write(self, s: Register) -> bool:
         return any(choice.value is not None and not self.is_write(s, choice) for choice in s.returned)

@@ -107,6 +107,15 @@ class AbstractLease(Model[Leases]):
             for lease in s.held
         )
 
+    @always
+    def fencing_tokens_increase(self, before: Leases, after: Leases) -> bool:
+        """A new lease has a higher token than all before it. Only a renewal keeps its token."""
+        return all(
+            lease.token > before.last_token
+            or any(old.owner == lease.owner and old.token == lease.token for old in before.held)
+            for lease in after.held
+        )
+
     @sometimes
     def a_write_is_accepted(self, s: Leases) -> bool:
         return s.accepted is not None
