@@ -31,13 +31,14 @@ DONE = [
     "fifo-broadcast", "causal-broadcast", "total-order-broadcast",
     "timestamp-snapshots", "acked-counter-replicas",
     "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
-    "simple-failover", "simple-paxos",
+    "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
+    "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
 ELSEWHERE = [
     "paxos-nodes-reliable", "perfect-failure-detector", "raft-reads-as-raft", "raft-reads-led",
-    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store",
+    "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store", "store-leases",
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
@@ -45,9 +46,9 @@ PENDING = [
     "simple-raft",
     "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
     "zab-snapshots", "sequential-snapshots", "causal-snapshots",
-    "store-leases", "store-locks", "store-sessions", "store-transactions",
-    "cas-client", "lease-client", "optimistic-client", "retry-client", "vector-client", "vote-client", "write-ahead-log",
-    "abstract-causal-store", "abstract-lease", "abstract-log", "abstract-raft", "abstract-register", "abstract-zab",
+    "store-locks", "store-sessions",
+    "lease-client", "vector-client", "write-ahead-log",
+    "abstract-raft", "abstract-zab",
 ]  # fmt: skip
 """The specs whose survivors are not yet explained: each mutant takes from seconds to a minute."""
 
