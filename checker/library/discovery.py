@@ -129,10 +129,14 @@ def library() -> tuple[list[Entry], list[Broken]]:
     return entries, broken
 
 
-def _module_names() -> Iterator[str]:
-    for info in pkgutil.walk_packages([str(SPECS)], "quorate.specs."):
-        if not info.ispkg:
-            yield info.name
+def _module_names(*package: str) -> Iterator[str]:
+    """List the modules without importing a package. One that is named after its package, such as Raft's, comes first."""
+    folder = SPECS.joinpath(*package)
+    for info in sorted(pkgutil.iter_modules([str(folder)]), key=lambda info: info.name != folder.name):
+        if info.ispkg:
+            yield from _module_names(*package, info.name)
+        else:
+            yield ".".join(("quorate.specs", *package, info.name))
 
 
 def _file_of(module: str) -> str:

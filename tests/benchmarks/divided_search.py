@@ -17,7 +17,7 @@ from typing import Any, cast
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))  # run as a script, by path
 
-from checker import check
+from checker.api import check_model as check
 from checker.explore.storage import RayOptions
 from checker.native.partitions import ray_pool
 from checker.native.partitions.distributed_search import PoolPlan

@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker import check
+from checker.api import check_model as check
 from checker.changes.survival import refuted
 from checker.checking.larger_bounds import WALK_MARGIN
 from checker.checking.larger_instances import bounds_among

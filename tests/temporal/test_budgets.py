@@ -104,7 +104,7 @@ def quorate(tmp_path: Path, *arguments: str) -> subprocess.CompletedProcess[str]
 
 def of(result: dict[str, Any], name: str) -> dict[str, Any]:
     """What a result in JSON says of a property."""
-    (found,) = (prop for prop in result["properties"] if prop["name"] == name)
+    (found,) = (prop for prop in result["properties"] if prop["title"] == name)
     return found  # type: ignore[no-any-return]
 
 

@@ -100,7 +100,7 @@ class Ours:
 
 def require_proved(case: Case, result: dict[str, Any]) -> None:
     """`WrongResult` unless a result proves for any size the safety property, and all else that induction can prove."""
-    judged = {one["name"]: one for one in result["properties"]}
+    judged = {one["title"]: one for one in result["properties"]}
     if case.safety not in judged:
         raise WrongResult(f"{case.spec}: the result says nothing of {case.safety}")
     for name, one in judged.items():

@@ -85,7 +85,7 @@ class Proving:
     def checked(self, result: dict[str, Any]) -> str:
         """What came of it, for the table."""
         wanted = PROVED if self.steps is None else VIOLATED
-        judged = [prop for prop in result["properties"] if prop["name"] in self.properties]
+        judged = [prop for prop in result["properties"] if prop["title"] in self.properties]
         for prop in judged:
             if prop["verdict"].startswith(OPEN):
                 return f"not decided, {prop['name']}: {prop['evidence']}"
