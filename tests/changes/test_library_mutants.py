@@ -33,6 +33,7 @@ DONE = [
     "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
     "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
     "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
+    "simple-raft",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -43,7 +44,6 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
-    "simple-raft",
     "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
     "zab-snapshots", "sequential-snapshots", "causal-snapshots",
     "store-locks", "store-sessions",
