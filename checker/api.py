@@ -45,7 +45,7 @@ from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model, identify
 from checker.result.places import locate
 from checker.result.result import Result
-from checker.result.stable_names import for_programs
+from checker.result.stable_names import with_current_names, with_former_names
 
 if TYPE_CHECKING:
     from checker.proofs.attempt import Method
@@ -58,8 +58,9 @@ WIDENING_STATES = 5_000
 """State limit of the search that widens guessed types before a proof."""
 
 
+@with_former_names
 @with_watchdog
-def check_model(
+def check(
     model: Model[Any] | Declaration,
     *,
     properties: Sequence[str] | None = None,
@@ -144,8 +145,9 @@ def check_model(
     return _remember(check_with_recheck(model, options, larger_bounds, before_recheck))
 
 
+@with_former_names
 @with_watchdog
-def simulate_model(
+def simulate(
     model: Model[Any],
     *,
     behaviours: int = 100,
@@ -197,8 +199,9 @@ def simulate_model(
     return _remember(attempt(obstacles))
 
 
+@with_former_names
 @with_watchdog
-def prove_model(
+def prove(
     model: Model[Any],
     *,
     properties: Sequence[str] | None = None,
@@ -292,9 +295,10 @@ def prove_model(
     return attempt()
 
 
-check = for_programs(check_model, "check")
-simulate = for_programs(simulate_model, "simulate")
-prove = for_programs(prove_model, "prove")
+# Quorate's own code matches results with declarations, so it calls these.
+check_model = with_current_names(check)
+simulate_model = with_current_names(simulate)
+prove_model = with_current_names(prove)
 
 
 def _current_names(model: Model[Any] | Declaration, names: Sequence[str] | None) -> Sequence[str] | None:

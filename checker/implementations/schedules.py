@@ -20,7 +20,7 @@ from checker.implementations.bounds import Schedule, Stimulus
 from checker.lang.model import identify
 from checker.library.discovery import is_broken
 from checker.result.trace import Step
-from specs.consensus import raft
+from specs.consensus.raft import raft
 from specs.consensus.raft import reads as raft_reads
 
 FILE = Path(__file__).with_name("schedules.json")

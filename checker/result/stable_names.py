@@ -15,8 +15,8 @@ from checker.result.result import Result
 P = ParamSpec("P")
 
 
-def for_programs(run: Callable[P, Result], name: str) -> Callable[P, Result]:
-    """Return the public version of a function. Quorate's own code matches results with declarations, so it calls `run`."""
+def with_former_names(run: Callable[P, Result]) -> Callable[P, Result]:
+    """Decorate a public function, so that a renamed property has its former name in the result."""
 
     @wraps(run)
     def public(*args: P.args, **kwargs: P.kwargs) -> Result:
@@ -28,8 +28,13 @@ def for_programs(run: Callable[P, Result], name: str) -> Callable[P, Result]:
             proof=None if result.proof is None else _rename_conjuncts(result.proof),
         )
 
-    public.__name__ = public.__qualname__ = name
     return public
+
+
+def with_current_names(public: Callable[P, Result]) -> Callable[P, Result]:
+    """Undo `with_former_names`."""
+    run: Callable[P, Result] = vars(public)["__wrapped__"]
+    return run
 
 
 def _rename_conjuncts(proof: Proof) -> Proof:

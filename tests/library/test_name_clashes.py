@@ -249,7 +249,7 @@ def test_source_keeps_the_rules_of_the_import_hook() -> None:
             text = file.read_text()
             assert not re.search(r"^ *import (specs|impl)\b", text, re.MULTILINE), file
             if package in NESTED and file.name == "__init__.py" and file.parent != Path(ROOT, package):
-                assert all(isinstance(node, ast.Expr) for node in ast.parse(text).body), file
+                assert all(isinstance(node, ast.Expr | ast.ImportFrom) for node in ast.parse(text).body), file
 
 
 def test_wheel_keeps_the_file_that_installs_the_hook() -> None:

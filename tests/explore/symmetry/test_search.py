@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-import checker
+from checker.api import check_model
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.system import Predicate
 from checker.frontend.declarations import declare
@@ -27,7 +27,7 @@ from tests.oracles.models.courier import Courier
 from tests.oracles.models.tickets import Tickets
 from tests.oracles.models.views import Views
 
-check = partial(checker.check, engine="python")
+check = partial(check_model, engine="python")
 
 LEVELS, NEW, WHAT = st.integers(0, 2), st.integers(0, 3), st.integers(0, 2)
 RULES = st.lists(st.tuples(LEVELS, LEVELS, NEW, WHAT), min_size=1, max_size=5).map(tuple)
