@@ -33,7 +33,7 @@ DONE = [
     "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
     "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
     "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
-    "simple-raft",
+    "simple-raft", "timestamp-replicas",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -44,7 +44,7 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
-    "raft-deployed", "paxos-register", "zab-store", "quorum-replicas", "timestamp-replicas",
+    "raft-deployed", "paxos-register", "zab-store", "quorum-replicas",
     "zab-snapshots", "sequential-snapshots", "causal-snapshots",
     "store-locks", "store-sessions",
     "lease-client", "vector-client", "write-ahead-log",
