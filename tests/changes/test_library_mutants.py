@@ -33,7 +33,7 @@ DONE = [
     "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
     "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
     "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
-    "simple-raft", "timestamp-replicas",
+    "simple-raft", "timestamp-replicas", "quorum-replicas",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -44,11 +44,8 @@ ELSEWHERE = [
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
-    "raft-deployed", "paxos-register", "zab-store", "quorum-replicas",
-    "zab-snapshots", "sequential-snapshots", "causal-snapshots",
-    "store-locks", "store-sessions",
-    "lease-client", "vector-client", "write-ahead-log",
-    "abstract-raft", "abstract-zab",
+    "raft-deployed", "paxos-register", "zab-store", "zab-snapshots", "sequential-snapshots", "causal-snapshots",
+    "store-locks", "store-sessions", "lease-client", "vector-client", "write-ahead-log", "abstract-raft", "abstract-zab",
 ]  # fmt: skip
 """The specs whose survivors are not yet explained: each mutant takes from seconds to a minute."""
 
