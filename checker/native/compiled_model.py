@@ -92,10 +92,15 @@ def _mutant_key(declaration: Declaration, sorts: Sequence[SortType], compiler: C
     )
     if len(constants) == len(declaration.constants) or declaration.refinements:
         return None
-    actions = tuple(item.name for item in declaration.actions)
+    # Guessed types may have widened since the last mutant.
+    steps = tuple(
+        (step.name, *(parameter.type for parameter in step.parameters))
+        for step in (*declaration.initial, *declaration.actions)
+    )
     predicates = (*declaration.properties, *declaration.lemmas, *declaration.final, *declaration.boundary)
     predicate_names = tuple(item.name for item in predicates)
-    return type(declaration.model), constants, actions, predicate_names, tuple(sorts), compiler.flags
+    model = type(declaration.model), constants, declaration.state
+    return model, steps, predicate_names, tuple(sorts), compiler.flags
 
 
 def _select_mutant(model: NativeModel, declaration: Declaration) -> NativeModel:

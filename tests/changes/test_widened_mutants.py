@@ -1,0 +1,36 @@
+"""Mutants share one compiled library, but only while the guessed types stay the same."""
+
+from types import SimpleNamespace
+from typing import Annotated
+
+from attrs import evolve
+from quorate import Between, Model, Shared, action, frozen
+
+from checker.frontend.declarations import declare
+from checker.lang.types import IntType
+from checker.native.compiled_model import _mutant_key
+
+
+class State(Shared):
+    count: int = 0
+
+
+@frozen
+class Counts(Model[State]):
+    running_mutant: Annotated[int, Between(0, 9)] = 0
+
+    @action
+    def add(self, s: State) -> None:
+        s.count = 1
+
+
+def key_of(declaration):
+    return _mutant_key(declaration, (), SimpleNamespace(flags=()))
+
+
+def test_a_wider_state_type_needs_another_library():
+    narrow = declare(Counts())
+    assert key_of(narrow) is not None
+    assert key_of(narrow) == key_of(declare(Counts(running_mutant=1)))
+    wide = evolve(narrow, state=evolve(narrow.state, fields=(("count", IntType(0, 10**6)),)))
+    assert key_of(narrow) != key_of(wide)
