@@ -43,7 +43,10 @@ def wait_for_step(page, number):
 
 @pytest.mark.parametrize(
     ("width", "height", "smallest"),
-    [(1280, 720, 16), (390, 664, 11), pytest.param(844, 390, 11, marks=pytest.mark.full)],
+    [
+        (1280, 720, 16),
+        *(pytest.param(*size, 11, marks=pytest.mark.full) for size in [(390, 664), (844, 390)]),
+    ],
 )
 @pytest.mark.parametrize("name", FEATURED)
 def test_every_step_of_a_featured_trace_fits_and_is_legible(play, name, width, height, smallest):

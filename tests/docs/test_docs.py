@@ -28,9 +28,11 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FULL = {
+    ROOT / "docs" / "commands.md",
     ROOT / "docs" / "large-models.md",
     ROOT / "docs" / "performance.md",
     ROOT / "docs" / "running.md",
+    ROOT / "docs" / "teaching.md",
     ROOT / "docs" / "what-sketches-get-wrong.md",
     *(ROOT / "docs" / "protocols").glob("*.md"),
     *(

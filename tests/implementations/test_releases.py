@@ -141,7 +141,7 @@ def find_violation(release: Release, trace: Path, *options: str) -> str:
             ["--effort", "0.4"],
             "linearizable",
             id="stale-read",
-            marks=needs_go,
+            marks=[needs_go, pytest.mark.full],
         ),
     ],
 )
@@ -157,7 +157,7 @@ def test_a_faulty_release_fails_and_its_fix_passes(
     release.run(*options, "--effort", "0.02", expected=(PASS,))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @needs_cargo
 def test_a_stall_of_pre_vote_ends_with_its_fix(tmp_path: Path) -> None:
     trace = tmp_path / "trace.json"

@@ -56,7 +56,9 @@ def cases() -> Iterator[Any]:
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
-            expensive = entry["spec"].startswith(("raft-", "zab")) or entry["spec"] in AUXILIARY
+            expensive = (
+                entry["spec"].startswith(("raft-", "zab", "outbox-", "saga-")) or entry["spec"] in AUXILIARY
+            )
             marks = [pytest.mark.full] if expensive else []
             yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
         if large or entry.get("engine") != "python":
