@@ -20,7 +20,7 @@ EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commit_validity",
 def told(verdict: str, steps: int = 0) -> dict[str, Any]:
     """A result that says this of the property of `EARLY`."""
     trace = {"steps": [{}] * (steps + 1)}
-    judged = {"name": EARLY.properties[0], "verdict": verdict, "evidence": "so far", "trace": trace}
+    judged = {"title": EARLY.properties[0], "verdict": verdict, "evidence": "so far", "trace": trace}
     return {"properties": [judged], "proof": {"invariant": ["a", "b"], "found": []}}
 
 
