@@ -37,7 +37,7 @@ def without_peers(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
 
 def told(*properties: tuple[str, str, str]) -> dict[str, Any]:
     """A result with these names, kinds and verdicts."""
-    keys = ("name", "kind", "verdict")
+    keys = ("title", "kind", "verdict")
     return {"properties": [{**dict(zip(keys, one, strict=True)), "evidence": "so far"} for one in properties]}
 
 

@@ -88,9 +88,9 @@ class Proving:
         judged = [prop for prop in result["properties"] if prop["title"] in self.properties]
         for prop in judged:
             if prop["verdict"].startswith(OPEN):
-                return f"not decided, {prop['name']}: {prop['evidence']}"
+                return f"not decided, {prop['title']}: {prop['evidence']}"
             if prop["verdict"] != wanted:
-                raise WrongResult(f"{self.model}: {prop['name']} is {prop['verdict']}, {prop['evidence']}")
+                raise WrongResult(f"{self.model}: {prop['title']} is {prop['verdict']}, {prop['evidence']}")
         if self.steps is not None:
             lengths = [len(prop["trace"]["steps"]) - 1 for prop in judged]
             if lengths != [self.steps]:
