@@ -302,8 +302,8 @@ prove_model = with_current_names(prove)
 
 
 def _current_names(model: Model[Any] | Declaration, names: Sequence[str] | None) -> Sequence[str] | None:
-    if names is None or isinstance(names, str):  # the options reject a string
-        return names
+    if names is None:
+        return None
     return declared_names(type(model.model if isinstance(model, Declaration) else model), names)
 
 

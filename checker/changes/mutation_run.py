@@ -37,7 +37,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
 from checker.lang.errors import CallError
-from checker.lang.former_names import declared_name, declared_names
+from checker.lang.former_names import declared_name
 from checker.library.constants import instantiate
 from checker.library.discovery import find, is_path
 from checker.library.imports import ROOT
@@ -106,7 +106,6 @@ def mutate(
     start = time.monotonic()
     request = _with_pinned_constants(request)
     cls = find(request.spec)
-    request = evolve(request, properties=declared_names(cls, request.properties))
     if any(role.kind == "process" for _, role in marked_methods(cls).values()):
         require_lowered(instantiate(cls, request.constants), "Mutation testing")
 

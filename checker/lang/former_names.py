@@ -8,6 +8,7 @@ may have stored.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import cache
 from importlib import import_module
 from inspect import getattr_static
 from typing import Any
@@ -41,6 +42,7 @@ def former_names(cls: type[Any]) -> dict[str, str]:
     }
 
 
+@cache
 def _table() -> dict[str, dict[str, str]]:
     table: dict[str, dict[str, str]] = import_module(LIBRARY + "former_names").FORMER_NAMES
     return table
@@ -73,25 +75,29 @@ def link_names(cls: type[Any], adds_property: Callable[[Any], bool]) -> None:
 
 def keep_aliases(generated: type[Any], base: type[Any]) -> None:
     """Make the properties of a generated subclass override those of its base, although they are marked."""
-    aliases = aliases_in(base)
-    for name, former in former_names(base).items():
-        if former in aliases and name in vars(generated):
+    for name, former in _linked_names(base).items():
+        if name in vars(generated):
             setattr(generated, former, vars(generated)[name])
 
 
-def aliases_in(cls: type[Any]) -> set[str]:
-    """Return the former names that are mere aliases. A class that gives the two names different methods has two."""
+def _linked_names(cls: type[Any]) -> dict[str, str]:
+    """Like `former_names`, without those for which the class has two different methods, and so two properties."""
     return {
-        former
+        name: former
         for name, former in former_names(cls).items()
         if getattr(cls, name, None) is getattr(cls, former, None)
     }
 
 
+def aliases_in(cls: type[Any]) -> set[str]:
+    """Return the former names that are mere aliases."""
+    return set(_linked_names(cls).values())
+
+
 def declared_name(cls: type[Any], name: str) -> str:
     """Return the current name of the property that has, or had, this name. Any other name is unchanged."""
-    for current, former in former_names(cls).items():
-        if name in (current, former) and former in aliases_in(cls):
+    for current, former in _linked_names(cls).items():
+        if name in (current, former):
             return Renamed.of(current, current, former)
     return name
 
