@@ -38,7 +38,11 @@ _serial = itertools.count(1)
 @once_per_class
 def _state_classes(cls: type[Any]) -> list[type[Any]]:
     """Return the classes that the annotations of a model's state mention, directly or not."""
-    hints, classes = list(all_type_arguments(cls).values()), []
+    return _classes_in(all_type_arguments(cls).values())
+
+
+def _classes_in(annotations: Iterable[Any]) -> list[type[Any]]:
+    hints, classes = list(annotations), []
     for hint in hints:
         hints += get_args(hint)
         origin = get_origin(hint) or hint
@@ -111,11 +115,28 @@ def reached_functions(roots: Iterable[FunctionType], methods: Sequence[FunctionT
     for function in reached:
         names = set(names_in(function.__code__))
         callees: list[FunctionType | None] = [method for method in methods if method.__name__ in names]
-        for name, *path in free_paths(function):
-            values = itertools.accumulate(path, member, initial=lookup(function, name))
-            callees += map(unwrap, values)
+        callees += map(unwrap, _named_values(function))
         reached += {callee for callee in callees if callee and is_user_function(callee)}.difference(reached)
     return set(reached)
+
+
+def _named_values(function: FunctionType) -> Iterator[Any]:
+    for name, *path in free_paths(function):
+        yield from itertools.accumulate(path, member, initial=lookup(function, name))
+
+
+def step_functions(cls: type[Any], steps: Sequence[FunctionType]) -> set[FunctionType]:
+    """Return all that `steps` may call, with methods of the state, of the constants, and of whatever the code names."""
+    classes = {*_state_classes(cls), *_classes_in(field_hints(cls).values())}
+    while True:
+        methods = [f for each in classes for owner in user_classes(each) for f in methods_in(owner).values()]
+        reached = reached_functions([*steps, *_inlined(cls)], methods)
+        values = (value for function in reached for value in _named_values(function))
+        named = {*_classes_in(value if isinstance(value, type) else type(value) for value in values)}
+        named -= {*cls.__mro__}  # `steps` has the model's own methods
+        if named <= classes:
+            return reached
+        classes |= named
 
 
 def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeType, str] | None:

@@ -2,21 +2,28 @@
 
 Only step methods are mutated. Properties and history variables keep using the original methods, even those
 that steps also call, because a mutant must not change what is checked. Plain functions and methods of frozen
-records are not mutated, unless a process inlines them.
+records are not mutated, unless a process inlines them. The report lists them.
 """
 
 from __future__ import annotations
 
 import ast
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from types import FunctionType
 from typing import Any
 
 from attrs import evolve, field, frozen
 
-from checker.changes.in_place import is_imperative, mutated_code, patchable, patched
+from checker.changes.in_place import (
+    is_imperative,
+    is_ready_made,
+    mutated_code,
+    patchable,
+    patched,
+    step_functions,
+)
 from checker.changes.operators import (
     NOT_PERSISTED,
     OPERATORS,
@@ -27,7 +34,7 @@ from checker.changes.operators import (
     changes_in,
 )
 from checker.changes.rewriting import Draft, derived, renamed
-from checker.frontend.classes import domains_of
+from checker.frontend.classes import domains_of, unwrap
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import (
     Method,
@@ -37,6 +44,7 @@ from checker.frontend.methods import (
     methods_reached,
     steps_of,
 )
+from checker.frontend.owners import is_spec_code
 from checker.frontend.per_class import once_per_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -133,6 +141,22 @@ def in_place_methods(cls: type[Any]) -> list[Method]:
         own.get(function) or Method(function.__code__.co_name, cls, function)
         for function in functions
         if not hasattr(function, "__wrapped__")  # its source is that of the function that it decorates
+    ]
+
+
+def unmutated_functions(cls: type[Any], mutants: Iterable[Mutant]) -> list[str]:
+    """Name the functions that a step may call and that an operator applies to, but of which there is no mutant."""
+    mutated_codes = {mutant.method.function.__code__ for mutant in mutants}
+    roots = [unwrap(method.function) or method.function for method in _parts(cls).steps]
+    codes = {
+        function.__code__ for function in step_functions(cls, roots) if not is_ready_made(function)
+    } - mutated_codes
+    return [
+        code.co_qualname.replace("<locals>.", "")
+        for code in sorted(codes, key=lambda code: (code.co_filename, code.co_firstlineno))
+        if is_spec_code(code.co_filename)
+        and isinstance(node := source.code_node(code), source.Definition)
+        and any(changes_in(node, imperative=is_imperative(cls)))
     ]
 
 

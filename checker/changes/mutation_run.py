@@ -19,7 +19,7 @@ from checker.changes.git_files import changed_files, deleted_files, repository_o
 from checker.changes.mutant_owners import count_by_spec, find_other_owners
 from checker.changes.mutant_schema import build_schema, select_joinable
 from checker.changes.mutant_steps import describe_difference, describe_shared_difference
-from checker.changes.mutants import Mutant, applied, mutants_of, mutated
+from checker.changes.mutants import Mutant, applied, mutants_of, mutated, unmutated_functions
 from checker.changes.survival import (
     Constants,
     MutationLimits,
@@ -115,8 +115,9 @@ def mutate(
     numbers, skipped = _select_mutants(cls, request)
     accepted = _drop_skipped(accepted_for(request, cls, "steps"), skipped)
     elsewhere = count_by_spec(skipped)
+    unmutated = tuple(unmutated_functions(cls, every_mutant(cls)))
     if not numbers:
-        return _empty_result(cls, request, accepted, elsewhere)
+        return evolve(_empty_result(cls, request, accepted, elsewhere), unmutated=unmutated)
     mutants = {number: mutant for number, mutant in enumerate(every_mutant(cls), 1) if number in numbers}
     together = tuple(select_joinable(cls, mutants, _constants(cls, request.constants)))
     family = build_schema(cls, {number: mutants[number] for number in together}) if together else cls
@@ -158,6 +159,7 @@ def mutate(
         else ("the time limit was reached" if request.budget.is_over else "interrupted"),
         seconds=time.monotonic() - start,
         elsewhere=elsewhere,
+        unmutated=unmutated,
     )
 
 

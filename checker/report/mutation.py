@@ -109,7 +109,12 @@ def _count_outcomes(mutation: Mutation) -> str:
     parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
     stopped = f" ({mutation.stopped})" if mutation.stopped else ""
-    return ", ".join(parts) + f"; {mutation.seconds:.0f} s{stopped}"
+    return ", ".join(parts) + f"{_count_unmutated(mutation)}; {mutation.seconds:.0f} s{stopped}"
+
+
+def _count_unmutated(mutation: Mutation) -> str:
+    count = len(mutation.unmutated)
+    return f"; {count} {'function' if count == 1 else 'functions'} not mutated" if count else ""
 
 
 def _describe_inherited(mutation: Mutation) -> str:
@@ -119,10 +124,13 @@ def _describe_inherited(mutation: Mutation) -> str:
 
 
 def _describe_scope(mutation: Mutation) -> Iterator[str]:
-    """Describe the constants that were used, and which inherited methods were not mutated."""
+    """Describe the constants that were used, and which functions were not mutated."""
     for number, size in enumerate(mutation.sizes):
         constants = " ".join(f"{name}={show(value)}" for name, value in size) or "no constants"
         yield f"then with {constants}, for mutants that survived" if number else f"searched with {constants}"
+    if mutation.unmutated:
+        yield f"not mutated, although a step may call them: {', '.join(mutation.unmutated)}"
+        yield "to test the conditions of such a function, make it a plain method of the model"
     if not mutation.elsewhere:
         return
     what, option = ("methods", "") if mutation.about == "steps" else ("properties", " --weaker")
@@ -177,5 +185,6 @@ def render_json(mutation: Mutation) -> str:
             "mutants": [{**attrs.asdict(item), "survives": item.survives} for item in mutation.tried],
             "stale": list(mutation.stale),
             "elsewhere": [attrs.asdict(item) for item in mutation.elsewhere],
+            "unmutated": list(mutation.unmutated),
         }
     )

@@ -73,6 +73,8 @@ class Mutation:
     """True if there is nothing to mutate because nothing has changed since the given revision."""
     elsewhere: tuple[InheritedCoverage, ...] = ()
     """The base specs that cover the inherited methods, which this run skipped."""
+    unmutated: tuple[str, ...] = ()
+    """The functions that a step may call, but that cannot be mutated. A pass says nothing about their conditions."""
 
     @property
     def exit_code(self) -> int:

@@ -107,3 +107,66 @@ def test_findings_have_a_place_and_a_sentence() -> None:
     (found,) = MutationReport(Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 2)).findings
     assert (found.level, found.file, found.line) == ("warning", "specs/consensus/raft/raft.py", 3)
     assert found.message == "no property fails when `a > b` is always false (Turns.enter)"
+
+
+HELPERS = """
+from quorate import Model, action, always, evolve, final, frozen, initial
+
+
+def has_room(count: int) -> bool:
+    return count < 2
+
+
+def successor(count: int) -> int:
+    return count + 1
+
+
+def is_small(count: int) -> bool:
+    return count <= 2
+
+
+@frozen
+class Rules:
+    def allows(self, count: int) -> bool:
+        return has_room(count) or count < 0
+
+    def unused(self, count: int) -> bool:
+        return count < 5
+
+
+@frozen
+class State:
+    count: int = 0
+
+    def is_valid(self) -> bool:
+        return self.count >= 0
+
+
+@frozen
+class Counter(Model[State]):
+    @initial
+    def start(self) -> State:
+        return State()
+
+    @action
+    def add(self, s: State) -> State | None:
+        return evolve(s, count=successor(s.count)) if Rules().allows(s.count) and s.is_valid() else None
+
+    @always
+    def bounded(self, s: State) -> bool:
+        return is_small(s.count)
+
+    @final
+    def is_done(self, s: State) -> bool:
+        return s.count == 2
+"""
+
+
+def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path) -> None:
+    """Or a spec whose logic is in helpers would pass with next to nothing tested."""
+    (file := tmp_path / "helpers.py").write_text(HELPERS)
+    done = quorate("mutate", file, "--jobs", 1, "--report", f"json={tmp_path / 'report.json'}")
+    unmutated = json.loads((tmp_path / "report.json").read_text())["unmutated"]
+    assert unmutated == ["has_room", "Rules.allows", "State.is_valid"]
+    assert "not mutated, although a step may call them: has_room, Rules.allows, State.is_valid" in done.stdout
+    assert "; 3 functions not mutated; " in done.stdout.splitlines()[-1]
