@@ -33,6 +33,8 @@ SPARE_STATES = 1_000
 SMALL_STATES = 2_000
 """Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
 
+RUNTIME_ERRORS = ("action/raises", "process/name")
+
 Constants = Mapping[str, Any]
 
 
@@ -135,12 +137,13 @@ def _check_applied(
         try:
             declare_lowered(model)
         except SpecError as error:
-            reason = (
-                "the mutant is not a valid spec"
-                if mutant.in_place
-                else "internal error in the generated mutant"
-            )
-            return tried(mutant, "undecided", note=f"{reason}: {error.problem.what}")
+            if not mutant.in_place:
+                return tried(
+                    mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
+                )
+            errors = _runtime_errors(model, budget, size, stopped)
+            note = error.problem.what if errors else f"the mutant is not a valid spec: {error.problem.what}"
+            return tried(mutant, "noticed" if errors else "undecided", errors, note)
         try:
             limits = budget
             if among is not None and size.is_native:
@@ -172,6 +175,20 @@ def _check_applied(
         elif wanted is not None and number == 0 and is_same_program(cls(**wanted), mutant_cls(**wanted)):
             return tried(mutant, "same program")
     return tried(mutant, fate, note="; ".join(notes))
+
+
+def _runtime_errors(
+    model: Model[Any], budget: MutationLimits, size: ReferenceRun, stopped: Callable[[], bool] | None
+) -> list[str]:
+    """Run a mutant that cannot be lowered, and return its error if it raises, as on an attribute that it never sets.
+
+    Any other error may be a limit of Quorate, and kills nothing.
+    """
+    try:
+        _check(model, None, evolve(budget, engine="auto"), size.distinct, stopped)
+    except SpecError as error:
+        return [f"error {error.problem.code}"] if error.problem.code in RUNTIME_ERRORS else []
+    return []
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:

@@ -283,3 +283,20 @@ def test_constants_of_plain_types(write: Write) -> None:
     assert check(model).holds
     with pytest.raises(CallError, match="cannot be `slow`"):
         instantiate(cls, ["mode=slow"])
+
+
+def test_a_mutant_that_never_sets_an_attribute_is_killed(write: Write) -> None:
+    """It cannot be lowered, but its coroutines raise when they run."""
+    client = """
+class Session:
+    def __init__(self, store):
+        self.store = store
+
+    async def add(self):
+        await increment(self.store)
+"""
+    spec = write("spec.py", client + WHOLE, "await increment(s.store)", "await Session(s.store).add()")
+    (mutant,) = [
+        one for one in mutate(MutationRequest(spec, at_once=1)).tried if one.text == "self.store = store"
+    ]
+    assert (mutant.fate, mutant.by) == ("noticed", ("error process/name",))
