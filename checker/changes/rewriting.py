@@ -22,9 +22,9 @@ from attrs import evolve, frozen
 from checker.frontend.methods import Method, calls_in, mangled, name_of_model
 from checker.lang import source
 from checker.lang.errors import SpecError
-from checker.lang.extensions import method_hints
+from checker.lang.extensions import extended_types, is_larger_record, method_hints
 from checker.lang.former_names import keep_aliases
-from checker.lang.hints import readable_hints, type_arguments
+from checker.lang.hints import function_hints, readable_hints, type_arguments
 from checker.lang.introspection import (
     annotated_namespace,
     copy_function,
@@ -194,9 +194,9 @@ def derived(
         function = _function(
             codes[draft.node.name], draft, f"{name}.{draft.node.name}", module.__name__, type_values
         )
-        if type_values:
+        if type_values or extended_types(base):
             with suppress(SpecError):  # a helper may use a name that only type checkers know
-                set_annotations(function, method_hints(base, draft.like))
+                set_annotations(function, _inherited_hints(base, draft.like))
         namespace[draft.node.name] = function if draft.around is None else draft.around(function)
     extra = constants or {}
     namespace |= annotated_namespace({constant: kind for constant, (kind, _) in extra.items()})
@@ -206,6 +206,18 @@ def derived(
     keep_aliases(cls, base)
     setattr(module, name, cls)
     return cast("type[Any]", cls)
+
+
+def _inherited_hints(cls: type[Any], function: Any) -> dict[str, Any]:
+    """Return a method's annotations as `cls` widens them. A copy in a subclass would keep the narrow ones.
+
+    An extended record stays as written, because it may still stand for the base record.
+    """
+    written = function_hints(function)
+    return {
+        name: written[name] if is_larger_record(written[name], hint) else hint
+        for name, hint in method_hints(cls, function).items()
+    }
 
 
 def _type_parameters(cls: type[Any], function: Any) -> dict[str, Any]:

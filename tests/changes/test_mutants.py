@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import get_args
 
 import pytest
 
@@ -11,9 +12,12 @@ from checker.changes.mutants import Mutant, mutants_of, mutated
 from checker.changes.operators import NOT_PERSISTED, OFF_BY_ONE
 from checker.frontend.declarations import declare
 from checker.lang import evolve
+from checker.lang.hints import function_hints
 from checker.library.discovery import load_file
 from specs.consensus.paxos import Paxos
 from specs.consensus.raft import Node, Raft
+from specs.consistency.causal_snapshot_replica import Snapshot
+from specs.consistency.causal_snapshots import CausalSnapshots
 from specs.counters.grow_only_counter import GrowOnlyCounter
 from specs.transactions.three_phase_commit import ThreePhaseCommit
 
@@ -90,3 +94,12 @@ def test_every_mutant_is_a_model(cls: type) -> None:
     """Also where a generic base has the changed method, or a parameter ranges over what another method gives."""
     for one in mutants_of(cls):
         declare(mutated(cls, [one])())
+
+
+def test_a_copied_method_has_the_types_that_a_layer_has_widened() -> None:
+    """With the narrow types of its base, compiled code would hand every added message to CPython."""
+    mutant = mutated(
+        CausalSnapshots, [the(CausalSnapshots, "has_gap", "local.log[r, number] is None", "True")]
+    )
+    (copy,) = [function for name, function in vars(mutant).items() if name == "receive_of_CausalReplica"]
+    assert Snapshot in get_args(function_hints(copy)["message"])

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
+from types import FunctionType
 from typing import Any
 
 import attrs
@@ -17,7 +18,7 @@ from checker.explore.reference.advice import advice
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.misuse import MisuseError
-from checker.frontend.owners import is_spec_file
+from checker.frontend.owners import is_spec_file, is_user_function
 from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
@@ -136,8 +137,8 @@ def _handler(declaration: Declaration, action: Action, arguments: Arguments) -> 
         (_HANDLER_OF_EVENT[type(value)] for value in arguments if type(value) in _HANDLER_OF_EVENT), "receive"
     )
     cls: Any = type(declaration.model)
-    handler: Callable[..., Any] = getattr(cls, _HANDLERS.get(action.name, default))
-    return handler if is_spec_file(handler.__code__.co_filename) else cls.boot
+    handler: FunctionType = getattr(cls, _HANDLERS.get(action.name, default))
+    return handler if is_user_function(handler) else cls.boot
 
 
 def _bad_step(
