@@ -10,6 +10,7 @@ from quorate import always, check, frozen, prove, simulate
 from checker.cli.app import group
 from checker.frontend.declarations import declare
 from checker.library.discovery import library
+from checker.surveys.assumptions.relax import assumptions_of
 from specs.availability.failure_detector import FailureDetector
 from specs.backend.cache_aside import CacheAside
 from specs.former_names import FORMER_NAMES
@@ -179,3 +180,8 @@ def test_every_former_name_is_an_attribute_of_a_class_in_its_module():
             owners = [cls for cls in classes if current in vars(cls)]
             assert owners, current
             assert all(vars(cls)[former] is vars(cls)[current] for cls in owners), former
+
+
+def test_a_renamed_helper_is_one_assumption() -> None:
+    names = [assumption.name for assumption in assumptions_of(FailureDetector())]
+    assert names == ["clocks_keep_ticking", "the_network_settles"]

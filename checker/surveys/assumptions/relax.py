@@ -27,7 +27,7 @@ from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records, source
 from checker.lang.errors import CallError, SpecError, suggestion
-from checker.lang.former_names import declared_name, stable_name, with_suffix
+from checker.lang.former_names import aliases_in, declared_name, stable_name, with_suffix
 from checker.lang.hints import durability, function_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
@@ -215,8 +215,10 @@ def _premises(model: Model[Any], declaration: Declaration) -> Iterator[Assumptio
 
 def _helpers(model: Model[Any]) -> list[str]:
     """Return the names of the undecorated methods that take no arguments and return a formula."""
-    names = []
+    names, aliases = [], aliases_in(type(model))
     for name in dict.fromkeys(name for owner in reversed(type(model).__mro__) for name in vars(owner)):
+        if name in aliases:
+            continue
         function = inspect.getattr_static(type(model), name)
         if not inspect.isfunction(function) or hasattr(function, ROLE) or name.startswith("__"):
             continue
