@@ -92,10 +92,12 @@ class LeaseClient(Model[State]):
                 s.believes[me] = lock.expires
                 value = await s.store.read()
                 await lock.renew()
+                assert lock.is_lost() or s.clock.now < lock.expires, "an expired lease is not lost"
                 s.believes[me] = 0 if lock.is_lost() else lock.expires
                 await self.write(s, lock, value + 1)
                 del s.believes[me]
                 await lock.release()
+                assert lock.is_lost(), "a released lease is not lost"
 
     async def acquire(self, s: State, lock: LeaseLock) -> bool:
         return await lock.try_acquire()
@@ -122,6 +124,11 @@ class LeaseClient(Model[State]):
     def no_update_is_lost(self, s: State) -> bool:
         """No write is based on a value that another holder has overwritten."""
         return s.store.value == s.store.writes
+
+    @sometimes
+    def a_client_has_a_valid_lease(self, s: State) -> bool:
+        """Otherwise `valid_lease_implies_ownership` would be vacuous."""
+        return any(s.clock.now < expires for expires in s.believes.values())
 
     @sometimes
     def every_client_writes(self, s: State) -> bool:

@@ -90,13 +90,7 @@ class SnapshotClients(
 
     def replay(self, w: State, count: int) -> frozenset[Put[Value]]:
         """The last write to each key among the first `count` transactions."""
-        copies: frozenset[Put[Value]] = frozenset()
-        for transaction in w.history.executed[:count]:
-            for call in w.history.calls:
-                command = call.command
-                if isinstance(command, Put) and command.id == transaction.value:
-                    copies = frozenset(put for put in copies if put.key != command.key) | {command}
-        return copies
+        return self.last_writes(w, w.history.executed[:count])
 
     @sometimes
     def snapshot_is_installed(self, w: State) -> bool:

@@ -22,7 +22,7 @@ from typing import Annotated
 
 from quorate import Between, World, always, frozen, sometimes, tolerates
 
-from specs.consensus.zab_messages import Node, Propose, Value
+from specs.consensus.zab_messages import History, Node, Propose, Value
 from specs.consensus.zab_store_server import (
     Command,
     Envelope,
@@ -33,7 +33,7 @@ from specs.consensus.zab_store_server import (
     ZabStoreServer,
 )
 from specs.consistency.clients import StoreCalls, StoreClients
-from specs.consistency.requests import Answer
+from specs.consistency.requests import Answer, Put
 
 State = World[Node, StoreServer, Message, Timer, Answer[Value], StoreCalls[Node, Value]]
 
@@ -61,6 +61,16 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
         """No history has a request twice, although servers forward requests repeatedly."""
         return all(len(frozenset(t.value for t in s.history)) == len(s.history) for s in w.nodes.values())
 
+    def last_writes(self, w: State, executed: History) -> frozenset[Put[Value]]:
+        """The last write to each key among these transactions."""
+        copies: frozenset[Put[Value]] = frozenset()
+        for transaction in executed:
+            for call in w.history.calls:
+                command = call.command
+                if isinstance(command, Put) and command.id == transaction.value:
+                    copies = frozenset(put for put in copies if put.key != command.key) | {command}
+        return copies
+
     @sometimes
     def a_write_is_read_at_another_node(self, w: State) -> bool:
         """A read has returned a value that was written through another server."""
@@ -81,6 +91,11 @@ class ZabStore(ZabStoreServer, ZabClients):
     def linearizable(self, w: State) -> bool:
         """Each request takes effect at one moment between its invocation and its reply."""
         return self.is_explained(w, in_time=True)
+
+    @always
+    def store_matches_history(self, w: State) -> bool:
+        """A server's store is the result of the transactions that it has executed."""
+        return all(s.copies == self.last_writes(w, s.history[: s.applied]) for s in w.nodes.values())
 
 
 # -- broken variants ------------------------------------------------------------------------------

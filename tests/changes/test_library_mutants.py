@@ -33,19 +33,21 @@ DONE = [
     "simple-two-phase-commit", "simple-lease-lock", "simple-cas-counter", "simple-retry", "simple-causal-store",
     "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
     "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
-    "simple-raft", "timestamp-replicas", "quorum-replicas",
+    "simple-raft", "timestamp-replicas", "quorum-replicas", "store-locks", "store-sessions", "vector-client",
+    "paxos-register", "causal-snapshots", "abstract-raft", "abstract-zab", "raft-deployed",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
 ELSEWHERE = [
     "paxos-nodes-reliable", "perfect-failure-detector", "raft-reads-as-raft", "raft-reads-led",
     "raft-snapshots-as-raft", "raft-transfer-as-raft", "sequential-store", "store-leases",
+    "sequential-snapshots",
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
 PENDING = [
-    "raft-deployed", "paxos-register", "zab-store", "zab-snapshots", "sequential-snapshots", "causal-snapshots",
-    "store-locks", "store-sessions", "lease-client", "vector-client", "write-ahead-log", "abstract-raft", "abstract-zab",
+    "zab-store", "zab-snapshots",
+    "lease-client", "write-ahead-log",
 ]  # fmt: skip
 """The specs whose survivors are not yet explained: each mutant takes from seconds to a minute."""
 
