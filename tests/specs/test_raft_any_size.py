@@ -10,7 +10,7 @@ from checker.lang import frozen
 from checker.proofs.clusters.abstraction import Precision, abstract_cluster
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.conditions import Condition
-from checker.proofs.first_order.efforts import QUICK
+from checker.proofs.first_order.efforts import FIRST
 from checker.proofs.first_order.free_constants import free_constants
 from checker.proofs.first_order.query_scheduler import prove_each
 from checker.proofs.first_order.transition_formulas import FormulaModel
@@ -43,7 +43,7 @@ def is_preserved(cls, lemma):
     assumed = {name: claims.hypothesis(name) for name in claims.pre_state}
     conditions = ([Condition(claim, assumed)] for claim in claims.preserved(lemma, "network_delivers"))
     return not any(
-        isinstance(answer, str) for answer in prove_each(Session(), model.signature, conditions, QUICK[:1])
+        isinstance(answer, str) for answer in prove_each(Session(), model.signature, conditions, FIRST)
     )
 
 
