@@ -12,7 +12,7 @@ Modelling decisions.
   record that survives from an earlier boot differs from the one that replaces it.
 """
 
-from quorate import Model, Service, Shared, always, choose, frozen, process, sometimes
+from quorate import Model, Service, Shared, always, choose, frozen, process, sometimes, step
 
 from specs.fault_tolerance.write_ahead_log import Checkpoint, CorruptLog, Log, Record
 
@@ -142,6 +142,7 @@ class WriteAheadLog(Model[State]):
             elif choose((False, True)):
                 await self.checkpoint(s, log)
                 s.acknowledged = s.memory
+        await step()  # an ended process cannot crash, so the last acknowledgement would go untested
 
     def fail_sync(self, s: State) -> None:
         """The previous boot has ended in a sync that failed."""
