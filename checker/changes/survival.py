@@ -141,9 +141,9 @@ def _check_applied(
                 return tried(
                     mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
                 )
-            errors = _runtime_errors(model, budget, size, stopped)
-            note = error.problem.what if errors else f"the mutant is not a valid spec: {error.problem.what}"
-            return tried(mutant, "noticed" if errors else "undecided", errors, note)
+            if killers := _kill_unlowered(model, properties, budget, size, stopped):
+                return tried(mutant, "noticed", killers)
+            return tried(mutant, "undecided", note=f"the mutant cannot be lowered: {error.problem.what}")
         try:
             limits = budget
             if among is not None and size.is_native:
@@ -177,18 +177,22 @@ def _check_applied(
     return tried(mutant, fate, note="; ".join(notes))
 
 
-def _runtime_errors(
-    model: Model[Any], budget: MutationLimits, size: ReferenceRun, stopped: Callable[[], bool] | None
+def _kill_unlowered(
+    model: Model[Any],
+    properties: Sequence[str] | None,
+    budget: MutationLimits,
+    size: ReferenceRun,
+    stopped: Callable[[], bool] | None,
 ) -> list[str]:
-    """Run a mutant that cannot be lowered, and return its error if it raises, as on an attribute that it never sets.
+    """Run the coroutines of a mutant that cannot be lowered, and return what kills it.
 
-    Any other error may be a limit of Quorate, and kills nothing.
+    Only a counterexample or an exception counts. Any other error may be a limit of Quorate.
     """
     try:
-        _check(model, None, evolve(budget, engine="auto"), size.distinct, stopped)
-    except SpecError as error:
-        return [f"error {error.problem.code}"] if error.problem.code in RUNTIME_ERRORS else []
-    return []
+        return refuted(_check(model, properties, evolve(budget, engine="auto"), size.distinct, stopped))
+    except QuorateError as error:
+        code = error.problem.code if isinstance(error, SpecError) else None
+        return [f"error {code}"] if code in RUNTIME_ERRORS else []
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:
