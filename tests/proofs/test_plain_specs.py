@@ -258,12 +258,12 @@ def test_a_counterexample_to_induction_says_where_each_process_waits() -> None:
 
 
 @pytest.mark.full
-def test_lemmas_about_calls_and_locals_are_only_counted() -> None:
+def test_lemmas_about_calls_and_locals_use_public_names() -> None:
     result = prove(AsProcesses(), deadlock=False)
     assert evidence(result, "fresh_when_quiet") is Evidence.PROVED
     report = " ".join(render(result, width=100).split())
-    assert "lemmas about the awaits and locals of processes" in report
-    assert "waits_at" not in report
+    assert "s.waits_at(" in report
+    assert "s.local_at(" in report
     assert "isinstance" not in report
 
 
