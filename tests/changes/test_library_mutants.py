@@ -34,7 +34,8 @@ DONE = [
     "simple-failover", "simple-paxos", "cas-client", "optimistic-client", "vote-client", "retry-client",
     "abstract-lease", "abstract-log", "abstract-causal-store", "abstract-register", "store-transactions",
     "simple-raft", "timestamp-replicas", "quorum-replicas", "store-locks", "store-sessions", "vector-client",
-    "paxos-register", "causal-snapshots", "abstract-raft", "abstract-zab", "raft-deployed",
+    "paxos-register", "causal-snapshots", "abstract-raft", "abstract-zab", "raft-deployed", "zab-store",
+    "zab-snapshots", "lease-client", "write-ahead-log",
 ]  # fmt: skip
 """The specs whose survivors are all explained."""
 
@@ -44,12 +45,6 @@ ELSEWHERE = [
     "sequential-snapshots",
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
-
-PENDING = [
-    "zab-store", "zab-snapshots",
-    "lease-client", "write-ahead-log",
-]  # fmt: skip
-"""The specs whose survivors are not yet explained: each mutant takes from seconds to a minute."""
 
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
@@ -74,7 +69,7 @@ def test_every_correct_spec_is_looked_at() -> None:
     """A new protocol begins with survivors that are explained."""
     entries, broken = library()
     assert broken == []
-    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *PENDING, *AUXILIARY}
+    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *AUXILIARY}
 
 
 def test_reasons_are_for_specs_that_are_done() -> None:
