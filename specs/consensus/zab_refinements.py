@@ -249,7 +249,7 @@ class SnapshotMapping(
 
 @tolerates()
 @frozen
-class ZabSnapshotsRefinement(ZabSnapshots, SnapshotMapping):
+class ZabSnapshotsRefinement(ZabSnapshots, SnapshotMapping):  # type: ignore[misc]
     """The linearizable store with compaction refines `abstract-zab`."""
 
 

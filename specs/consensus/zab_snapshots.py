@@ -108,7 +108,7 @@ class SnapshotClients(
 @tolerates(nodes=3, crashes=1, max_iteration=1, max_in_flight=2, lossy=False)
 @tolerates(nodes=3, crashes=1, max_iteration=1)
 @frozen
-class ZabSnapshots(ZabSnapshotServer, SnapshotClients, ZabStore):
+class ZabSnapshots(ZabSnapshotServer, SnapshotClients, ZabStore):  # type: ignore[misc]
     """A linearizable store on Zab servers that compact their histories."""
 
     max_iteration: Annotated[int, Between(1, 9)] = 2
