@@ -457,7 +457,9 @@ class Run(ProcessStep):
         error, future = details.get("exception"), details.get("future")
         if not isinstance(error, Exception) or self._is_closing or not self._is_new:
             return
-        if type(future) is not Future:
+        if future is None:
+            self._fail(error, ", reported to the loop's exception handler")
+        elif type(future) is not Future:
             self._fail(error, " in a task that nothing awaits")
         else:
             text = f"a future gets a {type(error).__name__} that nothing retrieves. asyncio only logs that."

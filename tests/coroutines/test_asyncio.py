@@ -4,6 +4,7 @@ import pytest
 
 from checker.api import check, prove
 from checker.lang.errors import SpecError
+from checker.report.text import render
 from tests.coroutines.specs import always, at_end, build, codes, run, violated
 
 INCREMENT = """
@@ -222,6 +223,15 @@ def test_a_deadline_passes_without_a_fault_if_nothing_comes_sooner(tmp_path):
     shorter = run(tmp_path, body.format(1), members=at_end("s.n == 1"))
     assert shorter.holds
     assert codes(shorter) == {"fault-not-injected"}
+
+
+def test_an_exception_in_a_callback_is_not_blamed_on_a_task(tmp_path):
+    body = """
+    asyncio.get_running_loop().call_soon(int, "x")
+    await s.db.get()
+    """
+    assert violated(run(tmp_path, body)) == ["no_process_fails"]
+    assert "reported to the loop's exception handler" in " ".join(render(run(tmp_path, body)).split())
 
 
 def test_a_polling_loop_closes(tmp_path):

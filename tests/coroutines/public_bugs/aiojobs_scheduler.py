@@ -59,7 +59,8 @@ class Closing(Scheduling):
 
     @process
     async def server(self, s: State) -> None:
-        scheduler = aiojobs.Scheduler(limit=1, pending_limit=1)
+        # Any timeout can expire, and aiojobs would report that as an error.
+        scheduler = aiojobs.Scheduler(limit=1, pending_limit=1, close_timeout=None)
         async with asyncio.TaskGroup() as group:
             for _ in range(self.requests):
                 group.create_task(self.handle_request(s, scheduler))
