@@ -475,7 +475,7 @@ def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found():
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
     assert result.exit_code == 1
     assert dict(result.constants)["max_in_flight"] > 1
-    assert NoteCode.SHORTENED_WALK in [note.code for note in result.notes]
+    assert NoteCode.SHORTENED_TRACE in [note.code for note in result.notes]  # of the unbounded network
 
 
 @frozen

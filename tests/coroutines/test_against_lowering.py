@@ -13,6 +13,7 @@ from tests.processes.comparisons import load
 from tests.processes.programs import generate
 
 FAMILIES = ("outbox", "cache-aside", "saga", "write-ahead-log")
+FAMILIES += ("simple-cas-counter", "simple-retry", "simple-lease-lock")
 FAMILIES += tuple(f"{name}-client" for name in ("optimistic", "cas", "retry", "vector", "lease", "vote"))
 SPECS = [*dict.fromkeys(entry.spec for entry in instances() if not entry.constants)]
 IN_CI = ("saga", "cache-aside", "retry-client", "vote-client")

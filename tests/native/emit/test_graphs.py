@@ -38,9 +38,9 @@ HOSTED = {
 }
 """Specs whose steps beyond a bound put what is out of bounds into a set: its bits have no place for it, so that
 CPython says which bound is exceeded."""
-TIES = "causal-replicas"
-"""A protocol that goes through sets of writes.  In states that nothing leads to two of them may tie, and which stays then
-depends on the order in which they come.  So it is compared in states that a search reaches, as are its variants."""
+TIES = ("causal-replicas", "causal-snapshots")
+"""Protocols that go through sets of writes.  In states that nothing leads to two of them may tie, and which stays then
+depends on the order in which they come.  So they are compared in states that a search reaches, as are their variants."""
 KINDS = {"always": Kind.ALWAYS, "step": Kind.STEP, "sometimes": Kind.SOMETIMES}
 
 
