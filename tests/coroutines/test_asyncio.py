@@ -225,13 +225,14 @@ def test_a_deadline_passes_without_a_fault_if_nothing_comes_sooner(tmp_path):
     assert codes(shorter) == {"fault-not-injected"}
 
 
-def test_an_exception_in_a_callback_is_not_blamed_on_a_task(tmp_path):
+def test_an_exception_that_code_reports_is_not_blamed_on_a_task(tmp_path):
     body = """
-    asyncio.get_running_loop().call_soon(int, "x")
+    asyncio.get_running_loop().call_exception_handler({"message": "closing", "exception": ValueError()})
     await s.db.get()
     """
-    assert violated(run(tmp_path, body)) == ["no_process_fails"]
-    assert "reported to the loop's exception handler" in " ".join(render(run(tmp_path, body)).split())
+    result = run(tmp_path, body)
+    assert violated(result) == ["no_process_fails"]
+    assert "reported to the loop's exception handler" in " ".join(render(result).split())
 
 
 def test_a_polling_loop_closes(tmp_path):
