@@ -46,6 +46,11 @@ def may_release(s: State, c: Client, where: str) -> bool:
     )
 
 
+def has_ended(s: State, c: Client, where: str) -> bool:
+    """True unless `c` waits at `where` with a lock that is not marked as ended."""
+    return not s.waits_at(c, where) or bool(s.local_at(c, where, "lock.ended"))
+
+
 @frozen
 class LeaseClientProof(LeaseClient):
     """`LeaseLock` gives mutual exclusion and loses no update, with any number of clients."""
@@ -134,5 +139,12 @@ class LeaseClientProof(LeaseClient):
             may_release(s, c, "client.try_acquire_release")
             and may_release(s, c, "client.renew_release")
             and may_release(s, c, "client.release")
+            for c in self.every(Client)
+        )
+
+    @lemma
+    def a_released_lease_has_ended(self, s: State) -> bool:
+        return all(
+            has_ended(s, c, "client.release") and has_ended(s, c, "client.release_release_returns")
             for c in self.every(Client)
         )
