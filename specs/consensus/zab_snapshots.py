@@ -23,7 +23,7 @@ from specs.consensus.zab_snapshot_server import Compacted, Message, Positioned, 
 from specs.consensus.zab_store import ZabClients, ZabStore
 from specs.consensus.zab_store_server import Command, Timer
 from specs.consistency.clients import Calls, StoreClients
-from specs.consistency.requests import Answer, Put
+from specs.consistency.requests import Answer
 from specs.consistency.sequential_servers import SequentialServers
 
 
@@ -86,11 +86,10 @@ class SnapshotClients(
     @always
     def store_matches_history(self, w: State) -> bool:
         """A server's store is the result of the transactions that it has executed or got in a snapshot."""
-        return all(s.copies == self.replay(w, s.discarded + s.applied) for s in w.nodes.values())
-
-    def replay(self, w: State, count: int) -> frozenset[Put[Value]]:
-        """The last write to each key among the first `count` transactions."""
-        return self.last_writes(w, w.history.executed[:count])
+        return all(
+            s.copies == self.last_writes(w, w.history.executed[: s.discarded + s.applied])
+            for s in w.nodes.values()
+        )
 
     @sometimes
     def snapshot_is_installed(self, w: State) -> bool:
