@@ -162,6 +162,7 @@ class Counter(Model[State]):
 """
 
 
+@pytest.mark.slow
 def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path) -> None:
     """Or a spec whose logic is in helpers would pass with next to nothing tested."""
     (file := tmp_path / "helpers.py").write_text(HELPERS)

@@ -445,9 +445,7 @@ def test_saved_guesses_give_the_same_types(forget_guesses: Any) -> None:
 
 @pytest.mark.full
 def test_a_search_on_disk_resumes_after_a_widening(forget_guesses: Any, tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr(
-        "checker.frontend.probe.CALLS", 1
-    )  # or a probe would see all states before the search
+    monkeypatch.setattr(probe, "CALLS", 1)  # or a probe would see all states before the search
 
     def search(limit: int | None, *, resume: bool) -> tuple[int | None, bool]:
         forget_guesses()
