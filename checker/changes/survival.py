@@ -141,8 +141,9 @@ def _check_applied(
                 return tried(
                     mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
                 )
-            if killers := _kill_unlowered(model, properties, budget, size, stopped):
-                return tried(mutant, "noticed", killers)
+            killers, note = _kill_unlowered(model, properties, budget, size, stopped)
+            if killers:
+                return tried(mutant, "noticed", killers, note=note)
             return tried(mutant, "undecided", note=f"the mutant cannot be lowered: {error.problem.what}")
         try:
             limits = budget
@@ -183,16 +184,17 @@ def _kill_unlowered(
     budget: MutationLimits,
     size: ReferenceRun,
     stopped: Callable[[], bool] | None,
-) -> list[str]:
-    """Run the coroutines of a mutant that cannot be lowered, and return what kills it.
+) -> tuple[list[str], str]:
+    """Run the coroutines of a mutant that cannot be lowered. Return what kills it, and the text of an exception.
 
     Only a counterexample or an exception counts. Any other error may be a limit of Quorate.
     """
     try:
-        return refuted(_check(model, properties, evolve(budget, engine="auto"), size.distinct, stopped))
+        return refuted(_check(model, properties, evolve(budget, engine="auto"), size.distinct, stopped)), ""
     except QuorateError as error:
-        code = error.problem.code if isinstance(error, SpecError) else None
-        return [f"error {code}"] if code in RUNTIME_ERRORS else []
+        if isinstance(error, SpecError) and error.problem.code in RUNTIME_ERRORS:
+            return [f"error {error.problem.code}"], error.problem.what
+        return [], ""
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:

@@ -300,3 +300,4 @@ class Session:
         one for one in mutate(MutationRequest(spec, at_once=1)).tried if one.text == "self.store = store"
     ]
     assert (mutant.fate, mutant.by) == ("noticed", ("error process/name",))
+    assert "store" in mutant.note
