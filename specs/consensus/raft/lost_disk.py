@@ -101,10 +101,10 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
         of_a, of_b = w.nodes[a].known, w.nodes[b].known
         return of_a[b] in (0, of_b[b]) and of_b[a] in (0, of_a[a])
 
-    def could_win(self, w: State, n: Node) -> bool:  # type: ignore[override]  # likewise
+    def could_win(self, w: State, n: Node) -> bool:
         """True if the server could win an election among the servers that accept its messages."""
         heard = [v for v in w.nodes if self.hear_each_other(w, n, v)]
-        behind = [v for v in heard if self.freshness(w, v) <= self.freshness(w, n)]  # type: ignore[arg-type]  # likewise
+        behind = [v for v in heard if self.freshness(w, v) <= self.freshness(w, n)]
         return 2 * len(behind) > self.nodes
 
     @always

@@ -53,7 +53,7 @@ from specs.consensus.raft.server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft.world import Committed, Election, History, State
+from specs.consensus.raft.world import Committed, Election, History, State, W
 
 __all__ = [
     "AppendEntries", "AppendReply", "Command", "Committed", "Election", "Entry", "History", "Index", "Log",
@@ -151,13 +151,13 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
             x.entry == y.entry for x in w.history.committed for y in w.history.committed if x.index == y.index
         )
 
-    def could_win(self, w: State, n: Node) -> bool:
+    def could_win(self, w: W, n: Node) -> bool:
         """True if the server's log is at least as up-to-date as those of a majority, itself included."""
         voters = self.voters(w.nodes[n])
         behind = [v for v in voters if self.freshness(w, v) <= self.freshness(w, n)]
         return 2 * len(behind) > len(voters)
 
-    def freshness(self, w: State, n: Node) -> tuple[int, int]:
+    def freshness(self, w: W, n: Node) -> tuple[int, int]:
         """The term of the last entry and the length of the log, as section 5.4.1 compares them."""
         return self.last_term(w.nodes[n].log), len(w.nodes[n].log)
 

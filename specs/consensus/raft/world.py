@@ -134,7 +134,7 @@ class RaftWords(RaftServer):
         """True if `nodes` is a real majority, even in a variant that overrides `is_majority`."""
         return 2 * len(nodes) > self.nodes
 
-    def messages(self, w: State) -> frozenset[Packet[Node, Message]]:
+    def messages(self, w: W) -> frozenset[Packet[Node, Message]]:
         """All messages in flight, in the unordered network or on FIFO links."""
         return frozenset(w.in_flight) | frozenset(
             Packet(sender, to, message) for (sender, to), link in w.links.items() for message in link
@@ -142,7 +142,7 @@ class RaftWords(RaftServer):
 
     # votes
 
-    def votes(self, w: State) -> frozenset[Vote]:
+    def votes(self, w: W) -> frozenset[Vote]:
         """The votes in flight, and those that candidates have counted."""
         granted = frozenset(
             Vote(p.sender, p.to, p.message.term)
@@ -153,10 +153,12 @@ class RaftWords(RaftServer):
             Vote(v, n, w.nodes[n].current_term) for n in w.nodes for v in w.nodes[n].votes
         )
 
-    def is_bound(self, w: State, voter: Node, candidate: Node, term: Term) -> bool:
+    def is_bound(self, w: W, voter: Node, candidate: Node, term: Term) -> bool:
         """True if the voter can vote for no other candidate in the term: it has voted, or left the term."""
         server = w.nodes[voter]
-        return server.current_term > term or (server.current_term == term and server.voted_for == candidate)
+        return bool(
+            server.current_term > term or (server.current_term == term and server.voted_for == candidate)
+        )
 
     # logs
 
