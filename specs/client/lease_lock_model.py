@@ -103,7 +103,8 @@ class LeaseClient(Model[State]):
         return await lock.try_acquire()
 
     async def write(self, s: State, lock: LeaseLock, value: int) -> None:
-        await lock.write(KEY, value)
+        written = await lock.write(KEY, value)
+        assert not written or s.store.writes > 0, "a refused write is reported as done"
 
     @action
     def tick(self, s: State) -> None:

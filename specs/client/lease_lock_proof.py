@@ -134,6 +134,15 @@ class LeaseClientProof(LeaseClient):
         )
 
     @lemma
+    def accepted_writes_are_counted(self, s: State) -> bool:
+        where = "client.write_write_returns"
+        return s.store.writes >= 0 and all(
+            not s.local_at(c, where, "reply") or s.store.writes > 0
+            for c in self.every(Client)
+            if s.waits_at(c, where)
+        )
+
+    @lemma
     def releases_spare_valid_leases(self, s: State) -> bool:
         return all(
             may_release(s, c, "client.try_acquire_release")
