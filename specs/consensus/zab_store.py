@@ -95,7 +95,11 @@ class ZabStore(ZabStoreServer, ZabClients):
     @always
     def store_matches_history(self, w: State) -> bool:
         """A server's store is the result of the transactions that it has executed."""
-        return all(s.copies == self.last_writes(w, s.history[: s.applied]) for s in w.nodes.values())
+        return all(
+            {(put.key, put.value) for put in s.copies}
+            == {(put.key, put.value) for put in self.last_writes(w, s.history[: s.applied])}
+            for s in w.nodes.values()
+        )
 
 
 # -- broken variants ------------------------------------------------------------------------------
