@@ -8,7 +8,6 @@ from typing import Any
 import attrs
 
 from checker.lang.types import (
-    NOTHING,
     BagType,
     FiniteType,
     IntType,
@@ -50,8 +49,16 @@ def random_value(kind: FiniteType, random: Random) -> Any:
 
 
 def _has_values(kind: FiniteType) -> bool:
-    """False for the frame of an await that no search has reached, whose locals have no type yet."""
-    return not isinstance(kind, RecordType) or all(inner != NOTHING for _, inner in kind.fields)
+    """False if a part has no type yet, like the locals at an await that no search has reached."""
+    match kind:
+        case RecordType(fields=fields):
+            return all(_has_values(inner) for _, inner in fields)
+        case TupleType(items=items):
+            return all(map(_has_values, items))
+        case UnionType(options=options):
+            return any(map(_has_values, options))
+        case _:
+            return True
 
 
 def _bag(kind: BagType, random: Random) -> Bag[Any]:
@@ -63,6 +70,6 @@ def _bag(kind: BagType, random: Random) -> Bag[Any]:
 
 
 def _most(item: FiniteType, limit: int | None) -> int:
-    if item == NOTHING:
+    if not _has_values(item):
         return 0
     return 4 if limit is None else min(limit, 4)
