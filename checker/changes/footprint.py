@@ -86,7 +86,7 @@ class _Collector(Walker):
         self.cls = type(declaration.model)
         self.constants = constants_of(declaration.model)
         self.state_classes = python_classes(declaration)
-        reached = ReachedCode(declaration).classes if declaration.tabulation else ()
+        reached = ReachedCode(type(declaration.model)).classes if declaration.tabulation else ()
         self.helpers = [cls for cls in reached if cls not in self.state_classes]
         """The classes of a tabulated model whose objects may be in a field without a type."""
         self.actions = {name for name, role in roles_in(self.cls).items() if role.kind == "action"}

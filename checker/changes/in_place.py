@@ -15,14 +15,17 @@ from types import CodeType, FunctionType
 from typing import Any, get_args, get_origin
 
 from checker.changes.operators import Position
+from checker.changes.tabulated import ReachedCode
 from checker.frontend.bytecode import names_in, nested_code
 from checker.frontend.classes import methods_in, unwrap, user_classes
 from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.frontend.marks import marked_methods
+from checker.frontend.methods import Method, hands_model_on
 from checker.frontend.owners import is_user_function, is_within
 from checker.frontend.per_class import once_per_class
 from checker.frontend.references import free_paths, lookup, member
+from checker.frontend.walker import Namespace, Origin
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.hints import all_type_arguments, field_hints
@@ -125,18 +128,30 @@ def _named_values(function: FunctionType) -> Iterator[Any]:
         yield from itertools.accumulate(path, member, initial=lookup(function, name))
 
 
-def step_functions(cls: type[Any], steps: Sequence[FunctionType]) -> set[FunctionType]:
-    """Return all that `steps` may call, with methods of the state, of the constants, and of whatever the code names."""
-    classes = {*_state_classes(cls), *_classes_in(field_hints(cls).values())}
-    while True:
-        methods = [f for each in classes for owner in user_classes(each) for f in methods_in(owner).values()]
-        reached = reached_functions([*steps, *_inlined(cls)], methods)
-        values = (value for function in reached for value in _named_values(function))
-        named = {*_classes_in(value if isinstance(value, type) else type(value) for value in values)}
-        named -= {*cls.__mro__}  # `steps` has the model's own methods
-        if named <= classes:
-            return reached
-        classes |= named
+def step_functions(cls: type[Any], steps: Sequence[Method]) -> list[FunctionType]:
+    """Return all that the steps may call, with methods of the state, of the constants, and of whatever they name."""
+    code = _StepCode(cls, steps)
+    code.walk([*_inlined(cls), *_state_classes(cls), *_classes_in(field_hints(cls).values())], Origin())
+    return code.functions
+
+
+class _StepCode(ReachedCode):
+    """Like `ReachedCode`, without the methods that merely have the name of an attribute that is read."""
+
+    def __init__(self, cls: type[Any], steps: Sequence[Method]) -> None:
+        self._has_all_methods = not any(map(hands_model_on, steps))
+        super().__init__(cls, steps)
+
+    def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
+        """Leave out the definitions that an override hides, and the model's methods if they are all in `steps`."""
+        found = []
+        for value in super().find_attribute(namespace, name):
+            if namespace is self._model and self._has_all_methods and isinstance(value, FunctionType):
+                break
+            found.append(value)
+            if (function := unwrap(value)) and name not in names_in(function.__code__):
+                break
+        return found
 
 
 def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeType, str] | None:

@@ -34,7 +34,7 @@ from checker.changes.operators import (
     changes_in,
 )
 from checker.changes.rewriting import Draft, derived, renamed
-from checker.frontend.classes import domains_of, unwrap
+from checker.frontend.classes import domains_of
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import (
     Method,
@@ -147,16 +147,17 @@ def in_place_methods(cls: type[Any]) -> list[Method]:
 def unmutated_functions(cls: type[Any], mutants: Iterable[Mutant]) -> list[str]:
     """Name the functions that a step may call and that an operator applies to, but of which there is no mutant."""
     mutated_codes = {mutant.method.function.__code__ for mutant in mutants}
-    roots = [unwrap(method.function) or method.function for method in _parts(cls).steps]
     codes = {
-        function.__code__ for function in step_functions(cls, roots) if not is_ready_made(function)
+        function.__code__
+        for function in step_functions(cls, _parts(cls).steps)
+        if not is_ready_made(function)
     } - mutated_codes
     return [
         code.co_qualname.replace("<locals>.", "")
         for code in sorted(codes, key=lambda code: (code.co_filename, code.co_firstlineno))
         if is_spec_code(code.co_filename)
-        and isinstance(node := source.code_node(code), source.Definition)
-        and any(changes_in(node, imperative=is_imperative(cls)))
+        and (node := source.code_node(code)) is not None
+        and (isinstance(node, ast.Lambda) or any(changes_in(node, imperative=is_imperative(cls))))
     ]
 
 

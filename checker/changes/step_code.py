@@ -108,7 +108,7 @@ class StepCode:
         roots += self.lowering.inlined if self.lowering else ()
         functions = {f.__code__: f for f in reached_functions(filter(None, roots), self._methods)}
         if self.declaration.tabulation is not None:
-            functions |= {f.__code__: f for f in ReachedCode(self.declaration).functions}
+            functions |= {f.__code__: f for f in ReachedCode(type(self.declaration.model)).functions}
             functions = {code: f for code, f in functions.items() if is_own(code.co_filename)}
         return [
             Routine(functions[code], node, {child: parent for parent, child in body_nodes(node)})

@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from typing import Any
 
@@ -32,8 +33,6 @@ SPARE_STATES = 1_000
 
 SMALL_STATES = 2_000
 """Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
-
-RUNTIME_ERRORS = ("action/raises", "process/name")
 
 Constants = Mapping[str, Any]
 
@@ -112,8 +111,18 @@ def check_mutant(
     `among` is a model that combines many mutants, with this mutant's number in it. Large instances use that
     model, because it is compiled only once.
     """
-    with applied(cls, mutant) as mutant_cls:
-        return _check_applied(cls, mutant_cls, mutant, sizes, properties, budget, stopped, among)
+    try:
+        with applied(cls, mutant) as mutant_cls:
+            return _check_applied(cls, mutant_cls, mutant, sizes, properties, budget, stopped, among)
+    except _NotLowered as obstacle:  # the original is restored by now
+        return _check_unlowered(cls, mutant, obstacle, properties, budget, stopped)
+
+
+class _NotLowered(Exception):
+    """A mutant of a process cannot be lowered at this size."""
+
+    def __init__(self, size: ReferenceRun, what: str) -> None:
+        self.size, self.what = size, what
 
 
 def _check_applied(
@@ -141,10 +150,7 @@ def _check_applied(
                 return tried(
                     mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
                 )
-            killers, note = _kill_unlowered(model, properties, budget, size, stopped)
-            if killers:
-                return tried(mutant, "noticed", killers, note=note)
-            return tried(mutant, "undecided", note=f"the mutant cannot be lowered: {error.problem.what}")
+            raise _NotLowered(size, error.problem.what) from error
         try:
             limits = budget
             if among is not None and size.is_native:
@@ -178,23 +184,34 @@ def _check_applied(
     return tried(mutant, fate, note="; ".join(notes))
 
 
-def _kill_unlowered(
-    model: Model[Any],
+def _check_unlowered(
+    cls: type[Any],
+    mutant: Mutant,
+    obstacle: _NotLowered,
     properties: Sequence[str] | None,
     budget: MutationLimits,
-    size: ReferenceRun,
     stopped: Callable[[], bool] | None,
-) -> tuple[list[str], str]:
-    """Run the coroutines of a mutant that cannot be lowered. Return what kills it, and the text of an exception.
+) -> MutantResult:
+    """Run the coroutines of a mutant that cannot be lowered. Only a counterexample or an exception kills it.
 
-    Only a counterexample or an exception counts. Any other error may be a limit of Quorate.
+    Running them can have more behaviours than the lowering, so the original must pass in the same way.
     """
+    size, limits = obstacle.size, evolve(budget, engine="tables")
+    killers, note = [], ""
     try:
-        return refuted(_check(model, properties, evolve(budget, engine="auto"), size.distinct, stopped)), ""
+        with applied(cls, mutant) as mutant_cls:
+            killers = refuted(
+                _check(mutant_cls(**size.constants), properties, limits, size.distinct, stopped)
+            )
     except QuorateError as error:
-        if isinstance(error, SpecError) and error.problem.code in RUNTIME_ERRORS:
-            return [f"error {error.problem.code}"], error.problem.what
-        return [], ""
+        if isinstance(error, SpecError) and error.problem.code == "action/raises":
+            killers, note = [f"error {error.problem.code}"], error.problem.what
+    if killers:
+        with suppress(QuorateError):
+            original = _check(cls(**size.constants), properties, limits, None, stopped)
+            if original.stopped is None and not refuted(original):
+                return tried(mutant, "noticed", killers, note=note)
+    return tried(mutant, "undecided", note=f"the mutant cannot be lowered: {obstacle.what}")
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:

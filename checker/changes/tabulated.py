@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dis
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from importlib.util import find_spec
 from types import FunctionType
@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, cast
 
 from checker.frontend.bytecode import nested_code
 from checker.frontend.declarations import Declaration
-from checker.frontend.methods import steps_of
+from checker.frontend.methods import Method, steps_of
 from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
 from checker.frontend.references import content
 from checker.frontend.walker import Origin, Walker
@@ -32,13 +32,13 @@ def tables_of(declaration: Declaration) -> Tables:
 class ReachedCode(Walker):
     """The user's own functions and classes that the steps of a model may use. Installed packages are left out."""
 
-    def __init__(self, declaration: Declaration) -> None:
+    def __init__(self, cls: type[Any], steps: Sequence[Method] | None = None) -> None:
         super().__init__()
         self.functions: list[FunctionType] = []
         self.classes: list[type[Any]] = []
-        self._model = cls = type(declaration.model)
+        self._model = cls
         self.add_namespace(cls)
-        self.walk([method.function for method in steps_of(cls)], Origin())
+        self.walk([method.function for method in (steps_of(cls) if steps is None else steps)], Origin())
 
     def visit_function(self, function: FunctionType, origin: Origin) -> None:
         """Record a function. In a package's decorator, only find what it wraps."""
@@ -67,7 +67,7 @@ def is_own(file: str) -> bool:
 
 def reject_late_imports(declaration: Declaration) -> None:
     """Raise CallError if a step imports one of the user's modules. It would not get its own version of it."""
-    for function in ReachedCode(declaration).functions if declaration.tabulation else ():
+    for function in ReachedCode(type(declaration.model)).functions if declaration.tabulation else ():
         instructions = (
             each for code in nested_code(function.__code__) for each in dis.get_instructions(code)
         )

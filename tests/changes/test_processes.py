@@ -299,5 +299,61 @@ class Session:
     (mutant,) = [
         one for one in mutate(MutationRequest(spec, at_once=1)).tried if one.text == "self.store = store"
     ]
-    assert (mutant.fate, mutant.by) == ("noticed", ("error process/name",))
-    assert "store" in mutant.note
+    assert (mutant.fate, mutant.by) == ("noticed", ("no_process_fails",))
+
+
+CANCELLED_AT_ONCE = """
+import asyncio
+from contextlib import suppress
+
+from quorate import Model, Service, Shared, always, frozen, process
+
+
+class Store(Service):
+    value: int = 0
+    async def add(self) -> None:
+        self.value += 1
+
+class Session:
+    def __init__(self, store):
+        self.store = store
+        self.fallback = 0
+
+    async def add(self, n):
+        if n > 5:
+            return self.fallback
+        await self.store.add()
+
+class State(Shared):
+    store: Store
+    seen: bool = False
+    end: int | None = None
+
+async def two(s):
+    await s.store.add()
+    s.seen = True
+    await s.store.add()
+
+@frozen
+class Counter(Model[State]):
+    timeouts: int = 2
+
+    @process
+    async def client(self, s: State) -> None:
+        with suppress(TimeoutError):
+            await Session(s.store).add(s.store.value)
+        with suppress(TimeoutError):
+            await asyncio.wait_for(two(s), 1)
+        s.end = s.store.value
+
+    @always
+    def quiet_after_end(self, s: State) -> bool:
+        return s.end is None or s.end == s.store.value
+"""
+
+
+def test_a_mutant_is_not_killed_by_what_the_original_also_does(tmp_path: Path) -> None:
+    """On Python 3.11 the invariant fails whenever the coroutines are run, as a cancelled call stays in flight."""
+    (spec := tmp_path / "cancelled.py").write_text(CANCELLED_AT_ONCE)
+    tried = mutate(MutationRequest(str(spec), at_once=1)).tried
+    assert [one.fate for one in tried if one.text == "self.fallback = 0"] == ["undecided"]

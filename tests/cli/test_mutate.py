@@ -9,6 +9,8 @@ from typing import Any
 
 import pytest
 
+from checker.changes.mutants import mutants_of, unmutated_functions
+from checker.library.discovery import find
 from checker.report.mutation import MutationReport, render, render_json
 from checker.result.mutation import InheritedCoverage, MutantResult, Mutation
 
@@ -162,7 +164,6 @@ class Counter(Model[State]):
 """
 
 
-@pytest.mark.slow
 def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path) -> None:
     """Or a spec whose logic is in helpers would pass with next to nothing tested."""
     (file := tmp_path / "helpers.py").write_text(HELPERS)
@@ -171,3 +172,55 @@ def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path
     assert unmutated == ["has_room", "Rules.allows", "State.is_valid"]
     assert "not mutated, although a step may call them: has_room, Rules.allows, State.is_valid" in done.stdout
     assert "; 3 functions not mutated; " in done.stdout.splitlines()[-1]
+
+
+INDIRECT = """
+from quorate import Model, action, always, frozen, initial
+
+
+def in_table(count: int) -> bool:
+    return count < 9
+
+
+def by_default(count: int) -> bool:
+    return count < 9
+
+
+RULES = (in_table, lambda count: count < 9)
+
+
+@frozen
+class Ballot:
+    number: int
+
+    def __lt__(self, other: "Ballot") -> bool:
+        return self.number < other.number
+
+
+@frozen
+class Counter(Model[int]):
+    @initial
+    def start(self) -> int:
+        return 0
+
+    def by_name(self, count: int) -> bool:
+        return count < 9
+
+    def allows(self, count: int, rule=by_default) -> bool:
+        return rule(count) and all(each(count) for each in RULES) and getattr(self, "by_name")(count)
+
+    @action
+    def add(self, s: int) -> int | None:
+        return s + 1 if Ballot(s) < Ballot(2) and self.allows(s) else None
+
+    @always
+    def bounded(self, s: int) -> bool:
+        return s <= 2
+"""
+
+
+def test_functions_that_are_called_indirectly_are_reported(tmp_path: Path) -> None:
+    (file := tmp_path / "indirect.py").write_text(INDIRECT)
+    cls = find(str(file))
+    expected = ["in_table", "by_default", "<lambda>", "Ballot.__lt__", "Counter.by_name"]
+    assert unmutated_functions(cls, mutants_of(cls)) == expected
