@@ -13,6 +13,7 @@ from checker.library.discovery import find
 from checker.result.cluster import measure_cluster
 from impl.services.registry import SERVICES
 from specs.consensus.zab_server import Phase
+from specs.consistency.requests import Put
 from tests.impl.test_representation import protocol_of
 from tests.specs.test_models import name_of
 from tests.tiers import MANIFEST
@@ -32,6 +33,11 @@ def two_updates_overlap(w) -> bool:
     """Two nodes have each accepted an update before any reply."""
     updates = [c for c in w.history.calls if hasattr(c.command, "value") or hasattr(c.command, "amount")]
     return len({call.node for call in updates if not call.after}) == 2
+
+
+def two_writes_overlap(w) -> bool:
+    """`two_updates_overlap` for a store. It compiles, which a search of millions of states needs."""
+    return len({c.node for c in w.history.calls if isinstance(c.command, Put) and not c.after}) == 2
 
 
 def two_servers_have_led(w) -> bool:
@@ -62,8 +68,8 @@ WITNESSES = {
     "timestamp-replicas": {"conflict": two_updates_overlap},
     "counter-replicas": {"conflict": two_updates_overlap},
     "causal-replicas": {"conflict": "concurrent_writes_are_merged"},
-    "zab-snapshots": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
-    "sequential-snapshots": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
+    "zab-snapshots": {"conflict": two_writes_overlap, "leader-change": the_primary_has_changed},
+    "sequential-snapshots": {"conflict": two_writes_overlap, "leader-change": the_primary_has_changed},
     "timestamp-snapshots": {"conflict": two_updates_overlap},
     "acked-counter-replicas": {"conflict": two_updates_overlap},
     "causal-snapshots": {"conflict": "concurrent_writes_are_merged"},
@@ -109,7 +115,7 @@ def test_cluster_is_safe(entry):
         )
         result = check_unbounded(model, options).result
     else:
-        result = check(model, temporal=False)
+        result = check(model, temporal=False, engine="native")
     assert not result.violated
     assert not result.stopped
     assert all(result[getattr(witness, "__name__", witness)].holds for witness in witnesses)
