@@ -64,8 +64,8 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     return pytest.param(instance, id=name, marks=tier_of(spec))
 
 
-RARE_AWAITS = {"lease-client", "lease-client-proof"}
-"""Specs with awaits that only a full search reaches. Until then, the types of their locals are unknown."""
+RARE_AWAITS = {"cache-aside", "lease-client", "lease-client-proof"}
+"""Specs with steps that only a full search reaches. Until then, the types of their locals are too narrow."""
 
 
 def declared(spec: str, constants: dict[str, Any]) -> Declaration:

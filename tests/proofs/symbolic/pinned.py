@@ -8,6 +8,8 @@ of states and choices is known without a solver.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import reduce
+from operator import and_, or_
 from random import Random
 from typing import Any
 
@@ -202,6 +204,25 @@ class _At(dict[int, bool]):
         return bool(self._words[number] >> self._place & 1)
 
 
+def may_hold(circuit: Circuit, assignments: list[Known], unset: Iterable[int], lits: Sequence[Lit]) -> int:
+    """Return a word of the partial assignments under which some literal may hold, by three-valued simulation."""
+    given = Simulation(circuit, assignments)
+    may: dict[Lit, int] = {lit: given.mask for variable in unset for lit in (variable, -variable)}
+    may |= {TRUE: given.mask, -TRUE: 0}
+    for number in gates_below(circuit, lits, may):
+        gate = circuit.gates.get(number)
+        if gate is None:
+            may[number], may[-number] = given.word(number), given.word(-number)
+        elif gate.kind == "and":
+            may[number] = reduce(and_, (may[lit] for lit in gate.inputs))
+            may[-number] = reduce(or_, (may[-lit] for lit in gate.inputs))
+        else:
+            test, then, other = gate.inputs if gate.kind == "if" else (*gate.inputs, -gate.inputs[1])
+            may[number] = may[test] & may[then] | may[-test] & may[other]
+            may[-number] = may[test] & may[-then] | may[-test] & may[-other]
+    return reduce(or_, (may[lit] for lit in lits))
+
+
 # -- choices --------------------------------------------------------------------------------------
 
 MOST = 4096
@@ -232,15 +253,22 @@ class Ways:
                 if abs(lit) in self._gates:
                     self._gates[abs(lit)].append(gate)
 
-    def of(self, pins: Sequence[Known]) -> list[tuple[int, Known]]:
-        """Which of some states, with the variables of the state and of the choices."""
+    def of(self, pins: Sequence[Known], wanted: Sequence[Lit]) -> list[tuple[int, Known]]:
+        """Which of some states, with the variables of the state and of the choices.
+
+        A way is dropped early if no `wanted` literal can hold, as most combinations of nested choices are invalid.
+        """
         found = list(enumerate(pins))
+        unset = set(self._gates)
         for group in self.groups.values():
             if len(group) == 1:
                 found = self._decided(found, group[0])
             else:
+                word = may_hold(self.circuit, [known for _, known in found], unset, wanted)
+                found = [way for place, way in enumerate(found) if word >> place & 1]
                 options = [{variable: variable == chosen for variable in group} for chosen in group]
                 found = [(at, known | setting) for at, known in found for setting in options]
+            unset -= set(group)
             if len(found) > MOST * len(pins):
                 raise TooManyWays(f"more than {MOST:,} ways to set the variables of choices")
         return found

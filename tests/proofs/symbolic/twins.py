@@ -88,7 +88,7 @@ class Twins:
         Sees to it as well that `within` says whether the outcome keeps its bounds, and that the successor
         then is the same state.
         """
-        ways = Ways(self.model.circuit, variables, self.random).of(pins)
+        ways = Ways(self.model.circuit, variables, self.random).of(pins, [step.taken, step.stuck])
         of = [at for at, _ in ways]
         sim = Simulation(self.model.circuit, [known for _, known in ways])
         found: list[set[Any] | str] = [set() for _ in pins]
