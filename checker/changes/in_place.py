@@ -130,12 +130,12 @@ def _named_values(function: FunctionType) -> Iterator[Any]:
 
 def step_functions(cls: type[Any], steps: Sequence[Method]) -> list[FunctionType]:
     """Return all that the steps may call, with methods of the state, of the constants, and of whatever they name."""
-    code = _StepCode(cls, steps)
+    code = _CalledCode(cls, steps)
     code.walk([*_inlined(cls), *_state_classes(cls), *_classes_in(field_hints(cls).values())], Origin())
     return code.functions
 
 
-class _StepCode(ReachedCode):
+class _CalledCode(ReachedCode):
     """Like `ReachedCode`, without the methods that merely have the name of an attribute that is read."""
 
     def __init__(self, cls: type[Any], steps: Sequence[Method]) -> None:

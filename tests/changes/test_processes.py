@@ -285,7 +285,19 @@ def test_constants_of_plain_types(write: Write) -> None:
         instantiate(cls, ["mode=slow"])
 
 
-def test_a_mutant_that_never_sets_an_attribute_is_killed(write: Write) -> None:
+PEEK = """    @action
+    def peek(self, s: State) -> None:
+        Session(s.store).store.is_small()
+
+    @at_end"""
+
+
+@pytest.mark.parametrize(
+    ("edit", "killer"),
+    [("    @at_end", "no_process_fails"), (PEEK, "error action/raises")],
+    ids=["process", "action"],
+)
+def test_a_mutant_that_never_sets_an_attribute_is_killed(write: Write, edit: str, killer: str) -> None:
     """It cannot be lowered, but its coroutines raise when they run."""
     client = """
 class Session:
@@ -295,11 +307,12 @@ class Session:
     async def add(self):
         await increment(self.store)
 """
-    spec = write("spec.py", client + WHOLE, "await increment(s.store)", "await Session(s.store).add()")
+    text = "from quorate import action\n" + client + WHOLE.replace("    @at_end", edit)
+    spec = write("spec.py", text, "await increment(s.store)", "await Session(s.store).add()")
     (mutant,) = [
         one for one in mutate(MutationRequest(spec, at_once=1)).tried if one.text == "self.store = store"
     ]
-    assert (mutant.fate, mutant.by) == ("noticed", ("no_process_fails",))
+    assert (mutant.fate, mutant.by) == ("noticed", (killer,))
 
 
 CANCELLED_AT_ONCE = """
