@@ -29,7 +29,8 @@ class Command:
             done = measured(
                 [*command, *self.arguments.split()],
                 cwd=ROOT / "tests" / "changes",
-                env={"QUORATE_CACHE": cache},
+                # The workers of an earlier version would import the installed one.
+                env={"QUORATE_CACHE": cache, "PYTHONPATH": str(root)},
                 limit_s=limit_s,
             )
         expected = (0, 1, 3) if self.exit_code is None else (self.exit_code,)

@@ -52,6 +52,7 @@ def test_a_released_commit_runs_its_own_code(tmp_path: Path) -> None:
         True,
         False,
     )
+    assert "PASS" in Command("mutate two-phase-commit", 0).run(tmp_path).output
     with pytest.raises(WrongResult, match="git cannot export absent"):
         slowdowns.export("absent", tmp_path)
 
