@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tomllib
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path
 from typing import Any
 
@@ -45,3 +45,11 @@ def tier_of(spec: str) -> list[pytest.MarkDecorator]:
 def tiered(specs: Iterable[str]) -> list[Any]:
     """Ids of specs as test parameters."""
     return [pytest.param(spec, marks=tier_of(spec)) for spec in specs]
+
+
+def sample(cases: Collection[str], *in_ci: str) -> list[Any]:
+    """Test parameters of which CI runs the named ones, and the full tier the others."""
+    assert set(in_ci) <= set(cases), f"no such cases: {set(in_ci) - set(cases)}"
+    return [
+        pytest.param(case, marks=pytest.mark.slow if case in in_ci else pytest.mark.full) for case in cases
+    ]

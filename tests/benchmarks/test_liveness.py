@@ -53,7 +53,7 @@ def test_the_spec_is_violated_where_spin_finds_a_cycle(spec: str, violated: bool
     assert run.answer_s >= run.search_s + run.graph_s + run.lasso_s
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     "other",
     [{"violated": True}, {"expected": Counts(1, 1)}, {"edges": 654}, {"spec": WAITS}],

@@ -3,6 +3,7 @@
 import pytest
 
 from checker.browser.trace_conversion import load_featured
+from tests.tiers import sample
 
 pytestmark = pytest.mark.slow
 
@@ -48,7 +49,9 @@ def wait_for_step(page, number):
         *(pytest.param(*size, 11, marks=pytest.mark.full) for size in [(390, 664), (844, 390)]),
     ],
 )
-@pytest.mark.parametrize("name", FEATURED)
+@pytest.mark.parametrize(
+    "name", sample(FEATURED, "raft-figure-8", "zab-changes-leader", "paxos-proposers-compete")
+)
 def test_every_step_of_a_featured_trace_fits_and_is_legible(play, name, width, height, smallest):
     page = play(name, width, height)
     for step in range(int(page.get_attribute("#scrubber", "max")) + 1):

@@ -12,7 +12,7 @@ from checker.changes.vacuity import check_vacuity
 from checker.library.constants import instantiate
 from checker.library.discovery import find, library
 from checker.result.mutation import Mutation
-from tests.tiers import AUXILIARY
+from tests.tiers import AUXILIARY, sample
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
@@ -96,8 +96,7 @@ def test_every_change_is_noticed_or_explained(spec: str) -> None:
     assert_explained(mutate(MutationRequest(spec)))
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("spec", ELSEWHERE)
+@pytest.mark.parametrize("spec", sample(ELSEWHERE, "raft-transfer-as-raft", "store-leases"))
 def test_steps_that_are_judged_elsewhere(spec: str) -> None:
     """Once such a spec has a step of its own, its survivors are to be explained."""
     found = mutate(MutationRequest(spec))

@@ -20,6 +20,7 @@ from tests.changes.comparing import IMPORTS
 from tests.changes.test_false_fixes import RETRY
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
+from tests.tiers import sample
 
 pytestmark = pytest.mark.slow
 
@@ -89,7 +90,7 @@ def test_a_changed_input_changes_the_spec(monkeypatch, name, lazy):
     assert_lost()
 
 
-@pytest.mark.parametrize("name", ["neighbour", "data in the current folder"])
+@pytest.mark.parametrize("name", sample(["neighbour", "data in the current folder"], "neighbour"))
 def test_two_revisions_each_read_their_own_files(name):
     write("s.py", SCENARIOS[name].source(lazy=True))
     for value in (3, 5):

@@ -28,8 +28,12 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 FULL = {
+    ROOT / "docs" / "changes.md",
     ROOT / "docs" / "commands.md",
+    ROOT / "docs" / "explorer.md",
+    ROOT / "docs" / "incidents.md",
     ROOT / "docs" / "large-models.md",
+    ROOT / "docs" / "operating.md",
     ROOT / "docs" / "performance.md",
     ROOT / "docs" / "running.md",
     ROOT / "docs" / "teaching.md",

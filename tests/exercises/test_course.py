@@ -20,6 +20,7 @@ from checker.exercises.traces import parse_steps
 from checker.exercises.verification import verify_exercise
 from checker.lang.errors import CallError
 from checker.library.discovery import find
+from tests.tiers import sample
 
 COURSE = {exercise.id: exercise for exercise in course()}
 
@@ -44,8 +45,14 @@ def test_listed_answers_and_mutants_are_graded_as_they_should_be(exercise: Exerc
     assert exercise.kind != "fix" or {"start", "mutant 1"} <= subjects
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", [name for name, exercise in COURSE.items() if exercise.kind == "fix"])
+@pytest.mark.parametrize(
+    "name",
+    sample(
+        [name for name, exercise in COURSE.items() if exercise.kind == "fix"],
+        "counting-down",
+        "late-heartbeat",
+    ),
+)
 def test_the_solution_of_a_fix_passes_at_every_size(name: str) -> None:
     finding = next(verify_exercise(COURSE[name]))
     assert finding.ok, finding.text

@@ -89,7 +89,11 @@ def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("released", "is_first"), [(FIRST, True), (LATEST, False)], indirect=["released"])
+@pytest.mark.parametrize(
+    ("released", "is_first"),
+    [pytest.param(FIRST, True, marks=pytest.mark.full), (LATEST, False)],
+    indirect=["released"],
+)
 def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, is_first: bool) -> None:
     """And back again: what they saw is linearizable."""
     with mixed(tmp_path / "cluster", released) as cluster:

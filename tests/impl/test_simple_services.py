@@ -35,6 +35,7 @@ from impl.torture.proxies import Proxies
 from impl.torture.run import create_links
 from impl.torture.workloads import MODELS, RegisterWorkload
 from tests.impl.test_services import NODES, explained, until
+from tests.tiers import sample
 
 pytestmark = pytest.mark.slow
 
@@ -75,7 +76,11 @@ def wait_for_operations(clients: Clients, count: int) -> None:
     until(is_done)
 
 
-@pytest.mark.parametrize("service", [*SIMPLE, "causal-store", "failover"])
+ALL_SERVICES = [*SIMPLE, "causal-store", "failover"]
+"""CI runs each on a real cluster in one of two tests: with faults, or with an export."""
+
+
+@pytest.mark.parametrize("service", sample(ALL_SERVICES, "paxos", "zab", "causal-store", "failover"))
 def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service: str, tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     with running(folder, service) as proxies:
@@ -266,7 +271,9 @@ def read_export(file):
     return {key: entry.value for key, entry in state.entries.items()} | dict(state.counters.items())
 
 
-@pytest.mark.parametrize("service", [*SIMPLE, "causal-store", "failover"])
+@pytest.mark.parametrize(
+    "service", sample(ALL_SERVICES, "quorum-register", "sequential-store", "timestamp-store", "crdt-counter")
+)
 def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
     folder, file = tmp_path / "cluster", tmp_path / "export.jsonl"
     is_counter, needs_all = (

@@ -133,6 +133,7 @@ def find_violation(release: Release, trace: Path, *options: str) -> str:
             ["--property", "election_safety"],
             "election_safety",
             id="forgotten-vote",
+            marks=pytest.mark.full,
         ),
         pytest.param(
             "etcd-raft",

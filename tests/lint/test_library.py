@@ -15,8 +15,8 @@ ENTRIES, _ = library()
 
 
 def marked(entry: Entry) -> object:
-    """Each family has its original in the default run; the variants differ in a method or two."""
-    return pytest.param(entry, id=entry.id, marks=[pytest.mark.slow] if entry.variant_of else [])
+    """Each family has its original in CI; the variants differ in a method or two."""
+    return pytest.param(entry, id=entry.id, marks=[pytest.mark.full] if entry.variant_of else [])
 
 
 @pytest.mark.slow

@@ -30,7 +30,7 @@ MISSED = {
 }
 """The variants that a default check does not catch, with the reasons."""
 
-IN_CI = {"paxos-register-in-memory", "quorum-replicas-no-write-back", "raft-commits-earlier-terms"}
+IN_CI = {"paxos-register-in-memory", "quorum-replicas-no-write-back"}
 
 
 def find_protocol_constants(spec: str, cls: Any) -> dict[str, Any]:

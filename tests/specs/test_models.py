@@ -37,6 +37,19 @@ WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-l
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 """Specs whose counterexample takes long to find without it."""
 
+SLOW_IN_PYTHON = (
+    "raft-",
+    "zab",
+    "outbox-",
+    "saga-",
+    "cache-aside-",
+    "quorum-register-overwrites",
+    "paxos-nodes-forget-promise",
+    "two-phase-commit rms=10",
+    "voting acceptors=3 values=2 max_ballot=2",
+)
+"""Prefixes of the entries that the reference engine checks only in the full tier."""
+
 
 def entries() -> list[Entry]:
     """Every spec of the library."""
@@ -56,9 +69,7 @@ def cases() -> Iterator[Any]:
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
-            expensive = (
-                entry["spec"].startswith(("raft-", "zab", "outbox-", "saga-")) or entry["spec"] in AUXILIARY
-            )
+            expensive = name_of(entry).startswith(SLOW_IN_PYTHON) or entry["spec"] in AUXILIARY
             marks = [pytest.mark.full] if expensive else []
             yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
         if large or entry.get("engine") != "python":

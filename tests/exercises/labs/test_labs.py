@@ -13,6 +13,7 @@ from checker.exercises.marking import grade_path
 from checker.lang.errors import CallError
 from tests.exercises.labs.mistakes import MISTAKES, SOLUTIONS, name_lab
 from tests.exercises.manual import quorate
+from tests.tiers import sample
 
 COUNTER = SOLUTIONS / "exactly_once_counter.py"
 JAVASCRIPT = SOLUTIONS / "exactly_once.js"
@@ -38,8 +39,12 @@ def grade(lab, source, folder, check=None):
     return grade_path(exercise, folder, Limits())
 
 
-@pytest.mark.parametrize("file", tiers(sorted(SOLUTIONS.glob("*.py")), name_lab, lambda file: file.stem))
-def test_a_correct_solution_earns_all_points(file, tmp_path):
+SOLUTION_FILES = {file.stem: file for file in sorted(SOLUTIONS.glob("*.py"))}
+
+
+@pytest.mark.parametrize("name", sample(SOLUTION_FILES, "exactly_once_counter", "raft_election_ballots"))
+def test_a_correct_solution_earns_all_points(name, tmp_path):
+    file = SOLUTION_FILES[name]
     result = grade(name_lab(file), file.read_text(), tmp_path)
     assert (result.right, result.score) == (True, 10), result.feedback
 

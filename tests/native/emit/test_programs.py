@@ -33,7 +33,7 @@ def agrees(seed: int, folder: Path) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("block", range(2))
+@pytest.mark.parametrize("block", [0, pytest.param(1, marks=pytest.mark.full)])
 def test_programs_from_seeds_mean_the_same_in_c(block: int, tmp_path: Path) -> None:
     """A few, the same in every run."""
     compared = [agrees(seed, tmp_path) for seed in range(4 * block, 4 * block + 4)]
