@@ -87,10 +87,7 @@ def test_constants_are_those_of_specs() -> None:
 IN_CI = ("two-phase-commit", "consensus", "transaction-commit", "mutex", "cas-counter")
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "spec", [pytest.param(spec, marks=[] if spec in IN_CI else pytest.mark.full) for spec in SMALL]
-)
+@pytest.mark.parametrize("spec", sample(SMALL, *IN_CI))
 def test_every_change_is_noticed_or_explained(spec: str) -> None:
     """So that a condition that is lost by mistake has a property that fails."""
     assert_explained(mutate(MutationRequest(spec)))

@@ -10,6 +10,7 @@ from quorate import check, frozen
 
 from checker.frontend.constants import defaults_of
 from checker.library.discovery import find, is_broken, library, variant_of
+from tests.tiers import sample
 
 MISTAKEN_CONSTANTS = {
     "majority-vote-sketch": {"runs"},
@@ -54,10 +55,7 @@ VARIANTS = {
 }
 
 
-@pytest.mark.parametrize(
-    "spec",
-    [pytest.param(spec, marks=pytest.mark.slow if spec in IN_CI else pytest.mark.full) for spec in VARIANTS],
-)
+@pytest.mark.parametrize("spec", sample(VARIANTS, *IN_CI))
 def test_variant_fails_at_the_constants_of_its_protocol(spec: str) -> None:
     variant = find(spec)
     cls = frozen(type(variant.__name__, (variant,), {"__module__": variant.__module__, **VARIANTS[spec]}))

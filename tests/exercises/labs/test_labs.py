@@ -19,12 +19,14 @@ COUNTER = SOLUTIONS / "exactly_once_counter.py"
 JAVASCRIPT = SOLUTIONS / "exactly_once.js"
 
 
-def tiers(cases, key, name):
-    """CI runs the first case of each key, and the full tier the others."""
-    first = {key(case): case for case in reversed(cases)}.values()
+def mistake_cases():
+    """CI runs the first mistake of each lab and reason, and the full tier the others."""
+    first = {(each.lab, each.reason): each for each in reversed(MISTAKES)}.values()
     return [
-        pytest.param(case, id=name(case), marks=pytest.mark.slow if case in first else pytest.mark.full)
-        for case in cases
+        pytest.param(
+            each, id=f"{each.lab}: {each.name}", marks=pytest.mark.slow if each in first else pytest.mark.full
+        )
+        for each in MISTAKES
     ]
 
 
@@ -49,9 +51,7 @@ def test_a_correct_solution_earns_all_points(name, tmp_path):
     assert (result.right, result.score) == (True, 10), result.feedback
 
 
-@pytest.mark.parametrize(
-    "mistake", tiers(MISTAKES, lambda each: (each.lab, each.reason), lambda each: f"{each.lab}: {each.name}")
-)
+@pytest.mark.parametrize("mistake", mistake_cases())
 def test_a_mistake_fails_a_visible_check_with_its_reason(mistake, tmp_path):
     result = grade(mistake.lab, mistake.source, tmp_path, mistake.check)
     assert (result.right, result.run is not None) == (False, True), result.feedback
