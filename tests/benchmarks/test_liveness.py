@@ -36,14 +36,14 @@ def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, t
     )
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("fairness", ["the TM may wait", "none"])
 def test_spin_finds_a_cycle_where_less_is_fair(fairness: Fairness, tmp_path: Path) -> None:
     """As we do: see the next test."""
     assert spin(3, fairness, two_phase(3).distinct, tmp_path).run().distinct > 0
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("spec", "violated"), [("two-phase-commit", False), (WAITS, True), (UNFAIR, True)])
 def test_the_spec_is_violated_where_spin_finds_a_cycle(spec: str, violated: bool, tmp_path: Path) -> None:
     """And its phases are measured."""

@@ -44,7 +44,7 @@ def test_a_slower_command_is_named() -> None:
     assert slowdowns.format_table(seconds, "abc")[-1] == "Slower by 25% or more: `quorate check paxos`."
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_released_commit_runs_its_own_code(tmp_path: Path) -> None:
     slowdowns.export(slowdowns.RELEASED, tmp_path)
     command = Command("diff --help", 0)

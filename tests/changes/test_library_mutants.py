@@ -84,7 +84,7 @@ def test_constants_are_those_of_specs() -> None:
         assert instantiate(find(spec), read_pinned_constants(LIBRARY_BASELINE, spec))
 
 
-IN_CI = ("two-phase-commit", "consensus", "transaction-commit", "mutex", "cas-counter")
+IN_CI = ("two-phase-commit", "consensus", "transaction-commit", "mutex")
 
 
 @pytest.mark.parametrize("spec", sample(SMALL, *IN_CI))

@@ -76,7 +76,7 @@ def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, ther
     assert len(found[MAPPING].trace.steps) - 1 == steps
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_version_does_what_it_does() -> None:
     """Compared with itself there is no difference."""
     assert check(

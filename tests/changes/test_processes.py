@@ -365,6 +365,7 @@ class Counter(Model[State]):
 """
 
 
+@pytest.mark.full
 def test_a_mutant_is_not_killed_by_what_the_original_also_does(tmp_path: Path) -> None:
     """On Python 3.11 the invariant fails whenever the coroutines are run, as a cancelled call stays in flight."""
     (spec := tmp_path / "cancelled.py").write_text(CANCELLED_AT_ONCE)

@@ -51,6 +51,7 @@ def test_one_model_is_every_mixture(engine: str) -> None:
         assert seen(together.of(old), engine) == seen(apart(**{OLD_NODES: frozenset(old)}))
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_model_is_every_release(engine: str) -> None:
     """Also those that are unsafe: a node that marks terms as the new version does, and reads them as the old one."""
@@ -138,6 +139,7 @@ GREETS = (
 """What a version with one more message says instead."""
 
 
+@pytest.mark.full
 def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: Path) -> None:
     """An old node fails on it, so all nodes have to know it before one sends it."""
     plain = (Path(__file__).parent / "ballots.py").read_text().partition("@frozen\nclass NextTerm")[0]

@@ -76,11 +76,11 @@ IN_ACTION = ("importlib", "by location", "run_module", "relative in a function",
 IN_ACTION += ("package data", "missing data", "listdir", "sqlite", "target of a link")
 
 
-@pytest.mark.parametrize(("name", "lazy"), [(name, name in IN_ACTION) for name in (*AT_LOAD, *IN_ACTION)])
-def test_a_changed_input_changes_the_spec(monkeypatch, name, lazy):
+@pytest.mark.parametrize("name", [*AT_LOAD, *sample(IN_ACTION, "by location", "target of a link")])
+def test_a_changed_input_changes_the_spec(monkeypatch, name):
     scenario = SCENARIOS[name]
     monkeypatch.setattr(sys, "path", [*map(os.path.abspath, scenario.path), *sys.path])
-    write("s.py", scenario.source(lazy))
+    write("s.py", scenario.source(lazy=name in IN_ACTION))
     scenario.set(3)
     commit()
     write("unrelated.py", "")
@@ -90,7 +90,8 @@ def test_a_changed_input_changes_the_spec(monkeypatch, name, lazy):
     assert_lost()
 
 
-@pytest.mark.parametrize("name", sample(["neighbour", "data in the current folder"], "neighbour"))
+@pytest.mark.full
+@pytest.mark.parametrize("name", ["neighbour", "data in the current folder"])
 def test_two_revisions_each_read_their_own_files(name):
     write("s.py", SCENARIOS[name].source(lazy=True))
     for value in (3, 5):
@@ -117,6 +118,7 @@ def test_a_module_from_an_editable_install(monkeypatch):
     assert_lost()
 
 
+@pytest.mark.full
 def test_a_lazy_import_gets_the_module_that_was_loaded_at_the_top():
     write(
         "s.py", spec("import limits as first", action="import limits; assert limits is first; L = limits.L")

@@ -154,7 +154,7 @@ def test_errors_are_coloured_on_a_terminal(specs):
     assert "\x1b[1;31m" in on_a_terminal("check", specs / "counter.py", "-c", "limits=5")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_list_fits_a_narrow_terminal():
     """Nothing is wider than the terminal, and no description is cut."""
     narrow = on_a_terminal("list", "paxos", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()

@@ -84,7 +84,7 @@ def test_a_model_without_them_shows_none_of_these_sections(quorate, specs):
     assert [word for word in ("temporal", "fair", "refines") if word in text] == []
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_list_names_refinements_among_the_properties(quorate):
     words = " ".join(quorate("list", "--verbose").stdout.split())
     assert "refinement as_consensus" in words

@@ -39,10 +39,7 @@ FULL = {
     ROOT / "docs" / "teaching.md",
     ROOT / "docs" / "what-sketches-get-wrong.md",
     *(ROOT / "docs" / "protocols").glob("*.md"),
-    *(
-        ROOT / "docs" / "course" / f"{name}.md"  # each starts a cluster
-        for name in ("failover", "recovery", "locks", "counters", "consistency")
-    ),
+    *(ROOT / "docs" / "course").glob("*.md"),
 }
 PAGES_TO_RUN = [
     pytest.param(

@@ -173,7 +173,7 @@ def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
     assert shown("not proved") == OBSTACLES.keys() | UNCOMPILED
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
     """Never both.  A new spec fails here until the manifest says which.
 

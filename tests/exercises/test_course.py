@@ -84,7 +84,7 @@ def test_plausible_wrong_fixes_are_rejected_with_a_reason(name: str, answer: str
     assert feedback in grade.feedback
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_violation_is_reported_before_an_unreached_goal(tmp_path: Path) -> None:
     (tmp_path / "own.toml").write_text("""
 kind = "fix"

@@ -91,6 +91,7 @@ def test_texts_that_are_put_together_of_longer_parts(model: str) -> None:
     assert met == {True, False}
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("keys", ["XY", "xy", "xY"])
 @pytest.mark.parametrize("model", LOCAL)
 def test_transactions_that_write_each_value_once(model: str, keys: str) -> None:

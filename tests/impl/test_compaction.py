@@ -110,7 +110,7 @@ def assert_caught_up(cluster, expected):
         assert {key: cluster.get(name, key) for key in expected} == expected
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("service", LOGGED)
 def test_state_stays_bounded_while_a_node_is_away(service):
     cluster, rng, expected, sizes = Cluster(service), Random(0), {}, []

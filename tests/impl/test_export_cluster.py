@@ -102,7 +102,7 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
         assert client.add("counter", 1).json()["value"] == 6
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_without_a_majority_it_says_what_to_do(folders: Path) -> None:
     """And leaves no file."""
     make(folders / "old", NODES, "store")

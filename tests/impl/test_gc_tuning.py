@@ -41,7 +41,7 @@ def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause
     assert any(seen is value for seen in gc.get_objects()) is not is_skipped
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("while_open", [SLOW, QUICK], ids=["frozen while open", "frozen afterwards"])
 def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)

@@ -84,7 +84,7 @@ def statuses(folder: Path) -> dict[str, dict[str, Any]]:
     }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
     """By a node that has missed the write, too.  With the old disk the node comes back."""
     cluster, why = settings.read(folder), "n2 has lost its data: quorate cluster replace n2"

@@ -189,7 +189,7 @@ def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None
         run(again, "stop")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_clients_that_run_on_follow_new_nodes_and_a_new_authority(tmp_path: Path) -> None:
     """None of the nodes that they began with is left."""
     with (

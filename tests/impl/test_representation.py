@@ -385,7 +385,7 @@ def test_a_table_reads_like_the_small_table_of_the_models() -> None:
         assert table.set_after(older) == small.set_after(small_older)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     "model", [keys.StoreTransactions, keys.StoreLeases, locks.StoreLocks, sessions.StoreSessions]
 )

@@ -121,7 +121,7 @@ def wait_for_answers(clients: Clients) -> None:
             assert store.get("k0").status_code in {200, 404}  # or the cluster is stuck
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_server_that_gets_no_pre_vote_from_a_released_one_leads_all_the_same(
     tmp_path: Path, released: Path
 ) -> None:
@@ -141,7 +141,7 @@ def test_a_server_that_gets_no_pre_vote_from_a_released_one_leads_all_the_same(
         assert cluster.knows("n2")
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path) -> None:
     """New ones are refused while it is connected, and it goes on without those that it lacks; after its upgrade it has them."""
     with mixed(tmp_path / "cluster", released) as cluster:
@@ -194,7 +194,7 @@ def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, release
             assert store.get("a").content == b"0"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_members_do_not_change_while_a_node_runs_the_released_version(tmp_path: Path, released: Path) -> None:
     """It could not read the entry.  Whoever leads, the node is named."""
     with mixed(tmp_path / "cluster", released) as cluster:

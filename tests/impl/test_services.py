@@ -77,6 +77,7 @@ def test_a_causal_store_answers_from_the_last_node(tmp_path: Path) -> None:
     assert explained(folder)
 
 
+@pytest.mark.full
 def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None:
     """With what was acknowledged."""
     folder = tmp_path / "cluster"

@@ -77,10 +77,9 @@ def wait_for_operations(clients: Clients, count: int) -> None:
 
 
 ALL_SERVICES = [*SIMPLE, "causal-store", "failover"]
-"""CI runs each on a real cluster in one of two tests: with faults, or with an export."""
 
 
-@pytest.mark.parametrize("service", sample(ALL_SERVICES, "paxos", "zab", "causal-store", "failover"))
+@pytest.mark.parametrize("service", sample(ALL_SERVICES, "paxos", "causal-store"))
 def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service: str, tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     with running(folder, service) as proxies:
@@ -109,6 +108,7 @@ def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service:
     assert explained(folder)
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("service", ["zab", "quorum-register"])
 def test_a_node_without_a_quorum_is_not_healthy(service, tmp_path):
     with running(tmp_path, service):
@@ -271,9 +271,7 @@ def read_export(file):
     return {key: entry.value for key, entry in state.entries.items()} | dict(state.counters.items())
 
 
-@pytest.mark.parametrize(
-    "service", sample(ALL_SERVICES, "quorum-register", "sequential-store", "timestamp-store", "crdt-counter")
-)
+@pytest.mark.parametrize("service", sample(ALL_SERVICES, "quorum-register"))
 def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
     folder, file = tmp_path / "cluster", tmp_path / "export.jsonl"
     is_counter, needs_all = (

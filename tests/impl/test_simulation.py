@@ -29,7 +29,7 @@ from specs.consensus.raft.membership import Configuration, RaftLearnerRefusesVot
 from specs.consensus.raft.reads import RaftReadsLed
 from specs.consensus.raft.snapshots import SnapshotServer
 from specs.store import operations as op
-from tests.tiers import AUXILIARY
+from tests.tiers import AUXILIARY, sample
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
 
@@ -147,8 +147,7 @@ def stands(service: str, seeds: range) -> None:
     assert finished > len(seeds) / 2
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("service", SUBJECTS)
+@pytest.mark.parametrize("service", sample(SUBJECTS, "store", "two-phase-bank"))
 def test_a_service_stands_many_schedules(service: str) -> None:
     """Whatever goes wrong around it."""
     stands(service, range(40))

@@ -134,7 +134,7 @@ def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
     assert (opening.value.done, unanswered.value.done) == (None, False)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
     """It may run on another machine."""
     folder = tmp_path / "cluster"

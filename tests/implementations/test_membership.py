@@ -125,6 +125,7 @@ class OverlapsChanges(Reconfigures):
         return True
 
 
+@pytest.mark.full
 def test_removing_nodes_one_at_a_time_is_no_violation():
     assert not check_implementation(Reconfigures, effort=0.1).violated
 

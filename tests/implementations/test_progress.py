@@ -125,6 +125,7 @@ class Floods(PassesToken):
         self.timeout("heartbeat")
 
 
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("adapter", "goal", "reason"),
     [

@@ -170,7 +170,7 @@ def test_a_stall_of_pre_vote_ends_with_its_fix(tmp_path: Path) -> None:
     release.run(*PRE_VOTE, "--effort", "0.05", expected=(PASS,))
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_replicas_of_a_text_diverge(tmp_path: Path) -> None:
     release = install(tmp_path, "pycrdt", "0.14.13")
     assert find_violation(release, tmp_path / "trace.json", "--effort", "0.1") == "strong_convergence"

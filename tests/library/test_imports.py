@@ -97,7 +97,7 @@ def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
 @pytest.mark.parametrize("name", PROJECTS)
 def test_pytest_finds_both(name: str, mode: str, tmp_path: Path) -> None:
@@ -133,7 +133,7 @@ def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_mypy_finds_both(tmp_path: Path) -> None:
     """With the library as it is installed, and the names that the documentation gives."""
     project(tmp_path, "other packages")

@@ -224,6 +224,7 @@ def test_diff_sees_a_change_of_the_copy(before: dict[str, str]) -> None:
     assert "commit_validity" in output
 
 
+@pytest.mark.full
 def test_workers_and_nodes_run_the_projects_module() -> None:
     auction = Path(ROOT, "tests/released/3cd727d6/auction.py").read_text()
     write(

@@ -68,7 +68,7 @@ def test_finds_a_lasso_just_where_there_is_one(states: int, depth: int, seed: in
         assert path is None or wrong(path, made, formula, fair) == ""
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_is_hardly_ever_longer_than_the_other_search() -> None:
     """Over many graphs it finds shorter lassos, not longer ones."""
     ours, theirs, longest = 0, 0, 0

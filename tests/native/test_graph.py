@@ -125,7 +125,7 @@ def test_a_step_within_an_orbit_is_a_step() -> None:
     assert any(target == number for number, steps in enumerate(found.native.steps) for target, _ in steps)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("symmetry", [False, True], ids=["whole", "symmetry"])
 def test_the_arrays_do_not_depend_on_the_workers(symmetry: bool) -> None:
     """Numbers of states and of labels, and the order of edges."""
@@ -261,7 +261,7 @@ def test_a_method_of_another_model_is_refused() -> None:
     assert raised.value.problem.code == "subset/call"
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     "model", [Lamps(), Counters(), Ladder(wide=10**9, most=20)], ids=lambda m: type(m).__name__
 )

@@ -47,7 +47,7 @@ GENERATORS = {
 """Each returns two versions of a spec."""
 
 SEEDS = {
-    "plain": ([1, 10, 14], range(20, 40)),
+    "plain": ([1], [10, 14, *range(20, 40)]),
     "frozen": ([1, 10], [2, 4, 5, 6, 9, 11, 12, 14, 15, *range(18, 24)]),
     "processes": ([48], [1, 2, 4, 24, 46]),
     "mutating": ([3], [1, 4, 7, 8, 11, 13, 14, 17, 18]),

@@ -95,10 +95,16 @@ def as_property(predicate):
     return is_reached
 
 
+IN_CI = {"two-phase-commit-sites", "failover-servers", "quorum-replicas", "heartbeat-nodes"}
+
+
 @pytest.mark.parametrize(
     "entry",
     [
-        pytest.param(entry, marks=pytest.mark.full if entry.get("slow") else pytest.mark.slow)
+        pytest.param(
+            entry,
+            marks=pytest.mark.slow if entry["spec"] in IN_CI and not entry.get("slow") else pytest.mark.full,
+        )
         for entry in CLUSTERS
     ],
     ids=name_of,

@@ -118,7 +118,7 @@ class Commits(Model[Catalog]):
         return s.s3.objects["current"] is None or s.s3.objects["current"] in s.s3.objects
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("model", "engine"),
     [(Increments(), "python"), (RetriedCreate(), "native"), (Commits(), "python")],

@@ -84,7 +84,7 @@ def test_membership_and_snapshots_keep_their_promises_together() -> None:
     assert found["a_configuration_is_in_a_snapshot"].holds
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_snapshot_without_the_configuration_lets_a_learner_win() -> None:
     """It takes itself for a voter, and lacks what the only voter commits."""
     found = check(RaftWithoutMemory(), properties=["committed_entries_are_safe"], engine="python")

@@ -103,7 +103,7 @@ class ClaimsJobs(Model[Jobs]):
 @pytest.mark.parametrize(
     ("model", "violated"),
     [
-        (Increments(), []),
+        pytest.param(Increments(), [], marks=pytest.mark.full),
         (Increments(for_update=False), ["no_update_is_lost"]),
         pytest.param(ClaimsJobs(), [], marks=pytest.mark.full),
         pytest.param(ClaimsJobs(skip_locked=False), ["each_job_is_claimed_once"], marks=pytest.mark.full),
@@ -135,7 +135,7 @@ def test_an_unknown_isolation_level_is_rejected():
 @pytest.mark.parametrize(
     ("model", "engine", "violated"),
     [
-        (Workers(terminates=True), "native", []),
+        pytest.param(Workers(terminates=True), "native", [], marks=pytest.mark.full),
         (Workers(), "python", ["deadlock_freedom"]),
         (WaitsForItself(), "python", ["deadlock_freedom"]),
     ],

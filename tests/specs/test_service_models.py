@@ -53,6 +53,7 @@ def test_a_conflict_without_a_changed_value_is_found_natively():
     assert [violation.name for violation in result.violated] == ["no_process_fails"]
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("model", [RestartsAlone(), WritesForever()], ids=repr)
 def test_sessions_stay_finite_and_harmless(model):
     result = check(model, engine="python")

@@ -47,7 +47,7 @@ def sent(step: Next) -> set[tuple[Site, Message]]:
 # -- which promise rests on what ------------------------------------------------------------------
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_each_promise_rests_on_what_the_module_says() -> None:
     """One decision rests on timers and the network; that it is kept, and every yes, on the log alone."""
     found = audit(ThreePhaseCommitSites(sites=2, crashes=1), limits=Limits(engine="python"))

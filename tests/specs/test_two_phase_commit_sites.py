@@ -33,7 +33,7 @@ PATIENCE = Timer.PATIENCE
 # -- which promise rests on what ------------------------------------------------------------------
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_each_promise_rests_on_what_the_module_says() -> None:
     """AC1 to AC3 on the log alone; AC5 on all that is fair; and who can ask needs nobody to come back."""
     found = audit(TwoPhaseCommitSites(sites=2), limits=Limits(engine="python"))

@@ -32,7 +32,7 @@ def asked(spec: str, behaviours: int = 100, **options: Any) -> SimulationRequest
     return SimulationRequest(spec, (), CheckOptions(seed=3, walks=Walks(behaviours, 30)), **options)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(
     ("spec", "violated"),
     [("two-phase-commit", []), ("two-phase-commit-decides-early", ["commit_validity"])],

@@ -170,7 +170,7 @@ def test_every_value_can_be_drawn(annotation: Any) -> None:
         assert find(strategy(kind), lambda value, wanted=member: value == wanted) == member
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_values_shrink_to_the_smallest() -> None:
     """A failing test shows the first members, empty collections and the lowest numbers."""
     smallest = State(

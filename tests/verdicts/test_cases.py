@@ -35,7 +35,7 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("redis_zero_ttl", "check {}", 1, "no_process_fails is violated"),
     ("table_blind_writes", "check {}", 1, "Conflict"),
     ("table_no_snapshot", "check {}", 0, "PASS"),
-    ("diff_longer_lease", DIFF, 3, "exclusive"),
+    pytest.param("diff_longer_lease", DIFF, 3, "exclusive", marks=pytest.mark.full),
     ("diff_retries_by_known_constant", DIFF, 3, "unconfirmed"),
     ("diff_restart_dropped", DIFF, 3, "restart"),
     ("diff_unknown_property", DIFF, 3, "is_consistent"),

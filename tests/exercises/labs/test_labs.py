@@ -20,8 +20,8 @@ JAVASCRIPT = SOLUTIONS / "exactly_once.js"
 
 
 def mistake_cases():
-    """CI runs the first mistake of each lab and reason, and the full tier the others."""
-    first = {(each.lab, each.reason): each for each in reversed(MISTAKES)}.values()
+    """CI runs the first mistake of each lab, and the full tier the others."""
+    first = {each.lab: each for each in reversed(MISTAKES)}.values()
     return [
         pytest.param(
             each, id=f"{each.lab}: {each.name}", marks=pytest.mark.slow if each in first else pytest.mark.full
@@ -44,7 +44,7 @@ def grade(lab, source, folder, check=None):
 SOLUTION_FILES = {file.stem: file for file in sorted(SOLUTIONS.glob("*.py"))}
 
 
-@pytest.mark.parametrize("name", sample(SOLUTION_FILES, "exactly_once_counter", "raft_election_ballots"))
+@pytest.mark.parametrize("name", sample(SOLUTION_FILES, "exactly_once_counter"))
 def test_a_correct_solution_earns_all_points(name, tmp_path):
     file = SOLUTION_FILES[name]
     result = grade(name_lab(file), file.read_text(), tmp_path)
@@ -58,7 +58,7 @@ def test_a_mistake_fails_a_visible_check_with_its_reason(mistake, tmp_path):
     assert mistake.reason in result.feedback
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize("lab", ["exactly-once", "primary-backup", "raft-election", "log-replication"])
 def test_the_starter_runs_and_earns_nothing(lab, tmp_path):
     result = grade(lab, find_exercise(lab).start, tmp_path)

@@ -152,7 +152,7 @@ def test_states_have_one_form_exactly_if_they_are_of_one_orbit(case: tuple[Recor
     assert (orbits.orbit(other).form == mine.form) == (other in members)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @given(states())
 @settings(max_examples=400, deadline=None)
 def test_the_size_of_an_orbit_is_how_many_states_it_has(case: tuple[RecordType, Any, Any]) -> None:

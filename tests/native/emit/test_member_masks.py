@@ -105,7 +105,7 @@ def environment(random: Random) -> dict[str, Any]:
     }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_masks_let_through_what_the_conditions_do(tmp_path: Path) -> None:
     """The same value, for numbers too that no member has."""
     random = Random(0)

@@ -78,6 +78,7 @@ def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
     )
 
 
+@pytest.mark.full
 def test_runs_are_distributed() -> None:
     """Each mutant on a processor of the cluster, with the same outcome."""
     command = ("-m", "checker", "mutate", "mutex", "--format", "json")

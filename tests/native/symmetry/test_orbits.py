@@ -121,7 +121,7 @@ def assert_exact(built: Built, data: st.DataObject) -> None:
     assert (library.orbit(other)[0] == form) == (other in members)
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @given(data=st.data())
 @QUICK
 def test_states_have_one_form_exactly_if_they_are_of_one_orbit(built: Built, data: st.DataObject) -> None:

@@ -252,6 +252,7 @@ def test_deadlock_freedom_is_only_searched(tmp_path):
     assert prove_any(model, deadlock=True, properties=["deadlock_freedom"]).exit_code == 3
 
 
+@pytest.mark.full
 @pytest.mark.parametrize("safe", [CAUSAL, NO_COUNT])
 def test_found_lemmas_can_be_saved(tmp_path, safe):
     found = prove_any(build(tmp_path, safe)).proof.found

@@ -193,7 +193,12 @@ def test_what_is_easy_to_get_wrong_is_exact_or_refused(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("kind", "seed", "nodes", "top"),
-    [("bool", 0, 3, 3), ("bool", 1, 1, 1), ("bool", 2, 4, 2), ("logs", 3, 2, 2)],
+    [
+        ("bool", 0, 3, 3),
+        ("bool", 1, 1, 1),
+        ("bool", 2, 4, 2),
+        pytest.param("logs", 3, 2, 2, marks=pytest.mark.full),
+    ],
 )
 def test_generated_predicates_have_the_values_of_cpython(
     kind: str, seed: int, nodes: int, top: int, tmp_path: Path

@@ -27,7 +27,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "atom"),
     [
-        ("SizedQuorums", "self.needed"),
+        pytest.param("SizedQuorums", "self.needed", marks=pytest.mark.full),
         ("Bank", "sum("),
         pytest.param("Replication", "[: len(", marks=pytest.mark.full),
         pytest.param("Epochs", "for m1 in s.transfers", marks=pytest.mark.full),

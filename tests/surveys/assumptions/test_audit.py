@@ -59,7 +59,7 @@ def test_each_cell_is_what_a_check_of_the_property_says() -> None:
     }
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_a_sometimes_is_left_out_unless_it_is_named() -> None:
     """To leave out an assumption makes them only easier to reach."""
     assert "sometimes" not in {kind for _, kind in sites().properties}
@@ -148,7 +148,7 @@ def test_a_mark_never_says_more_than_the_verdict(cell: Cell, mark: str) -> None:
     assert next(line.split()[1] for line in lines if line.startswith("p ")) == mark
 
 
-@pytest.mark.slow
+@pytest.mark.full
 def test_the_command_prints_the_table_or_json() -> None:
     """The exit code is that of the model as it is."""
     code, text = run("assumptions", "two-phase-commit-sites", "-c", "sites=2")

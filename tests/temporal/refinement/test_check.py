@@ -110,7 +110,7 @@ def assert_beside(model: Model[Any], states: list[Any], steps: Any) -> None:
     assert steps[-1].action is None
 
 
-@pytest.mark.slow
+@pytest.mark.full
 @pytest.mark.parametrize(("model", "steps"), NAMED)
 def test_the_ir_says_the_same_of_any_two_states(model: Model[Any], steps: int | None) -> None:
     """Not of steps alone: any two reachable states, and each as an initial one; before and after all passes."""
