@@ -50,7 +50,9 @@ class Terms:
     def field(self, record: int, name: str) -> int:
         """Return the number of a field of a record."""
         term = self._terms[record]
-        return int(dict(term[2])[name]) if term[0] == "record" else self.number("field", record, name)
+        known: dict[str, int] = dict(term[2]) if term[0] == "record" else {}
+        # A helper that takes a union is inlined whole, with the branches that read another member's fields.
+        return known[name] if name in known else self.number("field", record, name)
 
     def choose(self, test: int, then: int, other: int) -> int:
         """Return the number of `then if test else other`."""

@@ -23,6 +23,25 @@ LOCALS = TICKETS.replace(
     "        out, back = s.given, s.served\n        if any(back + one >= out + one for one in range(2)):\n"
     "            return None\n",
 )
+UNIONS = TICKETS.replace("s.served + 1)", "s.served + size(Single(1)))").replace(
+    "@frozen\nclass State:",
+    """@frozen
+class Single:
+    one: Count
+
+
+@frozen
+class Bundle:
+    many: Count
+
+
+def size(order: Single | Bundle) -> int:
+    return order.many if isinstance(order, Bundle) else order.one
+
+
+@frozen
+class State:""",
+)
 
 
 @pytest.mark.slow
@@ -48,6 +67,18 @@ def test_a_renamed_variable_is_no_change(tmp_path: Path, change: tuple[str, str]
     head, mark, tail = LOCALS.partition("    def serves")
     body, end, rest = tail.partition("    @final")
     Path(tmp_path, "new.py").write_text(head + (mark + body).replace(*change) + end + rest)
+    old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
+    assert same_steps(declare(old.cls()), declare(new.cls())) is same
+
+
+@pytest.mark.parametrize(
+    ("change", "same"), [(("order", "request"), True), (("Single(1)", "Single(2)"), False)]
+)
+def test_inlined_helper_reads_a_field_of_another_union_member(
+    tmp_path: Path, change: tuple[str, str], same: bool
+) -> None:
+    Path(tmp_path, "old.py").write_text(UNIONS)
+    Path(tmp_path, "new.py").write_text(UNIONS.replace(*change))
     old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
     assert same_steps(declare(old.cls()), declare(new.cls())) is same
 
