@@ -108,6 +108,41 @@ def test_an_undecorated_override_of_the_current_name_replaces_it():
     assert len(declare(Overridden(rms=1)).properties) == len(declare(TwoPhaseCommit(rms=1)).properties)
 
 
+def accidental_overrides(model):
+    warnings = check(model, engine="python").warnings
+    return [warning for warning in warnings if "replaces the library's" in warning]
+
+
+def test_a_helper_that_replaces_a_renamed_property_gets_a_warning():
+    @frozen
+    class Helped(TwoPhaseCommitUnilateralAbort):
+        def consistency(self, s: State) -> bool:
+            return len(s.heard) <= self.rms
+
+        @always
+        def hears_each_once(self, s: State) -> bool:
+            return self.consistency(s)
+
+    (warning,) = accidental_overrides(Helped(rms=2))
+    assert all(name in warning for name in ("`consistency`", "`no_disagreement`", "`hears_each_once`"))
+
+
+def test_intended_overrides_get_no_warning():
+    @frozen
+    class Extended(TwoPhaseCommit):
+        def consistency(self, s: State) -> bool:
+            return super().consistency(s) and len(s.heard) <= self.rms
+
+    @frozen
+    class ByFormerName(Stricter):
+        @always
+        def repeats_it(self, s: State) -> bool:
+            return self.consistency(s)
+
+    assert not accidental_overrides(Extended(rms=1))
+    assert not accidental_overrides(ByFormerName(rms=1))
+
+
 def test_the_former_name_removes_the_property():
     assert "consistency" not in [prop.name for prop in declare(Waived(rms=1)).properties]
 

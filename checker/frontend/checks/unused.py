@@ -1,6 +1,6 @@
-"""Reports names in a model that nothing reads, although the author probably expected them to have an effect.
+"""Reports names in a model that probably do not have the effect that the author expected.
 
-Examples are a forgotten decorator, a misspelt handler or override, and a misspelt constant. Each could be
+Examples are a forgotten decorator, a misspelt handler, override or constant, and an accidental override. Each could be
 intentional, so they are notes and not errors.
 """
 
@@ -27,7 +27,7 @@ from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
-from checker.lang.former_names import aliases_in
+from checker.lang.former_names import LIBRARY, aliases_in, former_names
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
@@ -47,6 +47,7 @@ def find_unused(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iter
     yield from methods
     if not any(problem.code == MISSPELT_HANDLER for problem in methods):
         yield from _check_handlers(cls)
+    yield from _check_accidental_overrides(cls)
     yield from _check_module_functions(cls, state)
     yield from _check_post_init(cls)
     yield from _check_durability_marks(cls, state)
@@ -199,6 +200,28 @@ def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str
     if state not in result_types or get_origin(result) is tuple:
         return ""
     return "action" if takes_state else "initial"
+
+
+def _check_accidental_overrides(cls: type[Any]) -> Iterator[Problem]:
+    """Report a user's helper whose name a library property took later, so that it now replaces that property.
+
+    Only its callers tell it from an intended override.
+    """
+    owners = [owner for owner in user_classes(cls) if not owner.__module__.startswith(LIBRARY)]
+    methods = [function for owner in owners for function in methods_in(owner).values()]
+    aliases = aliases_in(cls)
+    for name, former in former_names(cls).items():
+        helper = unwrap(inspect.getattr_static(cls, name))
+        if former not in aliases or helper is None or helper not in methods or helper.__name__ == former:
+            continue
+        callers = [each for each in methods if each.__name__ != name and name in names_in(each.__code__)]
+        if callers:
+            yield note(
+                "unused/accidental-override",
+                f"`{name}` replaces the library's `{former}`, which has been renamed to `{name}`, but "
+                f"`{callers[0].__name__}` uses it like a helper: rename it, or name it `{former}` to override",
+                source.at_function(helper),
+            )
 
 
 def _check_post_init(cls: type[Any]) -> Iterator[Problem]:
