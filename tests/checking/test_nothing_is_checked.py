@@ -144,6 +144,11 @@ def test_the_advice_fits_the_mistake(way: int, instead: str) -> None:
     assert raised.value.problem.instead == instead
 
 
+@pytest.mark.parametrize(("value", "test"), [(None, "`is None`"), (object(), "isinstance")])
+def test_reading_a_field_of_a_value_without_fields_suggests_a_test(value: object, test: str) -> None:
+    assert test in advice(AttributeError("no epoch", name="epoch", obj=value))
+
+
 def test_other_exceptions_get_no_special_advice() -> None:
     """Nothing is said where nothing is known."""
     assert advice(BufferError("no room")) == ""

@@ -69,8 +69,11 @@ def advice(error: Exception) -> str:
         owner = type(error.obj).__name__
         if isinstance(error.obj, type) and error.name in own_annotations(error.obj):
             return f"`{error.name}` has a type and no value in `{error.obj.__name__}`: write {error.name} = ... there."
-        fix = _INSTEAD_OF_METHOD.get((owner, error.name))
-        return fix or suggestion(error.name, [n for n in dir(error.obj) if not n.startswith("_")])
+        known = [name for name in dir(error.obj) if not name.startswith("_")]
+        if not known:
+            test = "`is None`" if error.obj is None else "isinstance"
+            return f"`{owner}` has no fields: test for it first, with {test}."
+        return _INSTEAD_OF_METHOD.get((owner, error.name)) or suggestion(error.name, known)
     if isinstance(error, NameError) and error.name is not None:
         return f"Define or import `{error.name}`."
     if isinstance(error, ZeroDivisionError):
