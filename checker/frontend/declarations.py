@@ -461,7 +461,7 @@ class _Reader:
         kind: PropertyKind = "step" if is_step_property else "always"
         if role.kind == "sometimes" or role.kind == "lemma":
             kind = role.kind
-        return Property(name, kind, function, _first_line(function))
+        return Property(name, kind, function, _own_first_line(function))
 
     def _lemma(self, state: RecordType, name: str, function: Function, role: Role) -> Property | None:
         """Read a lemma. Return None if it is about the network of a proof, and this state has another one."""
@@ -480,7 +480,7 @@ class _Reader:
 
     def _refinement(self, state: RecordType, name: str, function: Function, role: Role) -> Refinement:
         self._require_states(function, state, 1)
-        return Refinement(name, function, role.abstract, _first_line(function), role.given)
+        return Refinement(name, function, role.abstract, _own_first_line(function), role.given)
 
     def _require_states(
         self, function: Callable[..., Any], state: RecordType, states: int
@@ -527,7 +527,7 @@ class _Reader:
                     instead="Let the parameter range over its type, and test the state inside the formula.",
                     at=method.at(parameter.name),
                 )
-        return Temporal(name, function, parameters, _first_line(function))
+        return Temporal(name, function, parameters, _own_first_line(function))
 
     def _require_only_self(self, function: Callable[..., Any]) -> Callable[..., Any]:
         """Check that a function takes only `self`."""
@@ -684,3 +684,8 @@ def _parameters(function: Callable[..., Any]) -> list[str]:
 
 def _first_line(function: Callable[..., Any]) -> str:
     return (inspect.getdoc(function) or "").partition("\n")[0]
+
+
+def _own_first_line(function: Callable[..., Any]) -> str:
+    """An override of a property states something else, so it does not inherit the description."""
+    return _first_line(function) if function.__doc__ else ""

@@ -243,7 +243,13 @@ class _Assembly:
         at_end = {name: function for name, (function, role) in self.marked.items() if role.kind == "at_end"}
         for name, function in at_end.items():
             test = f"not self.{ended}(s) or super().{name}(s)"
-            add(always, name, inspect.getdoc(function) or "", test, source.at_function(function) or self.at)
+            add(
+                always,
+                name,
+                inspect.cleandoc(function.__doc__ or ""),
+                test,
+                source.at_function(function) or self.at,
+            )
         if at_end:  # otherwise those properties could hold because they are never evaluated
             # A fault must not be the only way to end. A deadline in the code may be, and it spends `timeouts` too.
             has_deadline = any(step.outcome[0] is Outcome.EXPIRES for step in self.module.actions.values())
