@@ -13,8 +13,12 @@ from importlib import import_module
 from inspect import getattr_static
 from typing import Any
 
+from checker.lang.introspection import own_annotations
+
 LIBRARY = "quorate.specs."
 """The prefix of the library's modules."""
+
+_GENERATED = "__quorate_keeps_aliases__"
 
 
 class Renamed(str):
@@ -52,7 +56,8 @@ def link_names(cls: type[Any], adds_property: Callable[[Any], bool]) -> None:
     """Make both names of each renamed property refer to its last definition in the MRO.
 
     A user's class may have had a property of its own with the name that the library took later. So a definition of the
-    current name that `adds_property` is no override: the library's property stays, under its former name.
+    current name that `adds_property`, or that is no instance method, is no override: the library's property stays, under
+    its former name.
     """
     for name, former in former_names(cls).items():
         definition = None
@@ -62,7 +67,9 @@ def link_names(cls: type[Any], adds_property: Callable[[Any], bool]) -> None:
                 setattr(owner, former, members[name])
             if former in members and members.get(name, members[former]) is members[former]:
                 definition = members[former]
-            elif name in members and (former in members or adds_property(members[name])):
+            elif name in members and (
+                former in members or adds_property(members[name]) or not _can_override(owner, name)
+            ):
                 break  # from here on, the two names are two properties
             elif name in members:
                 definition = members[name]
@@ -73,11 +80,25 @@ def link_names(cls: type[Any], adds_property: Callable[[Any], bool]) -> None:
                 setattr(cls, former, definition)
 
 
+def _can_override(owner: type[Any], name: str) -> bool:
+    """True for an instance method, and for a None that is not the default of a field."""
+    value = vars(owner)[name]
+    if value is None:
+        return name not in own_annotations(owner)
+    return callable(value) and not isinstance(value, staticmethod | type)
+
+
 def keep_aliases(generated: type[Any], base: type[Any]) -> None:
     """Make the properties of a generated subclass override those of its base, although they are marked."""
+    setattr(generated, _GENERATED, True)
     for name, former in _linked_names(base).items():
         if name in vars(generated):
             setattr(generated, former, vars(generated)[name])
+
+
+def may_clash(owner: type[Any]) -> bool:
+    """True for a class whose author may not have known the current names: neither the library's nor generated."""
+    return not owner.__module__.startswith(LIBRARY) and _GENERATED not in vars(owner)
 
 
 def _linked_names(cls: type[Any]) -> dict[str, str]:
@@ -92,6 +113,11 @@ def _linked_names(cls: type[Any]) -> dict[str, str]:
 def aliases_in(cls: type[Any]) -> set[str]:
     """Return the former names that are mere aliases."""
     return set(_linked_names(cls).values())
+
+
+def taken_names(cls: type[Any]) -> set[str]:
+    """Return the current names that a user's class has for something other than the library's property."""
+    return former_names(cls).keys() - _linked_names(cls).keys()
 
 
 def declared_name(cls: type[Any], name: str) -> str:

@@ -5,10 +5,12 @@ from importlib import import_module
 
 import pytest
 from click.testing import CliRunner
-from quorate import always, check, frozen, prove, simulate
+from quorate import always, check, final, frozen, prove, simulate
 
+from checker.changes.rewriting import Draft, derived
 from checker.cli.app import group
 from checker.frontend.declarations import declare
+from checker.frontend.methods import find_method
 from checker.library.discovery import library
 from checker.surveys.assumptions.relax import assumptions_of
 from specs.availability.failure_detector import FailureDetector
@@ -108,39 +110,115 @@ def test_an_undecorated_override_of_the_current_name_replaces_it():
     assert len(declare(Overridden(rms=1)).properties) == len(declare(TwoPhaseCommit(rms=1)).properties)
 
 
-def accidental_overrides(model):
-    warnings = check(model, engine="python").warnings
-    return [warning for warning in warnings if "replaces the library's" in warning]
+@pytest.mark.parametrize("cls", [Overridden, OwnConsistency])
+def test_an_override_does_not_inherit_the_description(cls):
+    docs = {prop.name: prop.doc for prop in declare(cls(rms=1)).properties}
+    assert docs["consistency"] == ""
+    assert any(docs.values())
 
 
-def test_a_helper_that_replaces_a_renamed_property_gets_a_warning():
+def clashes(model):
+    return [
+        warning for warning in check(model, engine="python").warnings if "one replaces the other" in warning
+    ]
+
+
+class Helper:
+    def consistency(self, s: State) -> bool:
+        return len(s.heard) <= self.rms
+
+
+class Caller:
+    @always
+    def hears_each_once(self, s: State) -> bool:
+        return self.consistency(s)
+
+
+def call_helper(model: Helper, s: State) -> bool:
+    return model.consistency(s)
+
+
+class IndirectCaller:
+    @always
+    def hears_each_once(self, s: State) -> bool:
+        return call_helper(self, s)
+
+
+class FormerOverride:
+    def no_disagreement(self, s: State) -> bool:
+        return s.decision is None
+
+
+class OwnFinal:
+    @final
+    def consistency(self, s: State) -> bool:
+        return s.decision is not None
+
+
+class OwnInvariant:
+    @always
+    def consistency(self, s: State) -> bool:
+        return s.decision is None
+
+
+class Extension(TwoPhaseCommit):
+    def consistency(self, s: State) -> bool:
+        return super().consistency(s) and len(s.heard) <= self.rms
+
+
+@pytest.mark.parametrize(
+    ("bases", "owner"),
+    [
+        ((Caller, Helper, TwoPhaseCommit), "Helper"),
+        ((IndirectCaller, Helper, TwoPhaseCommit), "Helper"),
+        ((TwoPhaseCommit, Caller, Helper), "Helper"),
+        ((FormerOverride, Caller, Helper, TwoPhaseCommit), "Helper"),
+        ((OwnFinal, TwoPhaseCommit), "OwnFinal"),
+        ((TwoPhaseCommit, OwnInvariant), "OwnInvariant"),
+    ],
+)
+def test_a_method_that_clashes_with_a_renamed_property_gets_a_warning(bases, owner):
     @frozen
-    class Helped(TwoPhaseCommitUnilateralAbort):
-        def consistency(self, s: State) -> bool:
-            return len(s.heard) <= self.rms
+    class Mine(*bases): ...
 
-        @always
-        def hears_each_once(self, s: State) -> bool:
-            return self.consistency(s)
-
-    (warning,) = accidental_overrides(Helped(rms=2))
-    assert all(name in warning for name in ("`consistency`", "`no_disagreement`", "`hears_each_once`"))
+    (warning,) = clashes(Mine(rms=1))
+    assert f"`consistency` of `{owner}`" in warning
+    assert "`no_disagreement`" in warning
 
 
-def test_intended_overrides_get_no_warning():
+@pytest.mark.parametrize("bases", [(Helper, TwoPhaseCommit), (Caller, Extension), (Caller, Stricter)])
+def test_an_intended_override_gets_no_warning(bases):
     @frozen
-    class Extended(TwoPhaseCommit):
-        def consistency(self, s: State) -> bool:
-            return super().consistency(s) and len(s.heard) <= self.rms
+    class Mine(*bases): ...
 
-    @frozen
-    class ByFormerName(Stricter):
-        @always
-        def repeats_it(self, s: State) -> bool:
-            return self.consistency(s)
+    assert not clashes(Mine(rms=1))
 
-    assert not accidental_overrides(Extended(rms=1))
-    assert not accidental_overrides(ByFormerName(rms=1))
+
+def test_a_generated_override_gets_no_warning():
+    method = find_method(TwoPhaseCommit, "consistency")
+    assert not clashes(derived(TwoPhaseCommit, "Generated", [Draft(method.node, method.function)])(rms=1))
+
+
+@frozen
+class OwnConstant(TwoPhaseCommitUnilateralAbort):
+    consistency: bool = True
+
+
+@frozen
+class OwnOptionalConstant(TwoPhaseCommitUnilateralAbort):
+    consistency: bool | None = None
+
+
+@frozen
+class OwnStaticMethod(TwoPhaseCommitUnilateralAbort):
+    @staticmethod
+    def consistency(level: int) -> bool:
+        return level > 0
+
+
+@pytest.mark.parametrize("cls", [OwnConstant, OwnOptionalConstant, OwnStaticMethod])
+def test_a_constant_or_static_method_with_the_current_name_keeps_the_librarys_property(cls):
+    assert not check(cls(rms=2), engine="python", keep_going=True)["no_disagreement"].holds
 
 
 def test_the_former_name_removes_the_property():
@@ -183,6 +261,7 @@ def test_a_former_name_of_a_fairness_assumption_can_be_dropped():
     assumption = "whoever_can_end_it_does: weak tm_aborts"
     done = run(group, ["check", "two-phase-commit", "-c", "rms=1", "--without", assumption])
     assert "termination is violated" in done.stdout
+    assert "renamed" not in done.stdout
 
 
 @pytest.mark.slow

@@ -20,14 +20,14 @@ import attrs
 from checker.frontend.bytecode import names_in
 from checker.frontend.checks.node_protocols import format_annotation
 from checker.frontend.classes import domains_of, methods_in, modules_of, unwrap, user_classes
-from checker.frontend.marks import Marked
-from checker.frontend.owners import is_quorate_module, is_user_class
+from checker.frontend.marks import Marked, role_of
+from checker.frontend.owners import Owner, is_quorate_module, is_user_class, owner_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
-from checker.lang.former_names import LIBRARY, aliases_in, former_names
+from checker.lang.former_names import aliases_in, former_names, may_clash
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
@@ -47,7 +47,7 @@ def find_unused(cls: type[Model[Any]], state: type[Any], marked: Marked) -> Iter
     yield from methods
     if not any(problem.code == MISSPELT_HANDLER for problem in methods):
         yield from _check_handlers(cls)
-    yield from _check_accidental_overrides(cls)
+    yield from _check_name_clashes(cls)
     yield from _check_module_functions(cls, state)
     yield from _check_post_init(cls)
     yield from _check_durability_marks(cls, state)
@@ -202,26 +202,48 @@ def likely_mark(cls: type[Any], function: FunctionType, state: type[Any]) -> str
     return "action" if takes_state else "initial"
 
 
-def _check_accidental_overrides(cls: type[Any]) -> Iterator[Problem]:
-    """Report a user's helper whose name a library property took later, so that it now replaces that property.
-
-    Only its callers tell it from an intended override.
-    """
-    owners = [owner for owner in user_classes(cls) if not owner.__module__.startswith(LIBRARY)]
-    methods = [function for owner in owners for function in methods_in(owner).values()]
+def _check_name_clashes(cls: type[Any]) -> Iterator[Problem]:
+    """Report a user's own method whose name a library property took later, so that one replaces the other."""
+    owners = list(filter(may_clash, user_classes(cls)))
     aliases = aliases_in(cls)
     for name, former in former_names(cls).items():
-        helper = unwrap(inspect.getattr_static(cls, name))
-        if former not in aliases or helper is None or helper not in methods or helper.__name__ == former:
-            continue
-        callers = [each for each in methods if each.__name__ != name and name in names_in(each.__code__)]
-        if callers:
-            yield note(
-                "unused/accidental-override",
-                f"`{name}` replaces the library's `{former}`, which has been renamed to `{name}`, but "
-                f"`{callers[0].__name__}` uses it like a helper: rename it, or name it `{former}` to override",
-                source.at_function(helper),
-            )
+        # `link_names` copies a definition into subclasses, so the last owner is the one that wrote it.
+        definitions = {id(vars(owner)[name]): owner for owner in owners if name in vars(owner)}
+        for owner in definitions.values() if former in aliases else ():
+            function = unwrap(vars(owner)[name])
+            if function and _is_intended_override(function, name, former):
+                continue
+            users = {each.__name__ for each in _own_functions(owners) if name in names_in(each.__code__)}
+            users.discard(name)
+            if users or role_of(vars(owner)[name]):
+                how = f"used by `{min(users)}`" if users else "decorated"
+                yield note(
+                    "unused/name-clash",
+                    f"`{name}` of `{owner.__name__}` is {how}, but the library has renamed `{former}` to `{name}`, "
+                    f"so one replaces the other: rename yours, or name it `{former}` to override",
+                    source.at_function(function) if function else source.at_class(owner),
+                )
+
+
+def _is_intended_override(function: FunctionType, name: str, former: str) -> bool:
+    """True if a method has the former name, or extends the inherited method."""
+    return function.__name__ == former or {"super", name} <= set(names_in(function.__code__))
+
+
+def _own_functions(owners: list[type[Any]]) -> list[FunctionType]:
+    """Return the methods of these classes, their domains, and the user's functions that those call."""
+    found = [
+        each
+        for owner in owners
+        for method in methods_in(owner).values()
+        for each in (method, *domains_of(method))
+    ]
+    for function in found:
+        for name in names_in(function.__code__):
+            callee = unwrap(function.__globals__.get(name))
+            if callee and callee not in found and owner_of(callee.__code__.co_filename) is Owner.USER:
+                found.append(callee)
+    return found
 
 
 def _check_post_init(cls: type[Any]) -> Iterator[Problem]:
