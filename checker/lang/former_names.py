@@ -115,11 +115,6 @@ def aliases_in(cls: type[Any]) -> set[str]:
     return set(_linked_names(cls).values())
 
 
-def taken_names(cls: type[Any]) -> set[str]:
-    """Return the current names that a user's class has for something other than the library's property."""
-    return former_names(cls).keys() - _linked_names(cls).keys()
-
-
 def declared_name(cls: type[Any], name: str) -> str:
     """Return the current name of the property that has, or had, this name. Any other name is unchanged."""
     for current, former in _linked_names(cls).items():

@@ -207,9 +207,11 @@ def _check_name_clashes(cls: type[Any]) -> Iterator[Problem]:
     owners = list(filter(may_clash, user_classes(cls)))
     aliases = aliases_in(cls)
     for name, former in former_names(cls).items():
+        if former not in aliases:
+            continue
         # `link_names` copies a definition into subclasses, so the last owner is the one that wrote it.
         definitions = {id(vars(owner)[name]): owner for owner in owners if name in vars(owner)}
-        for owner in definitions.values() if former in aliases else ():
+        for owner in definitions.values():
             function = unwrap(vars(owner)[name])
             if function and _is_intended_override(function, name, former):
                 continue
