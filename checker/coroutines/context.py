@@ -7,13 +7,13 @@ from typing import Any, NoReturn
 
 from attrs import define, field
 
-from checker.coroutines import sandbox
 from checker.coroutines.readings import Site
 from checker.coroutines.shared_state import Layout
 from checker.coroutines.snapshots import Path
-from checker.coroutines.statics import Statics
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.display.process_view import format_place
+from checker.frontend.confinement import sandbox
+from checker.frontend.confinement.statics import Statics
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
 

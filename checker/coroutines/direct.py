@@ -9,7 +9,6 @@ from functools import cached_property, partial
 from operator import is_
 from typing import Any, NamedTuple
 
-from checker.coroutines import sandbox
 from checker.coroutines.context import Context
 from checker.coroutines.rows import Heap, Writes
 from checker.coroutines.run import Reply, Request
@@ -17,6 +16,7 @@ from checker.coroutines.shared_state import Memo, View
 from checker.coroutines.snapshots import Path, Unstorable, follow, freeze, thaw, to_display
 from checker.coroutines.step import Blocked, ProcessStep, Script, list_scripts
 from checker.display.show import call, show
+from checker.frontend.confinement import sandbox
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError

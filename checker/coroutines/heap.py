@@ -27,7 +27,8 @@ from itertools import chain, count
 from typing import Any
 
 from checker.coroutines.liveness import list_live_locals
-from checker.coroutines.snapshots import Path, attributes_of, native_base
+from checker.coroutines.snapshots import Path
+from checker.frontend.confinement.objects import attributes_of, native_base
 from checker.lang.hints import memoize
 from checker.lang.thawed import members_of
 from checker.lang.values import Bag, Map, Sort

@@ -14,7 +14,14 @@ from typing import Any, NamedTuple, NoReturn
 from attrs import define, field
 
 from checker.coroutines.readings import require_number
-from checker.coroutines.sandbox import UPTIME, Host, find_user_frame, locate, refuse_io, refuse_thread
+from checker.frontend.confinement.sandbox import (
+    UPTIME,
+    Host,
+    find_user_frame,
+    locate,
+    refuse_io,
+    refuse_thread,
+)
 from checker.lang.errors import Location
 
 

@@ -18,7 +18,7 @@ from types import CodeType, FrameType
 from typing import Any
 
 from checker.coroutines.heap import frame_of
-from checker.coroutines.snapshots import attributes_of
+from checker.frontend.confinement.objects import attributes_of
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 

@@ -28,12 +28,12 @@ from checker.coroutines.context import Context
 from checker.coroutines.heap import Serialiser
 from checker.coroutines.liveness import list_live_locals
 from checker.coroutines.loop import Callback, Future, Loop, Member, Wait, WaitKind, member
-from checker.coroutines.sandbox import locate, refuse
 from checker.coroutines.shared_state import Time, View
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
 from checker.coroutines.step import Abort, Blocked, ProcessStep, Script, is_statement
 from checker.diagnostics import WarningCode
 from checker.display.process_view import format_locals, format_place
+from checker.frontend.confinement.sandbox import locate, refuse
 from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError

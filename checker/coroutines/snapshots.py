@@ -8,20 +8,13 @@ from __future__ import annotations
 
 import datetime
 import decimal
-import fractions
-import pathlib
-import re
-import uuid
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Container, Iterable
 from contextlib import suppress
-from enum import Enum, IntEnum
+from enum import IntEnum
 from types import (
-    BuiltinFunctionType,
     CellType,
     FunctionType,
-    MemberDescriptorType,
-    ModuleType,
     SimpleNamespace,
 )
 from typing import Any
@@ -30,6 +23,7 @@ import attrs
 
 from checker.coroutines.readings import Reading
 from checker.display.show import FrozenList
+from checker.frontend.confinement.objects import IMMUTABLE, attributes_of, inherits, native_base, slots_of
 from checker.frontend.owners import Owner, owner_of_class
 from checker.lang.hints import memoize
 from checker.lang.introspection import is_named_tuple
@@ -44,15 +38,7 @@ Path = tuple[Any, ...]
 
 _PLAIN = frozenset({int, str, bytes, type(None)})
 
-IMMUTABLE = (
-    *(int, float, complex, str, bytes, range, type, Enum, ModuleType, BuiltinFunctionType, re.Pattern),
-    *(datetime.date, datetime.time, datetime.timedelta, datetime.tzinfo),
-    *(decimal.Decimal, fractions.Fraction, pathlib.PurePath, uuid.UUID),
-)
-
 _LOOSELY_EQUAL = (float, complex, decimal.Decimal, datetime.datetime, datetime.time)
-
-_HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8
 
 
 class Form(IntEnum):
@@ -69,43 +55,6 @@ class Form(IntEnum):
 
 class Unstorable(Exception):
     """A value holds something that cannot be copied, such as a task or a lock. The argument is its class."""
-
-
-@memoize
-def slots_of(cls: type[Any]) -> tuple[str, ...]:
-    """Return the names of the slots that classes written in Python have declared."""
-    owners = (base for base in cls.__mro__ if "__slots__" in vars(base))
-    return tuple(n for base in owners for n, slot in vars(base).items() if type(slot) is MemberDescriptorType)
-
-
-def inherits(cls: type[Any], method: str) -> bool:
-    """True if a class has a method of `object`, as for comparing by identity."""
-    return getattr(cls, method) is getattr(object, method)
-
-
-def attributes_of(value: Any) -> dict[str, Any]:
-    """Return the attributes of an instance, without running any of its code."""
-    cls = type(value)
-    found = {}
-    for name in slots_of(cls):
-        try:
-            found[name] = object.__getattribute__(value, name)
-        except AttributeError:
-            continue
-    try:
-        return found | object.__getattribute__(value, "__dict__") if cls.__dictoffset__ else found
-    except (AttributeError, TypeError):  # a future has a dict, but no attribute for it
-        return found
-
-
-def native_base(cls: type[Any]) -> Any:
-    """Return the first class in the MRO that is implemented in C. Its state is not in any attribute."""
-    return next(
-        base
-        for base in cls.__mro__
-        if base.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) != _HEAP_TYPE
-        or isinstance(vars(base).get("__new__"), BuiltinFunctionType)
-    )
 
 
 @memoize

@@ -15,15 +15,15 @@ from functools import lru_cache
 from types import CodeType, FrameType
 from typing import Any, NoReturn, TypeVar, cast
 
-from checker.coroutines import sandbox
 from checker.coroutines.context import Context
 from checker.coroutines.readings import Reading, Site, require_number
-from checker.coroutines.sandbox import find_user_frame, locate, refuse
 from checker.coroutines.shared_state import RealState, Time, Value, View
 from checker.coroutines.snapshots import Path
 from checker.diagnostics import WarningCode
 from checker.display.process_view import format_place
 from checker.display.show import show
+from checker.frontend.confinement import sandbox
+from checker.frontend.confinement.sandbox import find_user_frame, locate, refuse
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError, counted

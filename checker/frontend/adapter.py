@@ -35,7 +35,7 @@ from checker.lang.world import World
 from checker.lang.wrappers import as_written, mark_adapted
 
 if TYPE_CHECKING:
-    from checker.coroutines.statics import Statics
+    from checker.frontend.confinement.statics import Statics
 
 T = TypeVar("T")
 Function = Callable[..., Any]

@@ -20,7 +20,7 @@ from checker.lang.processes import Scheduler, scheduler
 from checker.lang.types import RecordType
 
 if TYPE_CHECKING:
-    from checker.coroutines.statics import Statics
+    from checker.frontend.confinement.statics import Statics
 
 Outside = Sequence[tuple[Any, Location | None]]
 """Lists, sets and dicts that are not part of the state, each with a place where the spec refers to it."""
@@ -47,7 +47,7 @@ class OutsideFinder(Walker):
 
     def watch_statics(self, state: RecordType) -> Statics:
         """Watch every mutable place that the code can reach, as the engine that runs coroutines does."""
-        from checker.coroutines.statics import Statics  # loads asyncio, which only processes need
+        from checker.frontend.confinement.statics import Statics  # loads asyncio, which only processes need
 
         statics = Statics(lambda value: value, fixes_hashes=False)
         roots: list[Any] = [*self._functions, self._model, *classes_of([state])]

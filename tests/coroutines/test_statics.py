@@ -9,7 +9,7 @@ from types import ModuleType
 
 import pytest
 
-from checker.coroutines.statics import Statics
+from checker.frontend.confinement.statics import Statics
 
 SOURCE = """
 class Holder:

@@ -26,7 +26,7 @@ from typing import Any
 
 from attrs import define
 
-from checker.coroutines.snapshots import IMMUTABLE, attributes_of, inherits, native_base
+from checker.frontend.confinement.objects import IMMUTABLE, attributes_of, inherits, native_base
 from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang import source
 from checker.lang.hints import memoize

@@ -1,0 +1,8 @@
+"""Keeps the code of a spec away from the real world, and from state that the checker does not know.
+
+`known` lists what is safe. `statics` finds everything that the code can name, and restores it. `sandbox` replaces
+clocks and random numbers, and `barrier` refuses whatever is not known to be safe. `guard` applies these to actions,
+handlers and properties; `checker.coroutines.step` applies them to processes that are run.
+
+This prevents accidents. It is no defence against hostile code, which has already run when it was imported.
+"""
