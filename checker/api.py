@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from attrs import evolve
 
-from checker.checking.caveats import flag_unexpected_pass, lint_warnings
+from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_warnings
 from checker.checking.lowered_only import require_lowered
 from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
@@ -117,7 +117,7 @@ def check(
 
     `unbounded_network` checks the safety properties of a `Cluster` under any loss, duplication, reordering and
     delay of messages, and `any_crashes` also under any number of crashes. `Result.cluster` says what was covered.
-    It needs a C compiler, and disables `larger_bounds`.
+    It needs a C compiler. `larger_bounds` then applies only if some property is left to the bounded search.
 
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
@@ -289,6 +289,7 @@ def prove(
             result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
         if any_size and not result.violated:
             lints = (*lints, *check_unused_values(declaration))
+        lints = (*lints, *proof_warnings(declaration, result))
         result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
         return _remember(flag_unexpected_pass(result, declaration))
 

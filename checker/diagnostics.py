@@ -57,6 +57,7 @@ class WarningCode(Enum):
     NOT_REPLAYED = "not-replayed"
     MODEL_LIMIT = "model-limit"
     BOUNDED_NETWORK = "network-not-unbounded"
+    EMPTY_NETWORK_FIELD = "empty-network-field"
     CLAIM_NOT_PROVED = "claim-not-proved"
     SAMPLED = "outcomes-sampled"
     OTHER = "other-warning"
@@ -71,6 +72,7 @@ LIMIT_CODES = frozenset(
         WarningCode.NOT_REPLAYED,
         WarningCode.MODEL_LIMIT,
         WarningCode.BOUNDED_NETWORK,
+        WarningCode.EMPTY_NETWORK_FIELD,
         WarningCode.CLAIM_NOT_PROVED,
         WarningCode.SAMPLED,
     }

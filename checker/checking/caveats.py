@@ -16,6 +16,7 @@ from checker.frontend.declarations import Declaration, Property, declare
 from checker.lang.model import Model
 from checker.library.discovery import is_broken
 from checker.lint import lint
+from checker.network.fields import warn_of_empty_field
 from checker.result.places import locate
 from checker.result.result import ActionResult, PropertyResult, Result
 
@@ -69,6 +70,7 @@ def search_warnings(
     """Return the warnings about a search."""
     warnings = [warning for finding in exploration.findings for warning in finding.warnings]
     warnings += [warn_of_guess(bound.path, declaration) for bound in exploration.bounds if bound.guessed]
+    warnings += warn_of_empty_field(declaration, [prop.name for prop in results])
     if exploration.abandoned:
         text = (
             f"{exploration.abandoned:,} behaviours ended early because the generated code could not continue. They may hide a "
@@ -82,6 +84,12 @@ def search_warnings(
     elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
     return [*warnings, *hidden_deadlocks(exploration.stuttering, ProcessView(declaration).title)]
+
+
+def proof_warnings(declaration: Declaration, result: Result) -> list[Diagnostic]:
+    """Return the warnings that a proof's result lacks. Its lemmas may read the network of the derived model."""
+    names = [prop.name for prop in result.properties if prop.kind != "lemma"]
+    return [warning for warning in warn_of_empty_field(declaration, names) if warning not in result.warnings]
 
 
 def warn_of_unreached(guards: Sequence[Property], exploration: Exploration) -> list[Diagnostic]:

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from functools import cache
+from inspect import isfunction
 from typing import Any
 
 from attrs import evolve, frozen
@@ -34,6 +35,7 @@ from checker.lang.guesses import Outgrown, restart_if_outgrown
 from checker.lang.model import identify
 from checker.lang.wrappers import as_written
 from checker.network.conditions import Unsupported, require_conditions
+from checker.network.fields import find_reads
 from checker.network.properties import Goal
 from checker.network.search import Findings, Settings, search_cluster
 from checker.result.result import Result
@@ -58,15 +60,25 @@ class Unbounded:
     covers_safety: bool
 
 
-def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Result:
-    """Check every selected property, each on an unbounded network if it can be. Raises SpecError and CallError."""
-    subject = _with_a_crash(subject) if options.any_crashes else subject
+def check_with_unbounded_network(
+    subject: Subject, options: CheckOptions, check_bounded: Callable[[Subject, CheckOptions], Result]
+) -> Result:
+    """Check every selected property, each on an unbounded network if it can be. Raises SpecError and CallError.
+
+    If any is left, `check_bounded` follows: the ordinary search with its recheck.
+    """
+    given, subject = subject, _with_a_crash(subject) if options.any_crashes else subject
     meter = options.start_meter()
+    if subject is not given and _reads_crashes(declare(given)):  # with crashes=1, it may be another protocol
+        own = check_with_unbounded_network(given, evolve(options, any_crashes=False), check_bounded)
+        if own.stopped or is_refuted(own):
+            return own
+        options = _with_time_left(options, meter)
     try:
         unbounded = check_unbounded(subject, options)
     except Unsupported as reason:
         text = f"the network stays bounded: {reason}. Raise `max_in_flight` to cover more."
-        return _add_warning(run_check(subject, _with_time_left(options, meter)), text)
+        return _add_warning(check_bounded(subject, _with_time_left(options, meter)), text)
     first = unbounded.result
     assert first.cluster is not None
     if not first.cluster.bounded or first.stopped or (is_refuted(first) and not options.keep_going):
@@ -79,7 +91,8 @@ def check_with_unbounded_network(subject: Subject, options: CheckOptions) -> Res
     if is_optional:
         limit = BOUNDED_STATES if unbounded.covers_safety else SAFETY_STATES
         options = evolve(options, budget=evolve(options.budget, max_states=limit))
-    return evolve(_merge(first, run_check(subject, options), is_optional), seconds=meter.seconds)
+    bounded = (run_check if is_refuted(first) else check_bounded)(subject, options)
+    return evolve(_merge(first, bounded, is_optional), seconds=meter.seconds)
 
 
 def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None = None) -> Unbounded:
@@ -249,7 +262,7 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     ]
     has_violation = is_refuted(bounded)
     if not first.properties or (has_violation and not is_refuted(first)):
-        result = evolve(bounded, notes=(*reasons, *bounded.notes))
+        result = evolve(bounded, notes=tuple(dict.fromkeys((*reasons, *bounded.notes))))
         return (
             result
             if has_violation
@@ -259,16 +272,23 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     is_cut = is_optional and bounded.stop_reason is StopReason.STATE_LIMIT
     unchecked = [prop.name for prop in added if is_cut and not prop.holds and prop not in bounded.violated]
     decided_steps = {prop.name.removesuffix(STEPS) for prop in first.properties}
-    added = [
-        prop
+    safety = [
+        prop.name
         for prop in added
-        if prop.name not in unchecked
-        or (prop.kind not in ("deadlock", "temporal", "sometimes") and prop.name not in decided_steps)
+        if prop.kind not in ("deadlock", "temporal", "sometimes") and prop.name not in decided_steps
     ]
+    added = [prop for prop in added if prop.name not in unchecked or prop.name in safety]
     properties = (*first.properties, *added)
     warnings = [
         w for w in bounded.warnings if w not in first.warnings and (not is_cut or w.code in LIMIT_CODES)
     ]
+    if safety and not has_violation:
+        text = (
+            f"not decided on an unbounded network: {_format_names(safety)}. A violation may need more messages or "
+            "crashes than the bounded search had. Raise `max_in_flight` or `crashes` to cover more."
+        )
+        warnings.append(Diagnostic(WarningCode.BOUNDED_NETWORK, text))
+    cut_short = [note for note in bounded.notes if note.code is NoteCode.RECHECK_CUT_SHORT]
     bounds = {
         bound.bound: bound for bound in (*first.bounds_reached, *(bounded.bounds_reached if added else ()))
     }
@@ -279,7 +299,9 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
         actions=() if is_cut else bounded.actions,
         bounds_reached=tuple(bounds.values()),
         stopped=None if is_cut else bounded.stopped,
-        notes=(*first.notes, *warnings),
+        larger_bounds=bounded.larger_bounds,
+        unfinished_claims=bounded.unfinished_claims,
+        notes=(*first.notes, *cut_short, *warnings),
         warnings=(*first.warnings, *warnings),
         places=tuple(dict.fromkeys((*first.places, *bounded.places))),
         cluster=evolve(first.cluster, bounded=tuple(prop.name for prop in added)),
@@ -304,6 +326,11 @@ def _with_a_crash(subject: Subject) -> Subject:
             instead="Omit --any-crashes.",
         )
     return crashing
+
+
+def _reads_crashes(declaration: Declaration) -> bool:
+    members = (member for cls in type(declaration.model).__mro__ for member in vars(cls).values())
+    return "crashes" in find_reads(declaration, *filter(isfunction, members))
 
 
 def _with_time_left(options: CheckOptions, meter: Meter) -> CheckOptions:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Collection
+from functools import partial
 from typing import Any
 
 from checker.checking.caveats import flag_unexpected_pass
@@ -27,17 +28,26 @@ def check_with_recheck(
     """Check a model. `checker.api.check` documents the arguments and the errors."""
     if isinstance(model, Model):
         require_valid_claims(model)
+    check_bounded = partial(_check_bounded, larger_bounds=larger_bounds)
     if options.unbounded_network:
         from checker.checking.unbounded import check_with_unbounded_network
 
-        return flag_unexpected_pass(check_with_unbounded_network(model, options), model)
+        return flag_unexpected_pass(check_with_unbounded_network(model, options, check_bounded), model)
+    return flag_unexpected_pass(check_bounded(model, options, before_recheck=before_recheck), model)
+
+
+def _check_bounded(
+    model: Model[Any] | Declaration,
+    options: CheckOptions,
+    larger_bounds: bool | Collection[str],
+    before_recheck: Callable[[Result], None] | None = None,
+) -> Result:
     if not larger_bounds or not isinstance(model, Model) or options.disk or options.ray:
-        return flag_unexpected_pass(run_check(model, options), model)
+        return run_check(model, options)
     if isinstance(model, Cluster) and options.engine != "python" and sys.platform != "emscripten":
         from checker.tables.engine import build_engine_ahead
 
         build_engine_ahead()
     result = run_check(model, options)
     with timed("recheck"):
-        result = with_larger_bounds(model, result, options, larger_bounds, before_recheck)
-    return flag_unexpected_pass(result, model)
+        return with_larger_bounds(model, result, options, larger_bounds, before_recheck)

@@ -3,6 +3,7 @@
 conditions, hidden_state         what the spec must satisfy
 handlers, transitions            the rows of the tables, from the spec's handlers
 shared, history                  the state outside the nodes, and what a step does to it
+initial, fields                  the first messages; code that reads the network
 symmetry                         permutations of the numbered values
 tracking, conjuncts, properties  which fields a property reads
 traces, replay                   from the engine's candidate to a behaviour of the model

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import Any
+from typing import Any, cast
 
 from attrs import evolve
 
@@ -17,8 +17,8 @@ from checker.network.traces import ScheduleStep
 from checker.network.transitions import Cause, ClusterTransitions, Event
 
 
-def replay(tables: ClusterTransitions, schedule: Sequence[ScheduleStep]) -> Iterator[Move]:
-    """Yield a move for each step, up to the first that the model does not allow. Raises SpecError if an action fails.
+def replay(tables: ClusterTransitions, schedule: Sequence[ScheduleStep]) -> Iterator[tuple[Move, ...]]:
+    """Yield the moves of each step, up to the first that the model does not allow. Raises SpecError if an action fails.
 
     A lossy network loses each message that the schedule does not deliver, so that few are in flight.
     """
@@ -29,31 +29,50 @@ def replay(tables: ClusterTransitions, schedule: Sequence[ScheduleStep]) -> Iter
         if step.delivered:
             pending[step.delivered] -= 1
         needed = Bag(_packet_of(tables.describe_event(copy.message)) for copy in +pending)
+        paths: list[tuple[Move, ...]]
         if world is None:
-            moves = [Move(first) for first in tables.worlds]
+            paths = [(Move(first),) for first in tables.worlds]
         else:
-            moves = [*_list_moves(tables.system, world, tables.describe_event(step.event))]
-        moves = [move for move in moves if tables.split(move.state) == step.state]
-        if not moves:
+            paths = [*_list_paths(tables, world, step)]
+        networks = [
+            (path, path[-1].state.in_flight) for path in paths if tables.split(path[-1].state) == step.state
+        ]
+        if not networks:
             return
-        move = min(
-            moves, key=lambda move: ((needed - move.state.in_flight).total(), move.state.in_flight.total())
-        )
-        world = move.state
-        yield move
+        path, _ = min(networks, key=lambda pair: ((needed - pair[1]).total(), len(pair[0]), pair[1].total()))
+        world = path[-1].state
+        yield path
+
+
+def _list_paths(tables: ClusterTransitions, world: Any, step: ScheduleStep) -> Iterator[tuple[Move, ...]]:
+    """A crash that loses no output is part of a step in the tables, and a second action in the model."""
+    event = tables.describe_event(step.event)
+    crash = Event(Cause.CRASH, event.node, event.node)
+    ends_down = event.node in tables.join(step.state).down
+    for move in _list_moves(tables, world, event):
+        yield (move,)
+        if ends_down and not tables.system.fault(evolve(move.state, in_flight=Bag(), crashes=0), None):
+            yield from ((move, second) for second in _list_moves(tables, move.state, crash))
 
 
 def _packet_of(event: Event) -> Packet[Any, Any]:
     return Packet(event.sender, event.node, event.content)
 
 
-def _list_moves(system: ReferenceSystem, world: Any, event: Event) -> Iterator[Move]:
+def _list_moves(tables: ClusterTransitions, world: Any, event: Event) -> Iterator[Move]:
     """Yield the transitions in which a node handles an event, those without a fault first."""
+    system = tables.system
     for name, prefix in _list_calls(event):
         if name not in system.action_names:
             continue
         index = system.action_names.index(name)
-        for arguments, successor in system.transitions(index, world, partial(_starts_with, prefix)):
+        # `interruptible` offers nothing once the crashes are used up, so it sees a counter that is past that.
+        is_spent = name == "node_crashes_while_sending" and world.crashes == cast(Any, system.model).crashes
+        shift = int(is_spent and tables.shared.any_crashes)
+        before = evolve(world, crashes=world.crashes + shift)
+        for arguments, successor in system.transitions(index, before, partial(_starts_with, prefix)):
+            if shift and (successor := system.apply(index, world, arguments)) is None:
+                continue
             _require_types(system, world, Move(successor, index, arguments))
             yield Move(successor, index, arguments)
 

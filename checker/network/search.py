@@ -299,11 +299,12 @@ class _Search:
 
         Raises Outgrown. So only real traces widen a guess: duplicates could make a counter grow for ever.
         """
-        schedule, moves = scheduler.schedule(trace), list[Move]()
+        schedule, moves, steps = scheduler.schedule(trace), list[Move](), 0
         try:
-            for move in replay(self._tables, schedule):
-                moves.append(move)
-            if index == FAILURES or len(moves) < len(schedule):
+            for path in replay(self._tables, schedule):
+                moves += path
+                steps += 1
+            if index == FAILURES or steps < len(schedule):
                 return False
             if not self._goals[index].is_met(moves[max(0, len(moves) - 2)].state, moves[-1].state):
                 return False

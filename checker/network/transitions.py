@@ -20,6 +20,7 @@ from checker.lang.values import Bag, Map, order
 from checker.lang.world import Packet
 from checker.network.conditions import Unsupported
 from checker.network.handlers import Handlers
+from checker.network.initial import list_fuller_worlds
 from checker.network.shared import HISTORY, REPLIES, Effect, SharedStates, describe_excess
 from checker.network.symmetry import Asymmetric, OrbitNumbering, Permutations
 from checker.network.tracking import Local, Tracker
@@ -79,7 +80,7 @@ class ClusterTransitions:
         self._find_excess = cache(self._check_local)
         self._recover = cache(self._crash)
         self.list_images = cache(self._list_images)
-        self.initial = [self._split_initial(world) for world in self.worlds]
+        self.initial = [*map(self._split_initial, self.worlds + list_fuller_worlds(system, self.worlds))]
 
     def _build_numberings(self, any_crashes: bool) -> None:
         group, handlers = self.group, self._handlers

@@ -197,3 +197,49 @@ def generate_properties(seed: int) -> str:
         f" -> {'Level' if 'refines' in mark else 'bool'}:\n        return {body}\n"
         for index, (mark, worlds, body) in enumerate(methods)
     )
+
+
+THRESHOLDS = (
+    "",
+    """
+    def recover(self, me, node):
+        return Local(min(2, node.phase + 1), False, None)
+    """,
+    """
+    def receive(self, me, node, sender, message):
+        after, effects = super().receive(me, node, sender, message)
+        return after, (*effects, Reply(message.urgent))
+    """,
+    """
+    def start(self, me, node):
+        return node, (Send(me, Message(False, 0)), Send(me, Message(True, 2))) * (node.phase == 0)
+
+    def with_message(self, w, packet):
+        return w if len(w.in_flight) >= self.max_in_flight else super().with_message(w, packet)
+    """,
+    """
+    def receive(self, me, node, sender, message):
+        return evolve(node, phase=min(2, node.phase + 1)), super().receive(me, node, sender, message)[1]
+    """,
+)
+"""Overrides that put states behind a number of crashes, lost replies, first messages or deliveries."""
+
+HIDDEN = """
+def observe(w):
+    nodes = sorted((w.nodes[n].phase, w.nodes[n].flag, n in w.down) for n in w.nodes)
+    return tuple(nodes), True in w.replies, False in w.replies, w.history.count
+
+@frozen
+class Hidden(Generated):
+    max_in_flight: int = 1
+"""
+
+
+def generate_hidden_faults(seed: int, faults=()) -> str:
+    """Return a module whose class `Hidden` has an invariant against each fault, which is a result of `observe`."""
+    invariants = (
+        f"\n    @always\n    def p{index}(self, w: State) -> bool:\n        return observe(w) != {fault}\n"
+        for index, fault in enumerate(faults)
+    )
+    text = generate_cluster(seed, plain=seed % 11 == 10)
+    return text + HIDDEN + THRESHOLDS[seed % len(THRESHOLDS)] + "".join(invariants)

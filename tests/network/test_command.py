@@ -137,7 +137,7 @@ def test_expensive_property_is_checked_only_by_name(monkeypatch):
 @pytest.mark.parametrize("members", [[FAILS], [HOLDS, REACHED, SMALL], [COUNTS_COPIES, HOLDS]], ids=range(3))
 @pytest.mark.parametrize("option", ["--verbose", "--format=json"])
 def test_reports(command, members, option):
-    result = command(members, option, "--any-crashes", "--no-deadlock")
+    result = command(members, option, "--any-crashes", "--no-deadlock", "--no-larger-bounds")
     assert result.exit_code == (FAILS in members), result.output
     assert json.loads(result.stdout) if option == "--format=json" else "below_t" in result.stdout
 
@@ -152,6 +152,14 @@ def test_saved_trace_replays(command, tmp_path, options):
     assert command([FAILS, REACHED], "--trace", tmp_path / "trace.json", *options).exit_code == 1
     result = invoke("replay", f"{tmp_path}/spec.py:Spec", tmp_path / "trace.json")
     assert (result.exit_code, "`below_two` is false" in result.stdout) == (0, True), result.output
+
+
+@pytest.mark.parametrize("member", ["fifo: bool = True", SMALL], ids=["refused", "undecided"])
+def test_recheck_follows_the_bounded_search(run, member):
+    result = run(write_spec(member, HOLDS), larger_bounds=["max_in_flight"])
+    assert result.holds
+    assert result.larger_bounds
+    assert WarningCode.BOUNDED_NETWORK in [warning.code for warning in result.warnings]
 
 
 def test_witness_names_the_network_that_it_needs(run):

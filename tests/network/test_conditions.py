@@ -111,6 +111,26 @@ def test_restriction_may_read_the_bound(run):
     assert_decided(run(write_spec(write_method("with_message(self, w, packet)", body), HOLDS)), 0)
 
 
+FULL = write_method(
+    "with_message(self, w, packet)",
+    "w if len(w.in_flight) >= self.max_in_flight else super().with_message(w, packet)",
+)
+COUNTED = "@initial\n" + write_method(
+    "counted(self)", "w = self.boots(frozenset())\nreturn evolve(w, history=frozenset({len(w.in_flight)}))"
+)
+
+
+def test_restriction_that_drops_a_first_message(run):
+    def check_with(second, *members):
+        start = write_method("start(self, me, node)", f"node, (Send(me, 1), Send(me, {second}))")
+        return run(write_spec(FULL, start, *members), {"nodes": 1, "lossy": False})
+
+    assert_decided(check_with(2, HOLDS), 0)
+    assert_refused(check_with(2, FAILS), "rules out")
+    assert_refused(check_with(4, HOLDS), "initial states")
+    assert_refused(check_with(2, HOLDS, COUNTED), "initial states")
+
+
 def test_own_initial_state(run):
     world = "evolve(self.boots(frozenset()), in_flight=Bag([Packet(n, n, 3)]))"
     assert_decided(run(write_spec("@initial\n" + write_method("stale(self, n: Node)", world), HOLDS)), 1)
@@ -188,6 +208,11 @@ def test_any_crashes(run):
     assert dict(result.constants)["crashes"] == 3
     assert run(write_spec(HOLDS), any_crashes=True).cluster.crashes is None
     assert_refused(run(write_spec(write_property("w.crashes < 5")), any_crashes=True), "number of crashes")
+
+
+def test_any_crashes_also_checks_the_protocol_for_none(run):
+    receive = write_method(RECEIVE, f"(node, ()) if self.crashes else {INHERITED}")
+    assert_decided(run(write_spec(receive, FAILS), any_crashes=True), 1)
 
 
 # -- handlers and histories --
