@@ -237,9 +237,9 @@ def prove(
     Raises SpecError for an error in the spec or for Python outside the compilable subset, and CallError for
     invalid arguments.
     """
-    from checker.checking.exactness import check_unused_values
     from checker.proofs.any_size import proof_for_any_size
     from checker.proofs.api import ProofRequest, proof_of
+    from checker.proofs.assumptions import withdraw_if_sampled
     from checker.proofs.attempt import Plan
     from checker.proofs.beyond_induction import search_beyond_proof
     from checker.proofs.clusters.prover import prove_cluster
@@ -287,10 +287,9 @@ def prove(
             result = prove_cluster(request, session, any_size=any_size)
         else:
             result = proof_for_any_size(request, session) if any_size else proof_of(request, session)
-        if any_size and not result.violated:
-            lints = (*lints, *check_unused_values(declaration))
         lints = (*lints, *proof_warnings(declaration, result))
         result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
+        result = withdraw_if_sampled(declaration, result, any_size=any_size)
         return _remember(flag_unexpected_pass(result, declaration))
 
     return attempt()

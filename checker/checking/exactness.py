@@ -68,22 +68,16 @@ def reject_approximations(declaration: Declaration, limits: Iterable[Diagnostic]
             raise SpecError("process/inexact", "the translation may differ from the coroutine", at=limit.at)
 
 
-def check_unused_values(declaration: Declaration) -> Iterator[Diagnostic]:
-    """Warn of each unused value that the replay of this instance never computes, although a larger instance may."""
-    lowering = lowering_of(declaration.model)
-    if lowering is None or not lowering.discarded or not can_replay(declaration):
-        return
-    from checker.explore.twin.coverage import find_unreplayed  # most models never need asyncio
+def is_compared_completely(declaration: Declaration) -> bool:
+    """True if every reachable transition of this instance agrees with Python. Raises SpecError if one differs."""
+    from checker.explore.twin.sharing import compare_shared_objects  # few models share objects
 
-    assert declaration.adapter is not None
-    with declaration.adapter.without_widening():
-        missed = find_unreplayed(declaration, lowering.discarded)
-    for at in missed:
-        text = (
-            f"the proof assumes that the unused value at {format_place(at)} raises no error. The real coroutine "
-            "did not get there with the model's own constants, so raise their defaults."
-        )
-        yield Diagnostic(WarningCode.NOT_REPLAYED, text, at)
+    if (lowering := lowering_of(declaration.model)) is None:
+        return compare_shared_objects(declaration, lambda: None, tests_identity=False)
+    if lowering.lost_reads or not can_replay(declaration):
+        return False
+    coverage = _replay(declaration, [], 0, lambda: None)
+    return coverage.is_complete and not coverage.early_reads
 
 
 def explore_exactly(

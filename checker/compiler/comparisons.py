@@ -47,9 +47,9 @@ from checker.compiler.ordering import sort_key
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple
+from checker.compiler.type_table import require_structural_equality
 from checker.lang.errors import Location
 from checker.lang.plain import is_text, python_class
-from checker.lang.shared import Shared
 from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     NOTHING,
@@ -204,9 +204,7 @@ def check_comparable(left: FiniteType, right: FiniteType, at: Location) -> None:
             raise subset_error("subset/type", f"a `{a}` may be compared with a `{b}` here", "Python may take values of these two classes for equal.",
                                "Convert one to the other, or use frozen dataclasses for NamedTuples.", at)  # fmt: skip
         if same_class(a, b):
-            if isinstance(a, RecordType) and not _compares_fields(a):
-                raise subset_error("subset/record", f"`{a}` is not compared field by field", "Objects of a plain class are equal only to themselves.",
-                                   "Compare a field, or make the class a dataclass.", at)  # fmt: skip
+            require_structural_equality(a, at)
             pairs = product if SeqType in (type(a), type(b)) else zip
             for x, y in pairs(direct_parts(a), direct_parts(b)):
                 check_comparable(x, y, at)
@@ -228,17 +226,6 @@ def _check_same_flavour(left: FiniteType, right: FiniteType, at: Location) -> No
         is_exact = flavour(operand) in (MUTABLE, RANGE) or isinstance(operand, MapType)
         if flavour(operand) != PLAIN and not (is_same and is_exact):
             raise flavour_error(operand, at)
-
-
-def _compares_fields(type_: RecordType) -> bool:
-    cls = python_class(type_.cls)
-    owner = next(base for base in cls.__mro__ if "__eq__" in vars(base))
-    if cls is type_.cls or owner in (Shared, tuple):
-        return True
-    fields = vars(owner).get("__dataclass_fields__", {})
-    return {name for name in fields if fields[name].compare} >= dict(
-        type_.fields
-    ).keys() and owner is not object
 
 
 def _check_bool_vs_int(ctx: Context, left: Expr, right: Expr, node: Any) -> None:

@@ -58,6 +58,7 @@ from checker.frontend.declarations import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
 from checker.lang import source as locations
 from checker.lang.errors import Errors, SpecError
+from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetType, UnionType
 from checker.lang.wrappers import as_written
@@ -115,6 +116,11 @@ class ModelCompiler:
         for part in all_parts(declaration.state):
             with errors.collect():
                 self.unit.types.check_class(part)
+        for name, type_ in declaration.state.fields:
+            with errors.collect():
+                self.unit.types.check_keys(
+                    type_, locations.at_field(python_class(declaration.state.cls), name)
+                )
         errors.raise_all()
         state = self.unit.types.intern(declaration.state)
         assert isinstance(state, RecordType)

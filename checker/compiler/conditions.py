@@ -40,6 +40,8 @@ from checker.compiler.scope import (
     is_contradictory,
 )
 from checker.compiler.sources import MISSING
+from checker.frontend.compile_time import find_class_hook
+from checker.lang import source
 from checker.lang.plain import is_text, python_class
 from checker.lang.types import (
     BagType,
@@ -270,6 +272,14 @@ _FLAVOUR_CLASSES: dict[tuple[type[Any], str], type[Any]] = {
 
 def is_instance_type(type_: FiniteType, cls: type[Any]) -> bool:
     """True if the values of a non-union type are instances of a Python class."""
+    if hook := find_class_hook(cls):
+        raise subset_error(
+            "subset/record",
+            f"the class `{cls.__name__}` defines `{hook}`",
+            "The compiler decides `isinstance` and class patterns by inheritance alone.",
+            "Remove it, or test a field.",
+            source.at_class(cls),
+        )
     if is_bytes(type_):
         return issubclass(bytes, cls)
     if isinstance(type_, RecordType | EnumType | SortType):

@@ -11,7 +11,14 @@ from checker.compiler import build, dicts
 from checker.compiler.blocks import Continuation
 from checker.compiler.context import Context
 from checker.compiler.errors import ChangesCaller, Hoist, Unreachable, aliasing_error
-from checker.compiler.flavours import DICT, UNORDERED, changeable_classes, flavour, with_flavour
+from checker.compiler.flavours import (
+    DICT,
+    UNORDERED,
+    changeable_class,
+    changeable_classes,
+    flavour,
+    with_flavour,
+)
 from checker.compiler.heap import ANY, CONSTANT, DRAFT, SEALED, Heap, Lock, Place, Ref, Source, Step
 from checker.compiler.ir.nodes import (
     Expr,
@@ -191,6 +198,7 @@ class Edit:
                 value, types, lambda option: self._rebuild(option, steps, change, fixed=fixed)
             )
         if not steps:
+            ctx.unit.changed_classes.setdefault(changeable_class(value.type), self.at)
             return change(value, fixed)
         step = steps[0]
         assert step is not ANY

@@ -160,3 +160,14 @@ def aliasing_error(what: str, at: Location | None) -> SpecError:
         "Change the object through its key or index, as in s.nodes[n].term = 1, or store a copy.deepcopy(...) of it.",
         at,
     )
+
+
+def impurity_error(subject: str, at: Location | None) -> SpecError:
+    """Return the error for code that the compiler would have to run, and that is not known to be pure."""
+    return subset_error(
+        "subset/call",
+        f"{subject} may depend on something outside the state, or change it",
+        "The compiler would evaluate it once, and use that result in every step.",
+        "Compute it from constants only, or pass the value in from a parameter or a field of the state.",
+        at,
+    )

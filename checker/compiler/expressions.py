@@ -10,7 +10,7 @@ from attrs import evolve
 from checker.compiler import build, containers, strings
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
-from checker.compiler.errors import Hoist, subset_error, unknown_field
+from checker.compiler.errors import Hoist, impurity_error, subset_error, unknown_field
 from checker.compiler.flavours import (
     MIXED,
     MUTABLE,
@@ -21,7 +21,7 @@ from checker.compiler.flavours import (
     with_flavour,
 )
 from checker.compiler.functions import call_method, call_record
-from checker.compiler.heap import SEALED, Ref
+from checker.compiler.heap import DRAFT, SEALED, Ref, Source
 from checker.compiler.ir.nodes import (
     BOOL,
     Constant,
@@ -40,6 +40,7 @@ from checker.compiler.scope import Closure, Keywords, Scope, Self
 from checker.compiler.sharing import reference_to
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple
+from checker.frontend.compile_time import is_computed, is_pure
 from checker.lang.errors import suggestion
 from checker.lang.plain import is_text
 from checker.lang.types import (
@@ -78,7 +79,10 @@ def compile_name(ctx: Context, node: ast.Name, scope: Scope, expected: FiniteTyp
     if isinstance(target, NODES):
         return target  # type: ignore[no-any-return]
     if isinstance(target, Ref):
-        return _as_stored(ctx, node, read_reference(ctx, target, scope, node), scope)
+        value = read_reference(ctx, target, scope, node)
+        if target.place.cell == DRAFT or DRAFT in scope.heap.partners([Source((), target.place)]):
+            ctx.unit.state_aliases[node.id] |= changeable_classes(value.type)
+        return _as_stored(ctx, node, value, scope)
     if isinstance(target, Keywords):
         raise subset_error("subset/expression", f"`{node.id}` can only be passed on", "Its values have different types.",
                            f"Write f(**{node.id}), or name the parameters.", ctx.at(node))  # fmt: skip
@@ -200,6 +204,8 @@ def _member_value(ctx: Context, member: Expr, node: ast.Attribute) -> Expr:
             "`.value` is read from something that is not an Enum member", type=NOTHING, at=ctx.at(node)
         )
     members = list(member.type.cls)
+    if is_computed(members[0], node.attr) and not is_pure(member.type.cls):
+        raise impurity_error(f"`{ast.unparse(node)}`", ctx.at(node))
     values = [ctx.literal(getattr(candidate, node.attr), node) for candidate in members]
 
     def select_value(reference: Expr) -> Expr:

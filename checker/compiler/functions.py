@@ -146,7 +146,13 @@ def call_record(
 
 def call_function(ctx: Context, function: Callable[..., Any], node: ast.expr, scope: Scope) -> Expr:
     """Compile a call of a plain function."""
-    return _compile_call(ctx, Callee(ctx.unit.source(function, None, ctx.at(node))), node, scope)
+    source = ctx.unit.source(function, None, ctx.at(node))
+    result = _compile_call(ctx, Callee(source), node, scope)
+    if source.function is not function and changeable_classes(result.type):
+        raise aliasing_error(
+            f"the cache of {source.label} gives all callers one mutable object", ctx.at(node)
+        )
+    return result
 
 
 Argument = ast.expr | Binding

@@ -57,6 +57,7 @@ from checker.lang.types import (
     RecordType,
     SeqType,
     SetType,
+    SortType,
     TupleType,
     UnionType,
 )
@@ -186,7 +187,14 @@ def disorder_mark(ctx: Context, iteration: Domain | None = None) -> str:
     if iteration is not None and not has_no_order(iteration):
         return ""
     domains = [q.domain for q in iteration.qualifiers if isinstance(q, For)] if iteration else []
-    return UNORDERED if ctx.unit.plain or any(disorder(d.type) == UNORDERED for d in domains) else UNCHECKED
+    return UNORDERED if must_hide_order(ctx, domains) else UNCHECKED
+
+
+def must_hide_order(ctx: Context, domains: list[Expr]) -> bool:
+    """False if code may use these collections in canonical order. The language gives it to frozensets of a sort."""
+    sets = [domain.type for domain in domains if isinstance(domain.type, SetType)]
+    is_hashed = ctx.unit.checks_order and any(not isinstance(type_.item, SortType) for type_ in sets)
+    return ctx.unit.plain or is_hashed or any(disorder(domain.type) == UNORDERED for domain in domains)
 
 
 # -- views of maps and bags -----------------------------------------------------------------------

@@ -62,6 +62,23 @@ def summarise_loop(fold: Fold, functions: Mapping[str, Function], *, is_indexed:
         return None
 
 
+def in_every_order(node: Expr, functions: Mapping[str, Function]) -> Expr:
+    """Make a loop that is compared in four orders stuck unless all orders agree. Other nodes stay unchanged.
+
+    Up to three items are tried in every permutation. With independent iterations, only the first exit and the last
+    write can matter, and the rotations put each item first and last. Any other loop over more items is stuck.
+    """
+    match node, without_order_check(node):
+        case Fold() as check, nodes.MakeTuple([Fold() as loop]):
+            size, three = nodes.Length(loop.domain, type=INT), build.number(3)
+            is_independent = summarise_loop(loop, functions, is_indexed=False) is not None
+            orders = nodes.Arithmetic("+", size, build.number(1), type=INT) if is_independent else _stuck(INT)
+            orders = build.conditional(build.equal(size, three), build.number(6), orders)
+            orders = build.conditional(nodes.Less(size, three, True, type=BOOL), size, orders)
+            return evolve(check, domain=nodes.Range(build.number(0), orders, type=check.domain.type))
+    return node
+
+
 def summarise_map(node: nodes.MapComprehension) -> Expr:
     """Rewrite a map comprehension so that it loops over the keys of its type, and looks up each one's value."""
     type_ = cast(MapType, node.type)

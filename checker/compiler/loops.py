@@ -60,7 +60,14 @@ from checker.compiler.ir.nodes import (
 )
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.compiler.ir.typing import is_open, is_subtype, join, same_type
-from checker.compiler.iteration import Domain, collect, compile_domain, domain_of, has_no_order
+from checker.compiler.iteration import (
+    Domain,
+    collect,
+    compile_domain,
+    domain_of,
+    has_no_order,
+    must_hide_order,
+)
 from checker.compiler.join_points import shared_continuation
 from checker.compiler.ordering import as_list
 from checker.compiler.reads import read_reference
@@ -521,7 +528,7 @@ def _compile_loop(
         result = Item(As(items[-1], type=test.option), 0, type=carried.result, at=fold.at)
         return build.conditional(test, flow.on_return(scope, result), rest(scope, stopped), fold.at)
 
-    is_checked = loop.unordered and items and (ctx.unit.plain or carried.cells)
+    is_checked = loop.unordered and items and (must_hide_order(ctx, [fold.domain]) or carried.cells)
     value = _in_any_order(ctx, fold, loop.node) if is_checked else fold
     return build.let(local.name, value, compiler.bind(carried, items, after))
 
@@ -530,6 +537,7 @@ def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
     """Make a loop over a set or dict stuck if its result depends on the order.
 
     It compares the same orders as the reference engine: the canonical one and `checker.lang.thawed.OTHER_ORDERS`.
+    The numbers from 4 on are for `in_every_order`: the other permutations of three items, or rotations of more.
     """
     assert isinstance(fold.type, TupleType)
     types = fold.type.items
@@ -547,8 +555,8 @@ def _in_any_order(ctx: Context, fold: Fold, node: ast.stmt) -> Expr:
 
     def compare(items: Expr) -> Expr:
         text = (
-            "[xs[i if k == 0 else -1 - i if k == 1 else i + 1 - len(xs) if k == 2 else i - 1] "
-            "for i in range(len(xs))]"
+            "[xs[i if k == 0 else -1 - i if k == 1 else i + 1 - len(xs) if k == 2 else i - 1 if k == 3 "
+            "else k - 4 - i if len(xs) == 3 else i + k - 2 - len(xs)] for i in range(len(xs))]"
         )
         once = evolve(fold, domain=ctx.template(text, node, xs=items, k=order))
         same = (Equal(canonical(old, n), canonical(new, n), type=BOOL) for n in range(len(types)))

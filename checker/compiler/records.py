@@ -16,7 +16,7 @@ from checker.compiler.byte_strings import is_bytes
 from checker.compiler.constants import parts_of
 from checker.compiler.context import Context
 from checker.compiler.control_flow import used_names
-from checker.compiler.errors import aliasing_error, subset_error, unknown_field
+from checker.compiler.errors import aliasing_error, impurity_error, subset_error, unknown_field
 from checker.compiler.flavours import MUTABLE, changeable_classes, flavour, with_flavour
 from checker.compiler.heap import Step
 from checker.compiler.ir.nodes import Expr, Field, Literal, MakeRecord, Stuck, Update
@@ -25,6 +25,7 @@ from checker.compiler.scope import Scope
 from checker.compiler.sharing import sources_of
 from checker.compiler.sources import Source
 from checker.compiler.type_table import is_hand_written
+from checker.frontend.compile_time import factories_of, is_pure
 from checker.lang.hints import Place, durability
 from checker.lang.introspection import is_plain_class, is_record_class, signature
 from checker.lang.plain import Text, field_names, is_mutable, python_class, record_class
@@ -121,7 +122,7 @@ def _field_value(
 
 
 def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope) -> Expr:
-    """Compile a call of a hand-written constructor. With constant arguments it runs now."""
+    """Compile a call of a hand-written constructor. A pure one with constant arguments runs now."""
     arguments = CallArguments.of(ctx, node)
     nodes = [*arguments.positional, *arguments.keywords.values()]
     values = [ctx.require_reusable(ctx.expr(part, scope), ctx.at(part)) for part in nodes]
@@ -129,7 +130,7 @@ def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope)
     constants = [
         value.value for value in values if isinstance(value, Literal) and not direct_parts(value.type)
     ]
-    if len(constants) == len(values):
+    if len(constants) == len(values) and is_pure(cls, *constants):
         given = [value.value if isinstance(value, Text) else value for value in constants]
         ctx.built[node] = []
         return _new_constant(
@@ -146,7 +147,7 @@ def _run_constructor(ctx: Context, cls: type[Any], node: ast.Call, scope: Scope)
         raise subset_error(
             "subset/record",
             f"the constructor of `{cls.__name__}` does more than assign its fields",
-            "The compiler can run such a constructor only if its arguments are literals.",
+            "The compiler can run such a constructor only if it is pure and its arguments are literals.",
             "Write only lines such as self.term = term in __init__, or make the class a dataclass.",
             ctx.at(node),
         )
@@ -262,6 +263,8 @@ def default_of_field(
     ctx: Context, cls: type[Any], name: str, type_: FiniteType | None, node: ast.Call
 ) -> Expr:
     """Build the default value of a field that the call omits, or raise if there is none."""
+    if not is_pure(*factories_of(cls, name)):
+        raise impurity_error(f"the default of `{cls.__name__}.{name}`", ctx.at(node))
     if issubclass(cls, Shared):
         return _new_constant(ctx, lambda: initial_value(cls, name), type_, node)
     if default_of(cls, name) is NO_DEFAULT:

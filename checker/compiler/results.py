@@ -9,14 +9,15 @@ from attrs import frozen
 from checker.compiler import build
 from checker.compiler.context import Context
 from checker.compiler.errors import aliasing_error
-from checker.compiler.heap import CONSTANT, DRAFT, SEALED, Place, Ref, Source
+from checker.compiler.flavours import changeable_classes
+from checker.compiler.heap import CONSTANT, DRAFT, SEALED, Place, Ref, Source, Step
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
 from checker.compiler.ir.typing import is_open, is_subtype, options
 from checker.compiler.reads import read_reference
 from checker.compiler.scope import Scope
-from checker.compiler.sharing import reference_to, sources_of
+from checker.compiler.sharing import inner_classes, reference_to, sources_of
 from checker.frontend.owners import is_user_function
-from checker.lang.types import NOTHING, NoneType
+from checker.lang.types import NOTHING, FiniteType, NoneType, RecordType
 
 ORIGINAL = "%original"
 """The hidden variable that holds the state which an action was given."""
@@ -51,10 +52,40 @@ def _record_sharing(ctx: Context, scope: Scope, result: ast.expr) -> None:
         state = result.elts[0] if isinstance(result, ast.Tuple) else result
         partners = scope.heap.partners(sources_of(ctx, state, scope))
         is_delegated = state in ctx.borrowing and state is result  # the callee records its own result
+        if not is_delegated:
+            type_ = ctx.compiled.get(state, ctx.compiled[result]).type
+            _record_shared_classes(ctx, scope, sources_of(ctx, state, scope), type_, result)
         if "" in partners and not is_delegated:
             ctx.unit.sharing_results.append(ctx.at(result))
         if CONSTANT in partners and not is_delegated:
             ctx.unit.borrowing_results.append(ctx.at(result))
+
+
+def _record_shared_classes(
+    ctx: Context,
+    scope: Scope,
+    sources: list[Source],
+    type_: FiniteType,
+    node: ast.AST,
+    *,
+    initial: bool = False,
+) -> None:
+    """Record what a new state may hold twice, or share with a global. An initial state gets a copy of a global."""
+    for near, far in scope.heap.fill(Place(""), sources).shared:
+        if near.cell == "" and (far.cell == "" or (far.cell == CONSTANT and not initial)):
+            classes = _classes_at(type_, near.steps)
+            if far.cell == "":
+                classes &= _classes_at(type_, far.steps) & inner_classes(type_)
+            for cls in classes:
+                ctx.unit.shared_classes.setdefault(cls, ctx.at(node))
+
+
+def _classes_at(type_: FiniteType, steps: tuple[Step, ...]) -> frozenset[object]:
+    """Return at least the classes of the mutable objects at or below a path."""
+    match type_, steps:
+        case RecordType(fields=fields), [str(name), *_] if name in dict(fields):
+            return _classes_at(dict(fields)[name], steps[1:])
+    return inner_classes(type_) if steps else changeable_classes(type_)
 
 
 @frozen
@@ -112,6 +143,8 @@ class StepRules:
         return build.conditional(Equal(state, _original(scope), type=BOOL), build.NONE, state, ctx.at(where))
 
     def _check_exclusive(self, ctx: Context, scope: Scope, sources: list[Source], node: ast.AST) -> None:
+        if not ctx.unit.inspects_handlers:
+            _record_shared_classes(ctx, scope, sources, ctx.unit.state, node, initial=self.initial)
         partners = scope.heap.partners(sources) if ctx.unit.exclusive else ()
         if CONSTANT in partners and not self.initial:
             ctx.unit.borrowing_results.append(ctx.at(node))

@@ -9,16 +9,18 @@ from __future__ import annotations
 import ast
 import inspect
 from collections.abc import Callable
-from types import FunctionType
+from types import FunctionType, ModuleType
 from typing import Any
 
 from attrs import field, frozen
 
-from checker.compiler.errors import subset_error, unknown_name
+from checker.compiler.errors import impurity_error, subset_error, unknown_name
 from checker.compiler.lambdas import lambda_definition
 from checker.compiler.type_table import TypeArguments
+from checker.frontend.compile_time import is_computed, is_pure
 from checker.frontend.definitions import definition, matches_file
 from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.owners import is_quorate_module
 from checker.frontend.references import MISSING as MISSING
 from checker.frontend.references import lookup, static_value
 from checker.lang import source
@@ -71,6 +73,10 @@ class Source:
         value: object = node.value if isinstance(node, ast.Constant) else None
         if callable(value):  # only the compiler writes such a constant
             return value
+        if isinstance(node, ast.Attribute):
+            owner = self.static(node.value, locals)
+            if isinstance(owner, type | ModuleType) and is_computed(owner, node.attr):
+                raise impurity_error(f"`{ast.unparse(node)}`", self.at(node))
         return static_value(node, lambda name: MISSING if name in locals else self.lookup(name))
 
     def evaluated(self, node: ast.expr) -> Any:
@@ -80,6 +86,11 @@ class Source:
         missing = next((name for name, value in names.items() if value is MISSING), None)
         if missing is not None:
             raise unknown_name(missing, list(self.function.__globals__), self.at(node))
+        for call in (part for part in ast.walk(node) if isinstance(part, ast.Call)):
+            callee = self.static(call.func, ())
+            is_marker = isinstance(callee, type) and is_quorate_module(callee.__module__)
+            if not is_marker and (callee is MISSING or not is_pure(callee)):
+                raise impurity_error(f"`{ast.unparse(call)}`", self.at(call))
         hint = eval(code, {**names})  # noqa: S307 - the spec's own annotation
         place = Place(f"`{ast.unparse(node)}`", lambda: self.at(node))
         return evaluate_hint(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Sequence
+from enum import EnumMeta
 from itertools import product
 from math import prod
 from typing import Any
@@ -15,10 +16,12 @@ from typing import Any
 from checker.compiler import build
 from checker.compiler.byte_strings import is_bytes, thaw_scalar
 from checker.compiler.context import Context
-from checker.compiler.errors import subset_error, unknown_method
+from checker.compiler.errors import impurity_error, subset_error, unknown_method
 from checker.compiler.ir.nodes import BOOL, Equal, Expr, Literal, Stuck
 from checker.compiler.ir.typing import is_string, join_all, options
 from checker.compiler.scope import Scope
+from checker.frontend.compile_time import is_pure
+from checker.frontend.owners import is_user_class
 from checker.lang.plain import is_text, text_class
 from checker.lang.types import BoolType, EnumType, FiniteType, IntType, NoneType
 
@@ -51,6 +54,10 @@ def tabulate(ctx: Context, operands: Sequence[Expr], function: Callable[..., Any
             "Use a tuple of the parts instead of a string.",
             at,
         )
+    classes = {getattr(option, "cls", None) for operand in operands for option in options(operand.type)}
+    for cls in (function, *classes):
+        if isinstance(cls, EnumMeta) and is_user_class(cls) and not is_pure(cls):
+            raise impurity_error(f"a special method of `{cls.__name__}`", at)
     results = [_result(ctx, function, values, node) for values in product(*candidates)]
     if results and all(is_text(result.type) for result in results):
         type_: FiniteType = EnumType(text_class(getattr(result, "value").value for result in results))  # noqa: B009

@@ -20,14 +20,17 @@ from checker.compiler.errors import subset_error
 from checker.compiler.flavours import RANGE
 from checker.compiler.ir.nodes import INT
 from checker.compiler.ir.typing import is_named_tuple, is_string, join_all, options
+from checker.frontend.classes import user_classes
+from checker.frontend.compile_time import find_class_hook
+from checker.frontend.owners import is_user_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, substitute
 from checker.lang.introspection import is_plain_class
-from checker.lang.plain import is_guessed, is_plain, python_class
+from checker.lang.plain import field_names, is_guessed, is_plain, python_class
 from checker.lang.resolve import Resolver
 from checker.lang.shared import Shared
-from checker.lang.type_parts import direct_parts
+from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -39,6 +42,7 @@ from checker.lang.types import (
     RecordType,
     SeqType,
     SetType,
+    SortType,
     TupleType,
     UnionType,
 )
@@ -62,6 +66,7 @@ class TypeTable:
         self._general: dict[int, tuple[FiniteType, bool]] = {}
         self._empty: dict[int, tuple[FiniteType, bool]] = {}
         self._mixed: dict[int, tuple[FiniteType, bool]] = {}
+        self._keyed: dict[int, FiniteType] = {}
         self._checked: set[type[Any]] = set()
 
     # -- annotations --
@@ -144,6 +149,15 @@ class TypeTable:
                 )
             case EnumType(cls=cls):
                 self.check_enum(cls)
+            case SortType(cls=cls):
+                if any(vars(base).keys() & _SINGLETON_SPECIAL_METHODS for base in user_classes(cls)):
+                    raise subset_error(
+                        "subset/value",
+                        f"the sort `{cls.__name__}` defines its own comparison or truth value",
+                        "The compiler assumes that a member of a sort is truthy and equal only to itself.",
+                        "Remove the special method, and write a function instead.",
+                        source.at_class(cls),
+                    )
         return self._intern_by_key(
             (type(type_), type_, getattr(type_, "text", ""), getattr(type_, "guess", None)), type_
         )  # keep each bound's source text
@@ -207,9 +221,11 @@ class TypeTable:
         written = python_class(cls)
         names: tuple[str, ...] = _SPECIAL_METHODS if written is cls else _PLAIN_SPECIAL_METHODS
         names += ("__iter__", "__getitem__", "__len__", "__contains__") * issubclass(written, tuple)
+        if issubclass(written, BaseException):
+            names = _HOOKS  # a state keeps only its class
         if written is cls and issubclass(cls, Sequence | Mapping):
             names += ("__len__",)  # `match` would take it apart like a tuple or a dict
-        special = next((name for name in names if is_hand_written(written, name)), None)
+        special = next((name for name in names if is_hand_written(written, name)), find_class_hook(written))
         if special is not None:
             raise subset_error(
                 "subset/record",
@@ -227,7 +243,19 @@ class TypeTable:
                     "Remove it: bounds in the annotation are checked in every state.",
                     source.at_field(cls, attribute.name),
                 )
+        if written is cls:
+            require_structural_equality(RecordType(cls, ()), source.at_class(cls))
         self._checked.add(cls)
+
+    def check_keys(self, type_: FiniteType, at: Location | None) -> None:
+        """Reject a type with a set, bag or map in which Python would merge other values than the IR does."""
+        if id(type_) not in self._keyed:
+            parts = direct_parts(type_)
+            for key in all_parts(parts[0]) if isinstance(type_, SetType | BagType | MapType) else ():
+                require_structural_equality(key, at)
+            for part in parts:
+                self.check_keys(part, at)
+            self._keyed[id(type_)] = type_
 
     def check_enum(self, cls: type[Enum]) -> None:
         """Reject an Enum that has a mixin type other than `str`, or that overrides equality or truthiness."""
@@ -235,7 +263,7 @@ class TypeTable:
         mixin: Any = getattr(cls, "_member_type_", object)
         own = [vars(base) for base in bases if base is not str]
         if mixin not in (object, str) or any(
-            name in names for names in own for name in _ENUM_SPECIAL_METHODS
+            name in names for names in own for name in _SINGLETON_SPECIAL_METHODS
         ):
             raise subset_error(
                 "subset/value",
@@ -260,6 +288,10 @@ class TypeTable:
                 return NoneType()
             case Enum():
                 return self.intern(EnumType(type(value)))
+            case int() | tuple() | frozenset() if is_user_class(type(value)) and not is_plain_class(
+                type(value)
+            ):
+                pass  # a subclass may override any operator
             case int():
                 return INT
             case tuple():
@@ -314,14 +346,46 @@ class TypeTable:
         return RecordType(cls, fields)
 
 
-_SPECIAL_METHODS = ("__attrs_post_init__", "__eq__", "__hash__", "__getattribute__", "__getattr__", "__new__",
-            "__bool__", "__init__")  # fmt: skip
+_HOOKS = ("__eq__", "__ne__", "__hash__", "__getattribute__", "__getattr__")
+_COPY_HOOKS = (
+    "__new__",
+    "__copy__",
+    "__deepcopy__",
+    "__reduce__",
+    "__reduce_ex__",
+    "__getstate__",
+    "__setstate__",
+)
+_SPECIAL_METHODS = (
+    *_HOOKS,
+    *_COPY_HOOKS,
+    "__attrs_pre_init__",
+    "__attrs_post_init__",
+    "__bool__",
+    "__init__",
+)
+_PLAIN_SPECIAL_METHODS = (*_HOOKS, *_COPY_HOOKS, "__setattr__")
+_SINGLETON_SPECIAL_METHODS = (*_HOOKS, "__bool__", "__lt__", "__le__", "__gt__", "__ge__", "__len__")
 
 
-_PLAIN_SPECIAL_METHODS = ("__eq__", "__ne__", "__hash__", "__getattribute__", "__getattr__", "__setattr__", "__new__",
-            "__deepcopy__", "__reduce__", "__getstate__")  # fmt: skip
+def require_structural_equality(type_: FiniteType, at: Location | None) -> None:
+    """Reject the type of a record unless Python's `==` compares exactly its fields, as the IR does."""
+    if isinstance(type_, RecordType) and not _compares_fields(python_class(type_.cls)):
+        raise subset_error(
+            "subset/record",
+            f"`{type_}` is not compared field by field",
+            "The compiler compares all fields, also in a set or a key. Python skips a field with compare=False, "
+            "and an object of a plain class is equal only to itself.",
+            "Compare a field, or make the class a dataclass that compares all its fields.",
+            at,
+        )
 
-_ENUM_SPECIAL_METHODS = ("__eq__", "__bool__", "__lt__", "__le__", "__gt__", "__ge__", "__len__")
+
+def _compares_fields(cls: type[Any]) -> bool:
+    owner = next(base for base in cls.__mro__ if "__eq__" in vars(base))
+    compared = {name for name, field in vars(owner).get("__dataclass_fields__", {}).items() if field.compare}
+    compared |= {field.name for field in vars(owner).get("__attrs_attrs__", ()) if field.eq}
+    return owner in (Shared, tuple) or (owner is not object and compared >= set(field_names(cls)))
 
 
 def is_hand_written(cls: type[Any], name: str) -> bool:
@@ -329,9 +393,16 @@ def is_hand_written(cls: type[Any], name: str) -> bool:
     for owner in cls.__mro__:
         method = vars(owner).get(name)
         if method is not None:
-            code = getattr(method, "__code__", None)
-            generated = ("<attrs generated", "<string>", dataclasses.__file__)
-            return code is not None and owner is not Shared and not code.co_filename.startswith(generated)
+            code = getattr(getattr(method, "__func__", method), "__code__", None)
+            if code is None:  # such as `__eq__ = object.__eq__`
+                return is_user_class(owner)
+            generated = (
+                "<attrs generated",
+                "<string>",
+                dataclasses.__file__,
+                attrs.fields.__code__.co_filename,
+            )
+            return owner is not Shared and not code.co_filename.startswith(generated)
     return False
 
 

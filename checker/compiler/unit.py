@@ -6,6 +6,7 @@ Functions are compiled on their first call, so callees precede their callers in 
 from __future__ import annotations
 
 import ast
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
@@ -61,6 +62,8 @@ class Unit:
         self.expression_types: list[tuple[str, ast.expr, FiniteType]] = []  # with the file of each expression
         self.state = declaration.state
         self.plain = declaration.plain
+        self.checks_order = False
+        """True if even a spec without plain types must not show the order of a set; see `must_hide_order`."""
         self.guessed = declaration.adapter is not None
         lowering = lowering_of(declaration.model)
         self.exclusive = lowering is not None
@@ -70,6 +73,12 @@ class Unit:
         """The `return` statements of functions whose result, or its first item, may hold one object twice."""
         self.borrowing_results: list[Location] = []
         """Where a step or a handler of a cluster ends whose new state may hold a global or a constant."""
+        self.shared_classes: dict[object, Location] = {}
+        """The classes of the objects that a step may leave in two places, of which one may be a global."""
+        self.changed_classes: dict[object, Location] = {}
+        """The classes of the objects that some code changes in place."""
+        self.state_aliases: defaultdict[str, set[object]] = defaultdict(set)
+        """For each name of a variable, the classes of the state's objects that it may reach."""
         self.pinned = {} if lowering is None else lowering.pinned
         self.records: dict[type[Any], RecordType] = {}
         parameters = [
@@ -163,6 +172,7 @@ class Unit:
         Python treats True and 1 as equal, so the two halves of `bool | int` could not be distinguished.
         """
         for node in iter_subexpressions(body):
+            self.types.check_keys(node.type, node.at)
             if self.types.is_ambiguous(node.type):
                 raise subset_error(
                     "subset/type",

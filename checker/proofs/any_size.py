@@ -140,7 +140,10 @@ def _find_early_violation(request: ProofRequest, session: Session, free: FreeCon
     if violation is None:
         return None
     own = search_in_session(
-        declaration.model, [prop.name for prop in violation.properties], request.search, session
+        declaration.model,
+        [prop.name for prop in violation.properties if prop.name in goals],
+        request.search,
+        session,
     )
     if own is None or not own.violated:
         return violation

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 
 from attrs import evolve, frozen
@@ -12,13 +13,17 @@ from checker.checking.caveats import declaration_warnings, format_missed
 from checker.checking.exactness import check_exactness
 from checker.checking.selection import names_of
 from checker.checking.verdicts import trace_of
-from checker.compiler.compile_model import compile_model
+from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.ir.passes.rewriting import rewrite_program
 from checker.compiler.ir.program import Program
+from checker.compiler.ir.traversal import rewrite_bottom_up
+from checker.compiler.loop_summaries import in_every_order
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property
 from checker.lang import source
+from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
@@ -148,10 +153,18 @@ def program_of(request: ProofRequest) -> Program:
     _reject_reserved_names(request.declaration)
     require_known_awaits(request.declaration)
     refined = request.refined
-    if refined is None:
-        return compile_model(request.declaration)
-    own = evolve(request.declaration, properties=refined.own)
-    return with_refinements(compile_model(own), own)
+    own = request.declaration if refined is None else evolve(request.declaration, properties=refined.own)
+    compiler = ModelCompiler(own)
+    compiler.unit.checks_order = not isinstance(
+        own.model, Cluster
+    )  # whose handlers list effects in any order
+    program = compiler.program(None)
+    if refined is not None:
+        program = with_refinements(program, own)
+    strengthen = partial(
+        in_every_order, functions={function.name: function for function in program.functions}
+    )
+    return rewrite_program(program, lambda body, _: rewrite_bottom_up(body, strengthen))
 
 
 def _emit_and_recheck(request: ProofRequest, attempt: Attempt, session: Session) -> RecheckResults | None:

@@ -62,6 +62,13 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("native_truncate_log", "check {}", 0, "engine native"),
     ("budget_without_annotation", "check {}", 2, "timeouts: int"),
     ("list_unpack_called_unordered", "check {} --strict", 0, "symmetry over Client"),
+    ("proof_compare_false_state", "prove {}", 2, "not compared field by field"),
+    ("proof_compare_false", "prove {} --any-size", 2, "not compared field by field"),
+    ("proof_compare_false", "check {} -c clients=5 --engine native", 2, "not compared field by field"),
+    ("proof_alias_batch", "prove {} --any-size", 3, "two places"),
+    ("proof_errno_small", "prove {} --any-size", 1, "no_needless_failover is violated"),
+    pytest.param("proof_errno_subclass", "prove {} --any-size", 3, "unknown", marks=pytest.mark.full),
+    ("proof_default_factory", "prove {} --any-size --no-deadlock", 2, "error"),
     ("prove_list_of_ids_crash", "prove {}", 0, "PASS"),
     pytest.param("prove_wal_crash", "prove {}:After --method induction", 0, "PASS", marks=pytest.mark.full),
 ]

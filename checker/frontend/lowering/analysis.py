@@ -17,6 +17,7 @@ from functools import cache, cached_property
 
 from attrs import frozen
 
+from checker.frontend.compile_time import MUTATORS
 from checker.frontend.lowering.bindings import Path, Value
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.dataflow import Dataflow
@@ -35,7 +36,7 @@ from checker.frontend.lowering.graph import (
     writes,
 )
 from checker.frontend.lowering.names import parse
-from checker.frontend.lowering.objects import MUTATORS, holds_services, is_service
+from checker.frontend.lowering.objects import holds_services, is_service
 from checker.frontend.traversal import reach
 from checker.lang.processes import snapshot
 

@@ -368,6 +368,8 @@ class _Assembly:
             lemma_methods=self.lemma_methods,
             discarded=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.discarded)),
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
+            task_inputs=tuple(pair for writer in self.writers for pair in writer.builder.task_inputs),
+            formatted=tuple(at for writer in self.writers for at in writer.builder.formatted),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)
             ),

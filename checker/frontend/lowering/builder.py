@@ -19,6 +19,7 @@ from typing import Annotated, Any, get_origin
 
 from attrs import define, evolve, field, frozen
 
+from checker.frontend.compile_time import is_pure
 from checker.frontend.lowering import support
 from checker.frontend.lowering.bindings import (
     INVALID,
@@ -215,6 +216,8 @@ class Builder(ABC):
         self.dict_loops: list[tuple[Hashable, Operation, str]] = []
         self.unchecked: list[Location] = []
         self.discarded: list[Location] = []
+        self.task_inputs: list[tuple[str, Location]] = []
+        self.formatted: list[Location] = []
         self.lost_reads: list[Location] = []
         self.inlined: set[FunctionType] = set()
         self.stack: list[Scope] = []
@@ -473,7 +476,10 @@ class Builder(ABC):
         """Return the truth value of a binding if it is known, and otherwise the code to test."""
         match binding:
             case Known(value) if not isinstance(value, list | set | dict):
-                return bool(value)
+                if not any(hasattr(type(value), name) for name in ("__bool__", "__len__")) or is_pure(
+                    type(value)
+                ):
+                    return bool(value)
             case Group(items) | Keywords(items):
                 return bool(items)
             case Instance(cls=cls) if not hasattr(cls, "__bool__") and not hasattr(cls, "__len__"):

@@ -13,6 +13,7 @@ from types import FunctionType
 from typing import Any, TypeVar
 
 from checker.frontend.checks.purity import describe_impurity
+from checker.frontend.compile_time import MUTATORS, find_class_hook
 from checker.frontend.lowering.bindings import (
     INVALID,
     NONE,
@@ -46,7 +47,7 @@ from checker.frontend.lowering.inlining import (
     manager_generator,
     needs_inlining,
 )
-from checker.frontend.lowering.objects import MUTATORS, attribute, lower_super, slot_of
+from checker.frontend.lowering.objects import attribute, lower_super, slot_of
 from checker.frontend.lowering.waits import (
     call_lock,
     call_service,
@@ -74,7 +75,7 @@ def lower_call(b: Builder, node: ast.Call) -> Binding:
     name = function.attr if isinstance(function, ast.Attribute) and isinstance(head, Value) else None
     with b.setting_attributes(at=b.locate(node)):
         if _is_logger(head) or (isinstance(head, Known) and head.value is logging and _is_logging(function)):
-            return _ignore_arguments(b, node)
+            return _call_logger(b, head, node)
         if isinstance(function, ast.Attribute) and name is None:
             if (
                 isinstance(head, Known)
@@ -224,6 +225,11 @@ def _call_known(
 def _fold_builtin(callee: Any, arguments: Sequence[Binding]) -> Binding | None:
     """Evaluate a built-in whose argument exists only during lowering."""
     match arguments:
+        case [_, Known(classes)] if any(
+            isinstance(cls, type) and find_class_hook(cls)
+            for cls in (classes if type(classes) is tuple else [classes])
+        ):
+            return None
         case [Group(items)] if callee in (len, list, tuple):
             return Known(len(items)) if callee is len else arguments[0]
         case [Instance(cls=cls)] if callee is type:
@@ -262,6 +268,17 @@ def _is_logging(function: ast.expr) -> bool:
     """True for a function of the module `logging` that only logs, or returns a logger."""
     names = ("debug", "info", "warning", "error", "exception", "critical", "log", "getLogger")
     return getattr(function, "attr", "") in names
+
+
+def _call_logger(b: Builder, logger: Binding, node: ast.Call) -> Binding:
+    name = getattr(node.func, "attr", "")
+    if _is_logging(node.func) or name in ("fatal", "getChild", "warn"):
+        return _ignore_arguments(b, node)
+    if name == "isEnabledFor":
+        match logger, [b.expression(argument) for argument in node.args]:
+            case Known(value), [Known(int() as level)] if not is_user_class(type(value)):
+                return Known(value.isEnabledFor(level))
+    return b.give_up(f"`{name}` of a logger does more than log")
 
 
 def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:

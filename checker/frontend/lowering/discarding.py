@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import ast
 import copy
-import inspect
+import re
 from enum import Enum
 from typing import Literal
 
+from checker.frontend.compile_time import is_computed
 from checker.frontend.lowering.bindings import Binding, Instance, Known, Slot, Value
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.expressions import (
@@ -21,7 +22,7 @@ from checker.frontend.lowering.expressions import (
 from checker.frontend.lowering.graph import CONSTANT, UNKNOWN, Unused
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import mangle, slot_of
-from checker.frontend.references import lookup
+from checker.frontend.references import MISSING, lookup
 
 _HARMLESS = frozenset({"str", "repr", "len", "type", "abs", "round", "float", "int"})
 
@@ -33,6 +34,8 @@ def discard(b: Builder, node: ast.expr, use: Literal["message", "sleep"] = "mess
     code = outline(b, node, with_lookups=use == "message")
     if not b.pure:
         b.emit(Unused(code, use))
+    elif not isinstance(node, ast.Constant | ast.Name):
+        b.unchecked.append(b.at)
 
 
 def outline(b: Builder, node: ast.expr, *, with_lookups: bool = False) -> str:
@@ -61,7 +64,9 @@ def _lower(b: Builder, node: ast.expr, with_lookups: bool) -> Binding:
             return _FIXED
         case ast.Name(name):
             slot, function = slot_of(b.scope, name), b.scope.function
-            return _read(b, slot) if slot else Known(b.globals.look_up(lambda: lookup(function, name)), name)
+            return (
+                _read(b, slot) if slot else _known(b, b.globals.look_up(lambda: lookup(function, name)), name)
+            )
         case ast.Attribute(owner, name):
             return _attribute(b, _lower(b, owner, with_lookups), mangle(b, name))
         case ast.Call(ast.Name("len"), [items]):
@@ -73,6 +78,9 @@ def _lower(b: Builder, node: ast.expr, with_lookups: bool) -> Binding:
             takes_none = isinstance(node, ast.FormattedValue) and (
                 not node.format_spec or node.conversion > 0
             )
+            layout = getattr(node, "format_spec", node)
+            if layout and (takes_none or not re.fullmatch(r"f'\d*(\.\d+)?f'", ast.unparse(layout))):
+                b.discarded.append(b.at)  # not every number will do
             return Value(code if takes_none else f"(+{code})")
         case ast.JoinedStr(parts):
             return Value(
@@ -116,9 +124,19 @@ def _attribute(b: Builder, owner: Binding, name: str) -> Binding:
             return _read(b, slots[name])
         case Instance(cls=cls) if isinstance(getattr(cls, name, None), property):
             return Value(f"{UNKNOWN}.{name}")
-        case Known(value) if not isinstance(inspect.getattr_static(value, name, None), property):
-            return Known(getattr(value, name, ...), name)
-    return _FIXED
+        case Instance(cls=cls) if hasattr(cls, name):
+            return _FIXED
+        case Known(value) if is_computed(value, name):
+            b.unchecked.append(b.at)
+        case Known(value):
+            return _known(b, getattr(value, name, MISSING), name)
+    return _known(b, MISSING, name)
+
+
+def _known(b: Builder, value: object, name: str) -> Known:
+    if value is MISSING:
+        b.discarded.append(b.at)
+    return _FIXED if value is MISSING else Known(value, name)
 
 
 def _comprehension(b: Builder, node: Comprehension) -> Value:

@@ -12,6 +12,7 @@ from enum import Enum
 
 from attrs import evolve
 
+from checker.frontend.compile_time import is_pure
 from checker.frontend.lowering import support
 from checker.frontend.lowering.bindings import (
     INVALID,
@@ -32,6 +33,7 @@ from checker.frontend.lowering.dispatch import dispatch, raising_classes
 from checker.frontend.lowering.graph import Jump, Label
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import attribute, holds_services, is_service, item, lower_name, slot_of
+from checker.frontend.owners import is_user_class
 from checker.lang.processes import snapshot
 
 Comprehension = ast.ListComp | ast.SetComp | ast.DictComp | ast.GeneratorExp
@@ -203,7 +205,11 @@ def _with_leaves(node: ast.expr, codes: list[str]) -> str:
 
 
 def _is_literal(binding: Binding) -> bool:
-    return isinstance(binding, Known) and isinstance(binding.value, int | float | str | Enum | type | None)
+    if not isinstance(binding, Known) or not isinstance(
+        binding.value, int | float | str | Enum | type | None
+    ):
+        return False
+    return not is_user_class(type(binding.value)) or is_pure(binding.value)
 
 
 def _sequence(b: Builder, node: ast.Tuple | ast.List) -> Binding:

@@ -16,6 +16,7 @@ from checker.frontend.lowering.bindings import Binding, Coroutine, Family, Insta
 from checker.frontend.lowering.builder import Builder, Region, Way
 from checker.frontend.lowering.expressions import await_binding, inner_scope, target_names
 from checker.frontend.lowering.graph import (
+    Assign,
     Bind,
     Branch,
     Do,
@@ -29,6 +30,7 @@ from checker.frontend.lowering.graph import (
     Stop,
     Thread,
     Wait,
+    names_in,
 )
 from checker.frontend.lowering.loops import Unordered, iteration_over, run_loop
 from checker.frontend.lowering.lowered import Join
@@ -156,10 +158,16 @@ class _Gathering:
         )
         b.emit(Jump(after := Label()))
         b.mark(entry)
+        references = {
+            op.variable for op in b.operations if isinstance(op, Assign) and op.value.path is not None
+        }
+        inherited, position = b.variables.keys() - references, len(b.operations)
         with b.setting_attributes(thread=thread, regions=[], handling=[], loops=[]):
             wait(b, "start", "task")
             clauses = [(b.locate(self.node), (Exception,))] if self.returns_exceptions else []
             b.region(Region(lambda way: True, clauses=clauses), lambda: self._run(task), self._raise)
+        used = {name for operation in b.operations[position:] for name in names_in(operation.code)}
+        b.task_inputs += [(name, b.locate(self.node)) for name in sorted(used & inherited)]
         b.mark(after)
         if key is None:
             b.assign_variable(self.count, Value(f"{self.count} + 1"))
@@ -176,6 +184,8 @@ class _Gathering:
 
     def _raise(self, way: Way) -> None:
         assert isinstance(way, Instance)
+        if issubclass(way.cls, KeyboardInterrupt | SystemExit):
+            self.b.give_up(f"`{way.cls.__name__}` in a task stops the event loop")
         if self.returns_exceptions:
             return self._return(self.b.exception_value(way))
         self.b.lose_attributes(way)

@@ -12,6 +12,7 @@ from inspect import Parameter
 from types import FunctionType
 from typing import Any
 
+from checker.frontend.compile_time import find_class_hook
 from checker.frontend.definitions import matches_file
 from checker.frontend.lowering.bindings import (
     INVALID,
@@ -328,6 +329,7 @@ def constant_object(cls: Any, arguments: Sequence[Binding], named: Named) -> Kno
         not isinstance(constructor, FunctionType)
         or source.code_node(constructor.__code__) is not None
         or hasattr(cls, "__post_init__")
+        or find_class_hook(cls)
         or cls.__new__ is not object.__new__
         or cls.__eq__ is object.__eq__
         or not all(factory in (tuple, frozenset) or constant_object(factory, [], {}) for factory in factories)
@@ -345,9 +347,22 @@ def constant_object(cls: Any, arguments: Sequence[Binding], named: Named) -> Kno
 def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named: Named) -> Binding:
     """Lower the construction of a local object, whose attributes become variables."""
     special = ("__getattr__", "__getattribute__", "__setattr__", "__new__")
-    own = [base for base in cls.__mro__ if is_user_class(base) and not dataclasses.is_dataclass(base)]
-    for name in (name for name in special for base in own if name in vars(base)):
-        return b.give_up(f"`{cls.__name__}` defines `{name}`")
+    own = [
+        name
+        for base in filter(is_user_class, cls.__mro__)
+        for name in special
+        if name in vars(base)
+        and not (name == "__setattr__" and dataclasses.is_dataclass(base) and is_frozen_class(base))
+    ]
+    if hook := next(iter(own), find_class_hook(cls)):
+        return b.give_up(f"`{cls.__name__}` defines `{hook}`")
+    if issubclass(cls, BaseException):
+        if (actual := _exception_class(cls, arguments, named)) is None:
+            return b.give_up(
+                f"the arguments of `{cls.__name__}` decide which exception this is",
+                "Raise a specific class, with only a message.",
+            )
+        cls = actual
     instance = Instance(*b.origin(), cls)
     b.enter(instance)
     for name, value in ChainMap(*(dict(vars(base)) for base in cls.__mro__ if is_user_class(base))).items():
@@ -364,6 +379,23 @@ def instantiate(b: Builder, cls: type[Any], arguments: Sequence[Binding], named:
     else:
         inline(b, constructor, [instance, *arguments], named)
     return instance
+
+
+def _exception_class(cls: type[Any], arguments: Sequence[Binding], named: Named) -> type[Any] | None:
+    """Return the class of the exception that a call creates; None if it is unknown, or the constructor may raise."""
+    if issubclass(
+        cls,
+        BaseExceptionGroup | SyntaxError | UnicodeDecodeError | UnicodeEncodeError | UnicodeTranslateError,
+    ):
+        return None
+    if named and not isinstance(cls.__init__, FunctionType):
+        return None
+    is_unpacked = any(isinstance(argument, Value) and argument.code.startswith("*") for argument in arguments)
+    if cls is not OSError or (len(arguments) < 2 and not is_unpacked):
+        return cls
+    if is_unpacked or not isinstance(number := arguments[0], Known):
+        return None
+    return type(OSError(number.value, *[None] * (len(arguments) - 1)))  # Python picks a subclass by the errno
 
 
 def _initialise_dataclass(b: Builder, instance: Instance, arguments: Sequence[Binding], named: Named) -> None:

@@ -6,11 +6,12 @@ import ast
 import dataclasses
 import inspect
 from enum import Enum
-from types import FunctionType, MappingProxyType, ModuleType
+from types import FunctionType, ModuleType
 from typing import Annotated, Any, get_args, get_origin
 
 import attrs
 
+from checker.frontend.compile_time import factories_of, is_computed, is_pure
 from checker.frontend.lowering.bindings import (
     INVALID,
     ITEM,
@@ -34,11 +35,6 @@ from checker.lang.hints import field_hints_of
 from checker.lang.processes import Service
 from checker.lang.shared import Each, default_of
 from checker.lang.values import Sort
-
-MUTATORS = frozenset(
-    {*dir(list), *dir(set), *dir(dict)} - {*dir(tuple), *dir(frozenset), *dir(MappingProxyType), "fromkeys"}
-)
-"""The methods that change a list, a set or a dict."""
 
 
 def class_of(hint: Any) -> type[Any] | None:
@@ -95,7 +91,12 @@ def _is_constant_field(owner: object, name: str) -> bool:
     """True for a field of a frozen dataclass whose value is immutable."""
     cls = type(owner)
     is_field = dataclasses.is_dataclass(cls) and any(field.name == name for field in dataclasses.fields(cls))
-    return is_field and is_frozen_class(cls) and is_immutable(getattr(owner, name, MISSING))
+    return (
+        is_field
+        and is_frozen_class(cls)
+        and not is_computed(owner, name)
+        and is_immutable(getattr(owner, name, MISSING))
+    )
 
 
 def mangle(b: Builder, name: str) -> str:
@@ -187,6 +188,8 @@ def _static_attribute(b: Builder, namespace: Any, name: str) -> Binding:
     member = b.globals.look_up(lambda: inspect.getattr_static(namespace, name, None))
     if isinstance(member, classmethod) and isinstance(member.__func__, FunctionType):
         return Method(member.__func__, Known(namespace), "")
+    if is_computed(namespace, name):
+        return b.give_up(f"`{namespace.__name__}.{name}` is computed each time it is read")
     if not hasattr(namespace, name):
         what = f"`{namespace.__name__}` has no attribute `{name}`"
         return b.refuse("name", what, f"Check the spelling; {nearest(name, dir(namespace))}")
@@ -221,7 +224,8 @@ def _field(b: Builder, owner: Value, cls: type[Any], name: str) -> Binding:
         return b.refuse("name", what, f"Check the spelling; {nearest(name, [*hints, *vars(cls)])}")
     if not is_mutable(hints.get(name)):
         return Value(code)
-    return Value(code, hints[name], (*owner.path, name), isinstance(default_of(cls, name), Each))
+    is_total = is_pure(*factories_of(cls, name)) and isinstance(default_of(cls, name), Each)
+    return Value(code, hints[name], (*owner.path, name), is_total)
 
 
 def item(b: Builder, owner: Binding, key: Binding) -> Binding:

@@ -231,7 +231,8 @@ def _classes(b: Builder, node: ast.expr | None) -> tuple[type[Any], ...]:
     binding = b.expression(node)
     value = binding.value if isinstance(binding, Known) else None
     classes = value if isinstance(value, tuple) else (value,)
-    if all(map(is_exception_class, classes)):
+    # `except` ignores virtual subclasses, which `issubclass` accepts.
+    if all(is_exception_class(cls) and type(cls) is type for cls in classes):
         return classes
     if binding != INVALID:
         b.give_up("these are not fixed exception classes", node=node)

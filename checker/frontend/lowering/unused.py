@@ -30,11 +30,17 @@ from checker.frontend.lowering.graph import (
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import class_of
 from checker.frontend.lowering.reachable import Reachable
+from checker.frontend.owners import is_user_function
 from checker.lang.errors import SpecError
 from checker.lang.hints import field_hints_of
+from checker.lang.plain import field_names
+from checker.lang.source import code_node
 
 _NUMERIC = frozenset({"abs", "float", "int", "max", "min", "round"})
 _CONVERSIONS = frozenset({"float", "repr", "round", "str", "type"})
+
+_NUMERIC_ARITIES = {"abs": 1, "max": 2, "min": 2, "monotonic": 0, "random": 0, "time": 0, "uniform": 2}
+_TOTAL = (ast.Constant, ast.Name, ast.Tuple, ast.List, ast.IfExp, ast.BoolOp, ast.JoinedStr)
 
 _MAY_VARY = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp)
 """The expressions whose class may depend on the data."""
@@ -64,13 +70,63 @@ class _Checks:
             operation = self.operations[self.index]
             if isinstance(operation, Unused):
                 self._check_unused(operation)
-                if not isinstance(parse(operation.expression), ast.Constant | ast.Name):
-                    self.b.discarded.append(operation.at)
+                self._record_omission(parse(operation.expression), is_delay=operation.use != "message")
             elif self.analysis.is_dead(self.index) and operation.code not in self.b.variables:
                 self._add_check(self._errors(node := parse(operation.code)))
-                if any(isinstance(part, ast.BinOp | ast.JoinedStr) for part in ast.walk(node)):
-                    self.b.discarded.append(operation.at)
+                self._record_omission(node, is_delay=False)
         return [new for index, op in enumerate(self.operations) for new in (*self.added[index], op)]
+
+    def _record_omission(self, node: ast.expr, *, is_delay: bool) -> None:
+        if not all(map(self._is_total, ast.walk(node))) or (is_delay and not self._is_number(node)):
+            self.b.discarded.append(self.operations[self.index].at)
+
+        is_message = isinstance(self.operations[self.index], Unused) or isinstance(
+            node, ast.JoinedStr | ast.Call
+        )
+        may_format = is_message and not is_delay and self._varies(node) and not self._is_number(node)
+        if may_format and not all(map(_formats_safely, self.b.setting.reachable.classes)):
+            self.b.formatted.append(self.operations[self.index].at)
+
+    def _is_total(self, node: ast.AST) -> bool:
+        """True if an operation is known to raise nothing but the errors that `_own_errors` tests for."""
+        match node:
+            case ast.Attribute(owner, name):
+                if not name.startswith("__") and not self._is_fixed(owner):
+                    return self._can_evaluate(node)
+                return self._hint(node) is not None or hasattr(self._class(owner), name)
+            case ast.Subscript(owner, key):
+                return not isinstance(key, ast.Slice) and not self._is_absent(owner)
+            case ast.Compare(_, [ast.Eq() | ast.NotEq() | ast.Is() | ast.IsNot()]) | ast.UnaryOp(ast.Not()):
+                return True
+            case ast.Call(ast.Name("len"), [items], []):
+                return self._class(items) in (list, set, dict, tuple, frozenset, str)
+            case ast.Call(ast.Name("repr" | "str" | "type"), [_], []) | ast.Call(ast.Name(self.assigned)):
+                return True
+            case ast.FormattedValue(format_spec=None) | ast.Dict([]):
+                return True
+        return not isinstance(node, ast.expr) or isinstance(node, _TOTAL) or self._is_number(node)
+
+    def _is_number(self, node: ast.expr, seen: frozenset[str] = frozenset()) -> bool:
+        match node:
+            case ast.BinOp(left, ast.Add() | ast.Sub() | ast.Mult() | ast.Pow(), right):
+                parts = [left, right]
+            case ast.BinOp(left, ast.Div() | ast.FloorDiv() | ast.Mod(), ast.Constant(value) as right) if (
+                value
+            ):
+                parts = [left, right]
+            case ast.UnaryOp(ast.USub() | ast.UAdd(), operand):
+                parts = [operand]
+            case ast.Call(ast.Name("len")):
+                parts = []
+            case ast.Call(ast.Name(name), parts, []):
+                callee = getattr(self.b.globals.namespace.get(name), "__name__", name)
+                if _NUMERIC_ARITIES.get(callee) != len(parts):
+                    return False
+            case ast.Name(name) if name in self.definitions:
+                parts, seen = [] if name in seen else self._values(name), seen | {name}
+            case _:
+                return self._class(node) in (int, float)
+        return all(self._is_number(part, seen) for part in parts)
 
     def _check_unused(self, operation: Unused) -> None:
         node = parse(operation.expression)
@@ -386,6 +442,22 @@ class _Checks:
                     _has_float(member) for member in members if not inspect.iscoroutinefunction(member)
                 )
         return _is_float(node) or self._is_absent(node)
+
+
+def _formats_safely(cls: type[Any]) -> bool:
+    """True if the text of an object is generated, or is an f-string of its attributes."""
+    for name in ("__format__", "__repr__", "__str__"):
+        method = inspect.unwrap(getattr(cls, name))
+        if inspect.isfunction(method) and is_user_function(method):
+            for node in ast.walk(code_node(method.__code__) or ast.Pass()):
+                match node:
+                    case ast.Attribute(ast.Name(), field, ast.Load()) if field in field_names(cls):
+                        pass
+                    case ast.FunctionDef() | ast.Return() | ast.Expr() | ast.FormattedValue(format_spec=None):
+                        pass
+                    case ast.stmt() | ast.expr() if not isinstance(node, _TOTAL):
+                        return False
+    return True
 
 
 def _is_float(node: ast.AST) -> bool:

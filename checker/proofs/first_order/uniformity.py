@@ -24,6 +24,7 @@ from checker.compiler.ir.traversal import iter_subexpressions
 from checker.frontend.bytecode import names_in
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.lowering.reachable import Reachable
 from checker.lang import source
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.plain import is_guessed, is_partial
@@ -134,7 +135,9 @@ def _require_independent_constants(model: Any, free: FreeConstants) -> None:
         vars(owner)["__attrs_post_init__"] for owner in cls.__mro__ if "__attrs_post_init__" in vars(owner)
     ]
     computed += [
-        "a constant that `__attrs_post_init__` sets" for hook in hooks if "__setattr__" in _names(hook)
+        "a constant that `__attrs_post_init__` sets"
+        for hook in (*hooks, *Reachable(hooks, [cls]).functions)
+        if "__setattr__" in _names(hook)
     ]
     computed = computed or [f"`{name}`" for name in islice(_changing_constants(model, free), 1)]
     if computed:

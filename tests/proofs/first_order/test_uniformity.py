@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from checker.checking.exactness import check_unused_values
 from checker.frontend.declarations import declare
 from checker.lang.errors import SpecError
+from checker.proofs.assumptions import find_assumptions
 from tests.proofs.test_processes import is_inductive, spec
 
 pytestmark = pytest.mark.slow
@@ -38,9 +38,9 @@ def test_a_log_argument_that_parses_text_is_refused(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("size", "warnings"), [(1, 0), (7, 1)])
 def test_a_log_argument_that_the_replay_never_computes_is_reported(size, warnings, tmp_path: Path) -> None:
-    body = f"s.seen.add(me)\nif len(s.seen) >= {size}:\n print(len(s.seen) + 1)"
+    body = f"s.seen.add(me)\nif len(s.seen) >= {size}:\n print(len(s.seen | s.seen))"
     model = spec(tmp_path, "seen: set[Client] = set()", body)
-    assert len([*check_unused_values(declare(model))]) == warnings
+    assert len([*find_assumptions(declare(model))]) == warnings
 
 
 def test_fields_get_the_values_that_only_large_instances_assign(tmp_path: Path) -> None:

@@ -1,0 +1,226 @@
+"""A proof never contradicts plain CPython about code that only large instances run."""
+
+from __future__ import annotations
+
+import pytest
+from attrs import evolve
+
+from checker.api import prove_model
+from checker.frontend.declarations import declare
+from checker.lang.errors import SpecError
+from checker.lang.guesses import restart_if_outgrown
+from checker.proofs import any_size
+from checker.proofs.assumptions import find_assumptions
+from checker.proofs.first_order.efforts import SHORT, Effort
+from checker.proofs.first_order.induction import InductionProver
+from checker.result.result import Evidence
+from tests.processes.comparisons import load
+from tests.programs.thresholds import generate, hide, run_in_python
+
+pytestmark = pytest.mark.slow
+
+IMPORTS = "import abc, attrs, copy, enum, errno, sys\n"
+LOOSE = "@dataclass(frozen=True)\nclass R:\n    a: int\n    b: int = field(compare=False)"
+RECORD = "@dataclass\nclass R:\n    a: int = 0\n    "
+CATCH = "try:\n    raise {}\nexcept {}:\n    s.out = 1\nexcept Exception:\n    s.out = 0"
+GROW = "n = len(s.second)\ns.first.append(1)\ns.out = len(s.second) - n"
+TASKS = "async def grow(s):\n    s.first.append(1)\nasync def same(s, xs, n):\n    if len(xs) != n:\n        await asyncio.sleep(0)\n        s.out = 1"
+
+# The definitions, the hidden code, and perhaps a later step. Python does not leave 0, but a naive translation does.
+ACTIONS = {
+    "compare_false_in_set": (LOOSE, "s.out = 2 - len({R(1, 1), R(1, 2)})"),
+    "compare_false_in_tuple": (LOOSE, "s.out = 2 - len({(1, R(1, b)) for b in (1, 2)})"),
+    "eq_false": ("@dataclass(frozen=True, eq=False)\nclass R:\n    a: int", "s.out = len({R(1), R(1)}) - 1"),
+    "attrs_eq_false": ("@attrs.frozen(eq=False)\nclass R:\n    a: bool", "s.out = int(R(True) != R(True))"),
+    "attrs_eq_key": (
+        "@attrs.frozen\nclass R:\n    a: int = attrs.field(eq=abs)",
+        "s.out = int(R(1) == R(-1))",
+    ),
+    "converter": ("@attrs.frozen\nclass R:\n    a: int = attrs.field(converter=abs)", "s.out = R(-1).a + 1"),
+    "assigned_eq": (RECORD + "__eq__ = object.__eq__", "s.out = int(R() != R())"),
+    "assigned_bool": (RECORD + "__bool__ = bool", "s.out = 0 if R() else 1"),
+    "new": (RECORD + "def __new__(cls):\n        return None", "s.out = int(R() is None)"),
+    "copy": (RECORD + "def __copy__(self):\n        return R(1)", "s.out = copy.copy(R()).a"),
+    "descriptor": (
+        "class One:\n    def __get__(self, *_):\n        return 1\n    def __set__(self, *_): ...\n@dataclass\nclass R:\n    a: int = One()",
+        "s.out = R(0).a",
+    ),
+    "metaclass": (
+        "class M(type):\n    def __call__(cls, a):\n        return super().__call__(1)\n@dataclass\nclass R(metaclass=M):\n    a: int",
+        "s.out = R(0).a",
+    ),
+    "instance_check": (
+        RECORD
+        + "\nclass M(type):\n    def __instancecheck__(cls, x):\n        return True\nclass A(metaclass=M): ...",
+        "s.out = int(isinstance(R(), A))",
+    ),
+    "enum_ne": (
+        "class E(enum.Enum):\n    A = 1\n    def __ne__(self, other):\n        return True",
+        "s.out = int(E.A != E.A)",
+    ),
+    "int_subclass": (
+        "class I(int):\n    def __mul__(self, other):\n        return 1\nZERO = I(0)",
+        "s.out = ZERO * len(s.arrived)",
+    ),
+    "cached_list": (
+        "@functools.cache\ndef items():\n    return [0]",
+        "items().append(1)\ns.out = len(items()) - 1",
+    ),
+    "default_argument": (
+        "def grow(xs=[]):\n    xs.append(1)\n    return len(xs)",
+        "s.out = grow() - grow() + 5 * grow() - 5",
+    ),
+    "class_attribute": ("class R:\n    xs: list[int] = []", "R().xs.append(1)\ns.out = len(R().xs)"),
+    "alias": ("", "s.second = s.first", GROW),
+    "alias_by_helper": ("def same(xs):\n    return xs", "s.second = same(s.first)", GROW),
+    "alias_of_global": ("EMPTY = []", "s.first = EMPTY", "s.first.append(1)\ns.out = len(EMPTY)"),
+    "order_of_literal": ("", "for x in {1, 8}:\n    s.out = 8 - x"),
+    "order_of_global": ("XS = frozenset({1, 8})", "for x in XS:\n    s.out = 8 - x"),
+    "order_of_union": ("", "for x in {1} | {8}:\n    s.out = 8 - x"),
+    "first_of_set": ("", "for x in {1, 8}:\n    s.out = x - 1\n    break"),
+}
+PROCESSES = {
+    "errno": ("", CATCH.format("OSError(errno.EACCES, '')", "PermissionError")),
+    "computed_errno": ("", CATCH.format("OSError(len(s.arrived) + 7, '')", "PermissionError")),
+    "exception_keyword": ("", CATCH.format("ValueError(code=1)", "TypeError")),
+    "exception_arity": ("", CATCH.format("UnicodeDecodeError('')", "TypeError")),
+    "virtual_exception": (
+        "class A(Exception, abc.ABC): ...\nA.register(KeyError)",
+        "try:\n    raise KeyError\nexcept A:\n    s.out = 0\nexcept KeyError:\n    s.out = 1",
+    ),
+    "logger_result": ("LOG = logging.getLogger('a')", "s.out = 1 if LOG.isEnabledFor(50) else 0"),
+    "logged_typo": ("", "print(misspelt)"),
+    "logged_field": ("", "print(s.misspelt)"),
+    "logged_sum": ("", "print('n = ' + len(s.arrived))"),
+    "logged_format": ("", "print(f'{s.out:s}')"),
+    "logged_length": ("", "print(len(s.out))"),
+    "logged_object": (RECORD + "def __str__(self):\n        return str(1 // self.a)", "r = R()\nprint(r)"),
+    "dead_negation": ("", "x = -s.arrived"),
+    "delay": ("", "await asyncio.sleep('1')"),
+    "borrowed_global": ACTIONS["alias_of_global"],
+    "early_read": (
+        TASKS,
+        "n = len(s.first)\nxs = s.first if n >= 0 else s.second\nawait asyncio.gather(grow(s), same(s, xs, n))",
+    ),
+}
+IMPURE = {
+    "factory": ("@dataclass\nclass R:\n    a: int = field(default_factory=read)", "s.out = R().a"),
+    "attrs_factory": ("@attrs.frozen\nclass R:\n    a: int = attrs.Factory(read)", "s.out = R().a"),
+    "post_init": (RECORD + "def __post_init__(self):\n        self.a = read()", "s.out = R().a"),
+    "enum_str": (
+        "class E(enum.Enum):\n    A = 1\n    def __str__(self):\n        return 'a' * read()",
+        "s.out = len(f'{E.A}')",
+    ),
+    "class_property": (
+        "class P:\n    def __get__(self, *_):\n        return read()\nclass C:\n    a = P()",
+        "s.out = C.a",
+    ),
+}
+EXACT = {
+    "factory": (
+        "BASE = [0]\n@dataclass\nclass R:\n    a: list[int] = field(default_factory=lambda: list(BASE))",
+        "s.out = R().a[0]",
+    ),
+    "post_init": (RECORD + "def __post_init__(self):\n        self.a -= 1", "s.out = R(1).a"),
+    "unchanged_alias": ("", "s.second = s.first"),
+    "process_errno": ("", CATCH.format("OSError(errno.EACCES, '')", "FileNotFoundError")),
+    "process_log": (
+        "",
+        "logging.info(f'{me}: {len(s.arrived) + 1} {s.out / 2:.1f}')\nawait asyncio.sleep(0.1 * random.random())",
+    ),
+}
+
+
+@pytest.fixture(autouse=True)
+def without_searches(monkeypatch):
+    """Skip the stages that examine only small instances, and the solver's long attempts at a false claim."""
+    prove_each, efforts = InductionProver._prove_each, [Effort("triggers", SHORT), Effort("integers", SHORT)]
+    monkeypatch.setattr(
+        InductionProver, "_prove_each", lambda self, claims, _: prove_each(self, claims, efforts)
+    )
+    monkeypatch.setattr(any_size, "ONE_SIZE", evolve(any_size.ONE_SIZE, max_gates=0))
+    monkeypatch.setattr(any_size._AnySize, "_instances", lambda _: ())
+    monkeypatch.setattr(any_size, "find_shallow_violation", lambda *_: None)
+    monkeypatch.setattr(any_size, "cross_check", lambda *_, **__: [])
+
+
+def is_proved(model, *, any_size=True):
+    try:
+        result = prove_model(model, any_size=any_size, method="induction", deadlock=False)
+    except SpecError as error:
+        print(error)
+        return False
+    print(result["claim"].evidence)
+    return result.verdict.evidence in (Evidence.PROVED, Evidence.PROVED_ANY)
+
+
+@pytest.mark.parametrize("name", [*ACTIONS, *PROCESSES])
+def test_a_hidden_fault_is_not_proved(name, tmp_path):
+    text = IMPORTS + hide(*(ACTIONS | PROCESSES)[name], is_process=name in PROCESSES)
+    assert run_in_python(load(text, tmp_path), 6) not in (-1, 0)
+    assert not is_proved(load(text, tmp_path).Program())
+
+
+def test_a_task_that_reads_the_state_when_it_is_created_is_an_assumption(tmp_path):
+    model = load(hide(*PROCESSES["early_read"], is_process=True), tmp_path).Program()
+    (reason,) = restart_if_outgrown(lambda: list(find_assumptions(declare(model))))()
+    assert "before the task starts" in reason
+
+
+@pytest.mark.parametrize("name", IMPURE)
+def test_impure_code_is_not_folded(name, tmp_path):
+    text = IMPORTS + "def read():\n    return int(sys.getrecursionlimit() < 0)\n" + hide(*IMPURE[name])
+    assert not is_proved(load(text, tmp_path).Program())
+
+
+@pytest.mark.parametrize("name", EXACT)
+def test_exact_code_is_proved_although_no_replay_reaches_it(name, tmp_path):
+    text = IMPORTS + hide(*EXACT[name], is_process=name.startswith("process"))
+    assert is_proved(load(text, tmp_path).Program())
+
+
+FIRST_MATCH = "for x in {1, 2, 3, 4, 32, 33, 34}:\n    s.out = int(x == 32)\n    break"
+FROZEN = """
+@frozen
+class State:
+    out: bool
+
+@frozen
+class Program(Model[State]):
+    @initial
+    def start(self) -> State:
+        return State(False)
+
+    @action
+    def pick(self, s: State) -> State:
+        {}
+
+    @always
+    def claim(self, s: State) -> bool:
+        return not s.out
+"""
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        hide("", FIRST_MATCH, threshold=2),
+        FROZEN.format("for x in frozenset({1, 8}):\n            return State(x == 8)"),
+        FROZEN.format("return State(tuple(x for x in frozenset({1, 8})) == (8, 1))"),
+    ],
+    ids=["plain", "frozen_loop", "frozen_tuple"],
+)
+def test_a_proof_for_one_size_covers_every_order_of_a_set(text, tmp_path):
+    assert not is_proved(load("from quorate import initial\n" + text, tmp_path).Program(), any_size=False)
+
+
+@pytest.mark.parametrize(
+    "seed", [*range(6), *(pytest.param(n, marks=pytest.mark.full) for n in range(6, 150))]
+)
+def test_generated_code_is_proved_only_to_do_what_python_does(seed, tmp_path):
+    text = generate(seed)
+    outcomes = {run_in_python(load(text, tmp_path), size) for size in range(1, 8)} - {-1}
+    # One proof covers every wrong result: it claims that the result is not Python's.
+    test = f"s.out != {min(outcomes)}" if outcomes - {None} else "True"
+    if outcomes:
+        assert not is_proved(load(text.replace("s.out in (-1, self.claimed)", test), tmp_path).Program())
