@@ -1,4 +1,4 @@
-"""Today's commands and nodes read the files that commit 3cd727d6 wrote."""
+"""Today's commands and nodes read the files that commits 3cd727d6 and 1e4bb2c7 wrote."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from impl.cluster.client import Client
 from impl.services.store.export_file import read
 from tests.released.test_stored import has_all_routes, quorate
 
-STORED = Path(__file__).with_name("3cd727d6")
+RELEASES = ("3cd727d6", "1e4bb2c7")
 
 GET = ("kv get greeting", "hello")
 BALANCES = ("transfer", "30")
@@ -39,19 +39,21 @@ SERVICES = {
 }
 """For each service: the spec of its journals, a command that reads the stored data, and part of its output."""
 
-IN_CI = ("store", "paxos", "zab", "timestamp-store", "auction")
+IN_CI = {"3cd727d6": ("store", "paxos", "zab", "timestamp-store", "auction"), "1e4bb2c7": ("store", "zab")}
 """One service of each type: without a schema, with a library spec's, with one that has changed, and with a user's."""
 
 
-@pytest.fixture(autouse=True)
-def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    for file in STORED.glob("*.py"):
+@pytest.fixture(autouse=True, params=RELEASES)
+def release(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Work in a copy of a release's files, with the specs of the first release."""
+    here = Path(__file__).parent
+    for file in (*(here / RELEASES[0]).glob("*.py"), *(here / request.param).glob("*.*")):
         shutil.copy(file, tmp_path)
     monkeypatch.chdir(tmp_path)
 
 
 def unpack(name: str, folder: str = ".") -> None:
-    with tarfile.open(STORED / f"{name}.tar.gz") as archive:
+    with tarfile.open(f"{name}.tar.gz") as archive:
         archive.extractall(folder, filter="data")
 
 
@@ -63,7 +65,13 @@ def succeed(*arguments: object) -> str:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "service", [pytest.param(name, marks=() if name in IN_CI else pytest.mark.full) for name in SERVICES]
+    ("release", "service"),
+    [
+        pytest.param(commit, name, marks=() if name in IN_CI[commit] else pytest.mark.full)
+        for commit in RELEASES
+        for name in SERVICES
+    ],
+    indirect=["release"],
 )
 def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
     _, command, expected = SERVICES[service]
@@ -95,7 +103,7 @@ def test_journals_validate(service: str) -> None:
 
 
 def test_export_is_read() -> None:
-    state = read(str(STORED / "store-export.jsonl")).state
+    state = read("store-export.jsonl").state
     assert [state.entries[key].value for key in ("greeting", "a", "worker")] == [b"hello", b"1", b"busy"]
     assert state.locks["printer"].token == 6
 
@@ -119,7 +127,7 @@ def test_process_trace_replays_to_its_violation(model: str, suffix: str) -> None
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
-    [("--replay", STORED / "implementation-trace.json"), ("--effort", 0.01)],
+    [("--replay", "implementation-trace.json"), ("--effort", 0.01)],
     ids=["replay", "search"],
 )
 def test_adapter_and_its_trace_show_the_violation(options: tuple[object, ...]) -> None:
@@ -140,3 +148,15 @@ def test_suspended_search_finishes(name: str, code: int, expected: str) -> None:
     done = subprocess.run(command, capture_output=True, text=True)
     assert expected in done.stdout, done.stdout + done.stderr
     assert done.returncode == code
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", RELEASES[1:], indirect=True)
+@pytest.mark.parametrize(
+    "suffix", ["trace", *(pytest.param(each, marks=pytest.mark.full) for each in ("result", "itf", "run"))]
+)
+@pytest.mark.parametrize("model", ["LostUpdate", "WithTasks", "Overwrite"])
+def test_trace_of_a_later_service_replays_to_its_violation(model: str, suffix: str) -> None:
+    unpack("traces")
+    output = succeed("replay", f"services.py:{model}", f"{model}.{suffix}.json")
+    assert "`safe` is false in the last state" in output
