@@ -413,8 +413,8 @@ class LockingTable(Table):
         self._write(key, row)
 
     async def insert(self, key: Any, row: Any) -> bool:
-        """Insert a row unless the key has one, after any open insert has ended. Return True if it was inserted."""
-        await until(lambda: key not in self.locks or key in self.rows)
+        """Insert a row unless the key has one, after any open write of it has ended. Return True if it was inserted."""
+        await until(lambda: not self._is_written(key))
         return await super().compare_and_set(key, None, row)
 
     async def delete(self, key: Any) -> None:
@@ -424,7 +424,13 @@ class LockingTable(Table):
 
     async def compare_and_set(self, key: Any, expected: Any, row: Any) -> bool:
         """Write a row if it equals `expected`, when it is not locked. Return True if it was written."""
-        await until(lambda: key not in self.locks or self.rows.get(key) != expected)
+        await until(
+            lambda: (
+                not self._is_written(key)
+                if expected is None
+                else key not in self.locks or self.rows.get(key) != expected
+            )
+        )
         return await super().compare_and_set(key, expected, row)
 
     async def commit(self, reads: dict[Any, Any], writes: dict[Any, Any]) -> None:
@@ -535,6 +541,12 @@ class LockingTable(Table):
         """Forget a session, and release its locks."""
         self.tx_abort(tx)
         self.open_sessions.pop(tx, None)
+
+    def _is_written(self, key: Any) -> bool:
+        """True if an open transaction has written a row. A unique index waits for that, but not for a mere lock."""
+        return key in self.locks and (
+            key not in self.rows or key in self.open_sessions[self.locks[key]].written
+        )
 
     def _read(self, tx: int, key: Any) -> Any:
         return self.session_rows[tx].get(key) if self.isolation == "serializable" else self.rows.get(key)

@@ -6,13 +6,15 @@
 import asyncio
 import contextvars
 import graphlib
+import inspect
 import itertools
 import math
 import random
+from contextlib import closing
 from dataclasses import dataclass
 
 import pytest
-from quorate import Conflict, LockingTable, LockNotAvailable, Table, choose
+from quorate import Conflict, LockingTable, LockNotAvailable, Service, Table, choose
 
 from tests.specs.choices import finish, outcomes
 from tests.specs.servers import postgres_server
@@ -29,6 +31,10 @@ SQL = {
     "get": "SELECT v FROM t WHERE k = %s",
     "scan": "SELECT json_object_agg(k, v) FROM t",
     "put": "INSERT INTO t VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v",
+    "insert": "WITH w AS (INSERT INTO t VALUES (%s, %s) ON CONFLICT DO NOTHING RETURNING 1) SELECT count(*) > 0 FROM w",
+    "compare_and_set": "WITH p (k, old, new) AS (VALUES (%s, %s, %s)), "
+    "w AS (UPDATE t SET v = p.new FROM p WHERE t.k = p.k AND v = p.old RETURNING 1) SELECT count(*) > 0 FROM w",
+    "batch": "CALL batch(%s, %s, %s)",
     "delete": "DELETE FROM t WHERE k = %s",
     "lock": "SELECT v FROM t WHERE k = %s FOR UPDATE",
     "nowait": "SELECT v FROM t WHERE k = %s FOR UPDATE NOWAIT",
@@ -36,6 +42,28 @@ SQL = {
     "commit": "COMMIT",
     "rollback": "ROLLBACK",
 }
+SQL["set_if_missing"] = SQL["insert"]
+
+BATCH = """
+CREATE OR REPLACE PROCEDURE batch(key text, expected int, value int) LANGUAGE plpgsql AS $$ BEGIN
+    INSERT INTO t VALUES (key, value), ('d', value) ON CONFLICT (k) DO UPDATE SET v = excluded.v;
+    IF NOT EXISTS (SELECT FROM t WHERE k = 'b' AND v = expected) THEN RAISE 'stale'; END IF;
+END $$
+"""
+"""`Table.commit`: write a row and `d`, if `b` is as expected."""
+
+CALLS = ["get {}", "scan", "put {} 2", "insert {} 2", "set_if_missing {} 2", "delete {}"]
+CALLS += [f"{method} {{}} {expected} 2" for method in ("compare_and_set", "batch") for expected in (0, 1)]
+
+
+def list_overlaps(*holders):
+    """Return each call on the table itself, while a transaction that has accessed its row is open."""
+    return [
+        f"1 {holder}, 0 {call}, 1 {end}".replace("{}", key)
+        for holder in ("get {}", "put {} 0", "put {} 1", "delete {}", *holders)
+        for call, key, end in itertools.product(CALLS, "ac", ("commit", "rollback"))
+    ]
+
 
 SCHEDULES = {
     "blind writes": "1 put a 1, 2 put a 2, 1 commit, 2 commit",
@@ -131,6 +159,8 @@ async def record(connections, schedule):
                 statement.result = row and row[0]
             except psycopg.errors.LockNotAvailable:
                 statement.result = LockNotAvailable
+            except psycopg.errors.RaiseException:
+                statement.result = Conflict
             except psycopg.Error as error:
                 if error.sqlstate not in ("40001", "40P01", "25P02"):  # not serializable, deadlock, aborted
                     raise
@@ -180,6 +210,12 @@ def connect(table):
                 return await client.__aexit__(None, None, None)
             if statement.method == "rollback":
                 return await client.__aexit__(Exception, Exception(), None)
+            if statement.method == "batch":
+                key, expected, row = statement.arguments
+                return await client.commit({"b": expected}, {key: row, "d": row})
+            if statement.method == "set_if_missing":
+                key, row = statement.arguments
+                return await client.compare_and_set(key, None, row)
             if statement.method in LOCK_OPTIONS:
                 return await client.get_for_update(*statement.arguments, **LOCK_OPTIONS[statement.method])
             result = await getattr(client, statement.method)(*statement.arguments)
@@ -228,6 +264,7 @@ async def record_all(address, plan, schedules, isolation="serializable"):
         for connection in connections:
             await connection.execute(f"SET default_transaction_isolation = '{isolation}'")
         await connections[0].execute("DROP TABLE IF EXISTS t; CREATE TABLE t (k text PRIMARY KEY, v int)")
+        await connections[0].execute(BATCH)
         async with asyncio.timeout(300):
             return [await record(connections, schedule) for schedule in schedules]
     finally:
@@ -238,6 +275,7 @@ async def record_all(address, plan, schedules, isolation="serializable"):
 @pytest.mark.parametrize("plan", ["index", "sequential"])
 def test_the_model_allows_every_history_of_postgres(address, plan):
     schedules = SCHEDULES | {seed: draw_schedule(seed) for seed in range(100)}
+    schedules |= {schedule: schedule for schedule in list_overlaps()}
     histories = dict(zip(schedules, asyncio.run(record_all(address, plan, schedules.values())), strict=True))
     assert [name for name, history in histories.items() if not any(outcomes(reproduces, history))] == []
     # The reason for `Table.false_conflicts`.
@@ -360,13 +398,54 @@ def test_the_model_waits_for_row_locks_as_postgres_does(address, isolation, plan
         *(SCHEDULES.values() if isolation == "read committed" else ()),
         *LOCK_SCHEDULES.values(),
         *DEADLOCKS,
+        *list_overlaps("lock {}", "lock {}, 1 put {} 1"),
         "1 lock a, 2 put a 2, 1 delete a, 1 commit, 2 commit",
         "1 lock a, 2 lock b, 3 lock a, 2 lock a, 1 lock b, 1 commit, 2 commit, 3 commit",
         *(draw_schedule(seed, locks=True) for seed in range(100)),
     ]
     histories = asyncio.run(record_all(address, plan, schedules, isolation))
-    for schedule, history in zip(schedules, histories, strict=True):
-        assert observe(history) in map(observe, outcomes(simulate_locks, schedule, isolation)), schedule
+    assert not [
+        (schedule, observe(history))
+        for schedule, history in zip(schedules, histories, strict=True)
+        if observe(history) not in map(observe, outcomes(simulate_locks, schedule, isolation))
+    ]
+
+
+@pytest.mark.parametrize("isolation", LEVELS)
+@pytest.mark.parametrize("later", ["get a", "put b 1", "lock b", "commit"])
+def test_terminate_is_a_lost_connection(address, isolation, later):
+    asyncio.run(record_all(address, "index", ["0 scan"]))
+    write, *others = parse(f"1 put a 1, 1 {later}, 2 nowait a")
+    with closing(psycopg.connect(address)) as holder, psycopg.connect(address) as other:
+        for connection in (holder, other):
+            connection.execute(f"SET TRANSACTION ISOLATION LEVEL {isolation}")
+        holder.execute(SQL["put"], write.arguments)
+        other.execute("SELECT pg_terminate_backend(%s, 60000)", [holder.info.backend_pid])
+        with pytest.raises(psycopg.OperationalError):
+            holder.execute(SQL[others[0].method], others[0].arguments)
+        (row,) = other.execute(SQL["nowait"], ["a"]).fetchone()
+
+    async def run(table):
+        execute = connect(table)
+        await execute(write)
+        table.terminate("a")
+        return [await execute(statement) for statement in others]
+
+    assert asyncio.run(run(LockingTable(rows=dict(ROWS), isolation=isolation))) == [Conflict, row]
+
+
+def test_every_public_method_is_compared():
+    """The `tx_` methods are the server's side of a transaction's statements."""
+
+    def list_public(value):
+        methods = inspect.getmembers(type(value), inspect.isfunction)
+        return {
+            name for name, _ in methods if not name.startswith(("_", "tx_")) and not hasattr(Service, name)
+        }
+
+    called = {call.split()[0] for call in CALLS} - {"batch", "set_if_missing"}
+    assert list_public(LockingTable()) == called | {"commit", "transaction", "terminate"}
+    assert list_public(LockingTable().transaction()) == {"get", "put", "delete", "get_for_update"}
 
 
 @pytest.mark.parametrize("isolation", LEVELS)
