@@ -33,6 +33,8 @@ Rewrite = Callable[[Any], Any]
 _WITHOUT_EFFECT = frozenset({"step", "sleep", "print", "debug", "info", "warning", "error", "exception"})
 """Calls that only wait or log, and are not worth dropping."""
 
+_EXITS = (ast.Return, ast.Raise, ast.Continue, ast.Break)
+
 
 @frozen
 class Change:
@@ -114,8 +116,10 @@ def _conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
             function
         ):
             yield from _alone(test, False)  # disable the guard
-            if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
-                yield _replace_with(test, False)
+        case ast.If(test=ast.BoolOp(op=ast.And()), body=[*_, last], orelse=[]) if not isinstance(
+            last, _EXITS
+        ):
+            pass  # the operands are the guards
         case ast.If(test=test) | ast.IfExp(test=test):
             yield from _alone(test, False, True)
         case ast.match_case(guard=ast.expr() as test):
@@ -127,8 +131,13 @@ def _conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
 
 
 def _alone(test: ast.expr, *values: bool) -> Iterator[Change]:
-    """Yield mutations of a whole condition. The operands of `and` and `or` are mutated individually instead."""
-    if not isinstance(test, ast.BoolOp | ast.Constant):
+    """Yield mutations of a whole condition.
+
+    Removing operands weakens an `and` and strengthens an `or`, so these are replaced only in the other direction.
+    """
+    if isinstance(test, ast.BoolOp):
+        values = tuple(value for value in values if value == isinstance(test.op, ast.Or))
+    if not isinstance(test, ast.Constant):
         yield from (_replace_with(test, value) for value in values)
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from pathlib import Path
 from typing import get_args
 
@@ -9,7 +10,7 @@ import pytest
 
 from checker.api import check_model as check
 from checker.changes.mutants import Mutant, mutants_of, mutated
-from checker.changes.operators import NOT_PERSISTED, OFF_BY_ONE
+from checker.changes.operators import NOT_PERSISTED, OFF_BY_ONE, changes_in
 from checker.frontend.declarations import declare
 from checker.lang import evolve
 from checker.lang.hints import function_hints
@@ -103,3 +104,22 @@ def test_a_copied_method_has_the_types_that_a_layer_has_widened() -> None:
     )
     (copy,) = [function for name, function in vars(mutant).items() if name == "receive_of_CausalReplica"]
     assert Snapshot in get_args(function_hints(copy)["message"])
+
+
+@pytest.mark.parametrize(
+    ("code", "expected"),
+    [
+        ("if a or b: act()", ["True"]),
+        ("return a or b", ["True"]),
+        ("[x for x in xs if a or b]", ["True"]),
+        ("act() if a or b else None", ["True"]),
+        ("if a and b: raise Refused", ["False"]),
+        ("if a and b: return False", ["False"]),
+        ("if a and b: return", ["False"]),
+        ("if a and b: act()", []),
+        ("if a or b: return", []),
+    ],
+)
+def test_a_guard_is_removed_whole_unless_its_operands_are_guards(code: str, expected: list[str]) -> None:
+    changes = changes_in(ast.parse(f"def f() -> bool:\n    {code}").body[0])
+    assert [change.instead for change in changes if isinstance(change.node, ast.BoolOp)] == expected
