@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, get_args
 
 from attrs import evolve
 
-from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_warnings
+from checker.checking.caveats import flag_unexpected_pass, lint_warnings, proof_warnings, with_packages
 from checker.checking.lowered_only import require_lowered
 from checker.checking.python_search import search_by_python
 from checker.checking.random_behaviours import RandomBehaviours
@@ -142,7 +142,7 @@ def check(
         unbounded_network=unbounded_network,
         any_crashes=any_crashes,
     )
-    return _remember(check_with_recheck(model, options, larger_bounds, before_recheck))
+    return _remember(model, check_with_recheck(model, options, larger_bounds, before_recheck))
 
 
 @with_former_names
@@ -191,12 +191,12 @@ def simulate(
         return simulation.build_result(simulation.walk())
 
     try:
-        return _remember(attempt(()))
+        return _remember(model, attempt(()))
     except SpecError as error:  # a walk may be the first to meet an obstacle
         if engine not in ("auto", "python") or not (is_lowering_obstacle(error) and has_processes(model)):
             raise
         obstacles = error.problems
-    return _remember(attempt(obstacles))
+    return _remember(model, attempt(obstacles))
 
 
 @with_former_names
@@ -290,7 +290,7 @@ def prove(
         lints = (*lints, *proof_warnings(declaration, result))
         result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
         result = withdraw_if_sampled(declaration, result, any_size=any_size)
-        return _remember(flag_unexpected_pass(result, declaration))
+        return _remember(model, flag_unexpected_pass(result, declaration))
 
     return attempt()
 
@@ -363,7 +363,8 @@ recent: list[Result] = []
 """The most recent results of the current test. The pytest plugin prints those that do not hold."""
 
 
-def _remember(result: Result) -> Result:
+def _remember(model: Model[Any] | Declaration, result: Result) -> Result:
+    result = with_packages(result, model)
     recent.append(result)
     del recent[:-32]
     return result

@@ -52,6 +52,7 @@ class WarningCode(Enum):
     BROKEN_VARIANT_PASSED = "broken-variant-passed"
     GUESSED_BOUND = "guessed-bound"
     CLOCK_HORIZON = "clock-horizon"
+    BLOCKING_CALLS = "blocking-calls"
     NO_EXPIRY = "no-expiry"
     FAULT_NOT_INJECTED = "fault-not-injected"
     NOT_REPLAYED = "not-replayed"
@@ -67,6 +68,7 @@ LIMIT_CODES = frozenset(
     {
         WarningCode.GUESSED_BOUND,
         WarningCode.CLOCK_HORIZON,
+        WarningCode.BLOCKING_CALLS,
         WarningCode.NO_EXPIRY,
         WarningCode.FAULT_NOT_INJECTED,
         WarningCode.NOT_REPLAYED,

@@ -14,7 +14,14 @@ from checker.library.dependencies import Dependencies
 from checker.library.inputs import Aspect, Input
 from checker.result.gaps import GapReason
 
-REQUIREMENTS = ("*requirements*.txt", "requirements/*.txt", "*.lock", "pylock*.toml", "pyproject.toml")
+REQUIREMENTS = (
+    "*requirements*.txt",
+    "requirements/*.txt",
+    "*constraints*.txt",
+    "*.lock",
+    "pylock*.toml",
+    "pyproject.toml",
+)
 """The files that say which versions of packages are installed."""
 
 

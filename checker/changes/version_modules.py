@@ -27,7 +27,7 @@ from types import FrameType, ModuleType
 from checker.changes.git_files import Snapshot
 from checker.changes.module_state import ModuleStates
 from checker.changes.twin_classes import TwinLoader, Twins
-from checker.frontend.owners import Owner, file_of, is_within, location_of, owner_of
+from checker.frontend.owners import Owner, file_of, is_within, location_of, owner_of, owner_of_module
 from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder, forget_fallbacks
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting
@@ -94,6 +94,7 @@ class VersionModules:
             forget_fallbacks()  # only one version may have its own copy of a library module
             undo.callback(forget_fallbacks)
             undo.callback(restore_modules, remove_modules(self._hidden()))
+            undo.callback(restore_modules, remove_modules(self._replaced()))
             undo.callback(self._collect, set(sys.modules))
             restore_modules(self.modules)
             for name, module in self._own().items():
@@ -123,6 +124,13 @@ class VersionModules:
         ]
         self._visible.update(sys.modules.keys() - hidden)
         return hidden
+
+    def _replaced(self) -> list[str]:
+        """Return the loaded modules of the installed packages of which this version has its own copy."""
+        packages = tuple(
+            f"{name}." for name in self.modules if owner_of_module(sys.modules.get(name)) is Owner.INSTALLED
+        )
+        return [name for name in sys.modules if f"{name}.".startswith(packages)] if packages else []
 
     def _own(self) -> dict[str, ModuleType]:
         """Return the modules that this version has loaded itself."""

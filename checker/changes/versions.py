@@ -10,12 +10,13 @@ from __future__ import annotations
 import os
 import re
 import sys
+from contextlib import nullcontext
 from functools import partial
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.changes.git_files import Snapshot, commit_of, repository_of, snapshot_of, suggest_revisions
 from checker.changes.twin_classes import TwinLoader, Twins, find_twins
@@ -32,6 +33,8 @@ from checker.library.discovery import (
     on_command_line,
     variant_of,
 )
+from checker.library.packages import list_packages
+from checker.result.result import Package
 
 _REVISION = re.compile(r"(?P<revision>[^:]+):(?P<file>[^:]+\.py)(?P<name>:\w+)?")
 
@@ -45,6 +48,15 @@ class Version:
     modules: VersionModules | None = field(default=None, eq=False, repr=False)
     main: ModuleType | None = field(default=None, eq=False, repr=False)
     """The module of the file that was named, which may only import the class."""
+
+    def list_packages(self) -> tuple[Package, ...]:
+        """Return the packages that this version has imported. A path in a revision is given as REVISION:PATH."""
+        with self.modules.active() if self.modules else nullcontext():
+            packages = list_packages(self.cls)
+        if self.modules is None or (snapshot := self.modules.snapshot) is None:
+            return packages
+        folder, revision = os.path.join(snapshot.folder, ""), f"{snapshot.revision}:"
+        return tuple(evolve(each, path=each.path.replace(folder, revision)) for each in packages)
 
 
 def two_versions(old: str, new: str) -> tuple[Version, Version]:

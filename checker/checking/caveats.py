@@ -9,13 +9,16 @@ from attrs import evolve
 
 from checker.checking.fault_coverage import list_uninjected_faults
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
-from checker.display.process_view import ProcessView
+from checker.display.process_view import ProcessView, format_place
 from checker.explore.exploration import Exploration
 from checker.explore.stuttering import hidden_deadlocks
 from checker.frontend.declarations import Declaration, Property, declare
+from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.model import Model
 from checker.library.discovery import is_broken
+from checker.library.packages import list_packages
 from checker.lint import lint
+from checker.lint.blocking_calls import find_blocking_calls
 from checker.network.fields import warn_of_empty_field
 from checker.result.places import locate
 from checker.result.result import ActionResult, PropertyResult, Result
@@ -27,7 +30,25 @@ NO_SOMETIMES = (
 
 def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the functions of a spec. Raises SpecError for definite errors."""
-    return all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
+    warnings = all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
+    if (calls := find_blocking_calls(_written_class(declaration))) is None:
+        return warnings
+    text = (
+        f"blocking calls of a service at {' and '.join(dict.fromkeys(map(format_place, calls)))} are not interleaved. "
+        "A plain `def` method is part of its caller's step, so no other process or fault comes between two calls. "
+        "Make the methods `async def`, or put `await step()` between the calls. If they are atomic, make them one method."
+    )
+    return *warnings, Diagnostic(WarningCode.BLOCKING_CALLS, text, calls[1])
+
+
+def with_packages(result: Result, model: Model[Any] | Declaration) -> Result:
+    """Record the packages that a spec imports. Call it after the search, since a step may import too."""
+    return evolve(result, packages=list_packages(_written_class(model)))
+
+
+def _written_class(model: Model[Any] | Declaration) -> type[Any]:
+    model = model.model if isinstance(model, Declaration) else model
+    return lowering.original if (lowering := lowering_of(model)) else type(model)
 
 
 def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:

@@ -146,6 +146,8 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
     A single version is compared with the model that it derives from. A gap is a reason why the comparison was
     impossible, or may have missed a newly violated property.
     """
+    from attrs import evolve
+
     from checker.changes.diff import compare_versions
     from checker.changes.revision_inputs import caveats
     from checker.changes.shared_patches import conflicting_patches
@@ -162,6 +164,7 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
     late = Dependencies()
     with running(modules, late):
         difference = compare_versions(old, new, request)
+    difference = evolve(difference, packages=(old.list_packages(), new.list_packages()))
     if len(specs) == 2 and (patches := conflicting_patches(old, new)):  # an action may import the module
         return [], [Gap(new.given, GapReason.PATCHED, ", ".join(patches), at_class(new.cls))]
     if len(specs) == 1 or difference.exit_code == 1:

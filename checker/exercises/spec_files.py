@@ -50,7 +50,7 @@ def read_module_files(main: Path, loaded: Iterable[tuple[str, str | None]] = ())
 
 def _locate_modules(dotted: str, folder: Path) -> Iterator[tuple[str, str | None]]:
     """Yield the name and file of each module along a dotted name, as a spec in `folder` finds them. Runs none."""
-    search = [*sys.path, str(folder)]
+    search = [str(folder), *sys.path]
     for name in accumulate(dotted.split("."), "{}.{}".format):
         spec = getattr(sys.modules.get(name), "__spec__", None)
         spec = spec or PathFinder.find_spec(name.rpartition(".")[2], search)

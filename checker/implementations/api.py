@@ -8,7 +8,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.api import recent
 from checker.explore.budget import Budget, Meter
@@ -34,6 +34,7 @@ from checker.implementations.traces import (
 )
 from checker.lang.errors import CallError
 from checker.library.discovery import load_file
+from checker.library.packages import list_packages
 from checker.result.result import Result
 from checker.tables.system import MAX_NODES
 
@@ -139,6 +140,8 @@ def run_test(
             result = build_plan_result(runner, player, meter.seconds)
         else:
             player, result = _replay(runner, saved, meter)
+        if isinstance(implementation, InProcess):
+            result = evolve(result, packages=list_packages(implementation.adapter))
         if player is None or not player.violations:
             yield Outcome(result)
             return

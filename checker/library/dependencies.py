@@ -141,6 +141,8 @@ class Dependencies:
         top, _, rest = name.partition(".")
         if "." not in name:
             self.add_search(name, sys.path)
+        if location is not None and owner is Owner.INSTALLED:  # it may have been loaded before this recording
+            self.add(Aspect.CONTENT, location)
         if owner is Owner.QUORATE and rest.partition(".")[0] in ("", "lang"):
             return
         if owner is Owner.PYTHON:

@@ -19,7 +19,6 @@ import pkgutil
 import re
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 from functools import lru_cache
 from importlib.machinery import SourceFileLoader
 from importlib.util import module_from_spec, spec_from_file_location
@@ -40,6 +39,7 @@ from checker.lang.model import VARIANT_OF, Model, identify
 from checker.library import spec_imports
 from checker.library.import_advice import import_advice
 from checker.library.imports import ROOT, loaded_by_path
+from checker.library.neighbours import preferring_neighbours
 
 SPECS = Path(ROOT, "specs")
 """The folder of the spec library. A user may have another folder with the same name."""
@@ -336,7 +336,7 @@ def load_file(
     sys.modules[name] = module
     try:
         with (
-            _folder_importable(full.parent),
+            preferring_neighbours(full),
             loaded_by_path(str(full), module),
             spec_imports.refusing_hidden(),
         ):
@@ -348,20 +348,6 @@ def load_file(
         del sys.modules[name]
         raise _import_error(error, full) from error
     return module
-
-
-@contextmanager
-def _folder_importable(folder: Path) -> Iterator[None]:
-    """Temporarily append a folder to `sys.path`. It goes last, so that its files cannot shadow Quorate's modules."""
-    entry = str(folder)
-    sys.path.append(entry)
-    try:
-        yield
-    finally:
-        for index in reversed(range(len(sys.path))):
-            if sys.path[index] == entry:
-                del sys.path[index]
-                break
 
 
 def _import_error(error: BaseException, file: Path) -> SpecError:

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from types import FunctionType, ModuleType
 
 from checker.frontend.owners import Owner, owner_of_module
@@ -80,7 +80,8 @@ def rename_module(module: ModuleType, name: str, importers: Iterable[ModuleType]
         if getattr(value, "__module__", None) != old_name:
             continue
         if isinstance(value, type):
-            value.__module__ = name
+            with suppress(TypeError):  # the class of a compiled extension may be immutable
+                value.__module__ = name
             for attribute in vars(value).values():
                 function = strip_wrappers(attribute)
                 # A method may come from elsewhere: all classes of attrs share one `__ne__`.

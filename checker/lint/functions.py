@@ -79,7 +79,7 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
         substitutions = (
             type_arguments(owner, defining_class) if owner is not None and defining_class is not None else {}
         )
-        target = _make_target(function, owner, substitutions, state, static=static)
+        target = make_target(function, owner, substitutions, state, static=static)
         if target is not None:
             yield target
 
@@ -134,7 +134,7 @@ def _unwrap(value: Any) -> FunctionType | None:
 # -- scopes --
 
 
-def _make_target(
+def make_target(
     function: FunctionType,
     owner: type[Any] | None,
     substitutions: dict[Any, Any],
@@ -142,6 +142,7 @@ def _make_target(
     *,
     static: bool,
 ) -> LintTarget | None:
+    """Return a function with its syntax tree and scope; None if it has no source."""
     definition = source.function_node(function)
     if definition is None:
         return None

@@ -110,6 +110,7 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "larger_bounds": larger_data(result.larger_bounds),
         "cluster": cluster_data(None if result.of_real_nodes else result.cluster),
         "proof": None if result.proof is None else _proof(result.proof),
+        "packages": [asdict(package) for package in result.packages],
         "from_cache": result.from_cache or None,
     }
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from attrs import asdict
+
 from checker.display.show import call, show
 from checker.report.as_json import trace_data
 from checker.report.difference import format_headline
@@ -54,6 +56,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "needs": None if diff.needs is None else [
                 {"kind": item.kind, "name": item.name, "without": item.without, "properties": list(item.properties)} for item in diff.needs
             ],
+            "packages": {"old": [*map(asdict, diff.packages[0])], "new": [*map(asdict, diff.packages[1])]},
             "seconds": round(diff.seconds, 3),
     }  # fmt: skip
 

@@ -11,7 +11,7 @@ from checker.diagnostics import Diagnostic
 from checker.display.notebook import InNotebook
 from checker.lang.errors import Location
 from checker.result.assumptions import AssumptionKind
-from checker.result.result import Evidence, PropertyResult
+from checker.result.result import Evidence, Package, PropertyResult
 from checker.result.trace import Trace
 
 Outcome = Literal[
@@ -233,6 +233,8 @@ class Difference(InNotebook):
     """Why the old version was not searched to its end; None if it was."""
     not_native: str | None = None
     """Why a version was searched by the much slower Python engine."""
+    packages: tuple[tuple[Package, ...], tuple[Package, ...]] = ((), ())
+    """The packages that the old and the new version import."""
 
     def __str__(self) -> str:
         lost = [prop.name for prop in self.lost] + ["safety during a rolling upgrade"] * self.unsafe_together

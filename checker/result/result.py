@@ -156,6 +156,15 @@ class ActionResult:
     optional: bool = False
 
 
+@frozen
+class Package:
+    """A package or single module that a spec imports. `version` is None if it states none."""
+
+    name: str
+    path: str
+    version: str | None
+
+
 def _as_stop(text: str | None) -> Diagnostic | None:
     return None if text is None else with_code(StopReason.OTHER, text)
 
@@ -194,6 +203,7 @@ class Result(InNotebook):
     - `of_real_nodes`: true if the result is about an implementation, and not about a spec.
     - `cluster`: the nodes, crashes and messages that the verdict covers, if the model is a `Cluster`.
     - `phases`: the seconds that `quorate check` spent compiling, searching and rechecking.
+    - `packages`: the code that the spec imports, apart from Python's and Quorate's.
     """
 
     spec: str
@@ -223,6 +233,7 @@ class Result(InNotebook):
     cluster: ClusterSize | None = None
     unfinished_claims: tuple[Larger, ...] = ()
     phases: tuple[tuple[str, float], ...] = ()
+    packages: tuple[Package, ...] = ()
 
     @property
     def holds(self) -> bool:

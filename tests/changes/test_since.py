@@ -316,10 +316,11 @@ def test_an_installed_package_that_reads_the_project(monkeypatch, request):
     assert_gap("reads limit.txt from the working tree")
 
 
-def test_changed_pin_of_an_installed_package(monkeypatch, request):
+@pytest.mark.parametrize("imports", ["", "import asyncio"], ids=["reloaded", "stays loaded"])
+def test_changed_pin_of_an_installed_package(monkeypatch, request, imports):
     monkeypatch.syspath_prepend(os.path.abspath("../site-packages"))
     request.addfinalizer(lambda: sys.modules.pop("pinned", None))
-    write("../site-packages/pinned.py", "L = 3")
+    write("../site-packages/pinned.py", f"{imports}\nL = 3")
     write("s.py", spec("from pinned import L"))
     write("requirements.txt", "pinned==1")
     commit()
