@@ -11,7 +11,7 @@ import inspect
 from collections import defaultdict
 from collections.abc import Iterable
 from types import FunctionType
-from typing import Any, get_origin
+from typing import Any, cast
 
 from checker.frontend.bytecode import names_in
 from checker.frontend.inference.expressions import infer
@@ -106,7 +106,7 @@ class _Flow:
         after = [self.call(*definition, pending) for definition in self.definitions[name]]
         if name in self.blocking and isinstance(node, ast.Attribute | ast.Subscript):
             hint = infer(node.value, target.names)
-            if (get_origin(hint) or hint) in (dict, list, set, str, tuple):
+            if getattr(hint, "__origin__", hint) in (dict, list, set, str, tuple):
                 return pending
             # Any other annotation may name the real client, for which the spec passes a service.
             if not (isinstance(hint, type) and issubclass(hint, Shared)) or issubclass(hint, Service):
@@ -202,7 +202,7 @@ class _Flow:
 def _name(node: ast.expr, target: LintTarget) -> str:
     """Return the name under which the function that an expression may mean was defined."""
     if isinstance(node, ast.Name):
-        value = lookup(target.function, node.id)
+        value = lookup(cast(Any, target.function), node.id)
         return value.__name__ if isinstance(value, FunctionType | type) else node.id
     return _SUBSCRIPTS[type(node.ctx)] if isinstance(node, ast.Subscript) else getattr(node, "attr", "")
 
