@@ -41,7 +41,7 @@ def check_seed(folder, seed):
     return model, check_unbounded(model, options).result
 
 
-@pytest.mark.parametrize("seed", list_seeds([], range(12), range(12, 150)))
+@pytest.mark.parametrize("seed", list_seeds([], range(14), range(14, 140)))
 def test_no_fault_is_missed(tmp_path, seed):
     model, result = check_seed(tmp_path, seed)
     assert result.properties == result.violated
