@@ -11,11 +11,12 @@ from collections.abc import Callable, Iterator
 from copy import deepcopy
 from typing import Any
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.lang.source import Definition
 
 REMOVE_CONDITION = "condition left out"
+REMOVE_GUARD = "whole guard left out"
 HALF = "majority becomes half"
 OFF_BY_ONE = "comparison off by one"
 NO_MAX = "max dropped"
@@ -24,7 +25,17 @@ USED_AGAIN = "number used again"
 DROPPED = "statement dropped"
 NOT_PERSISTED = "field not persisted"
 
-OPERATORS = (REMOVE_CONDITION, HALF, OFF_BY_ONE, NO_MAX, NO_MIN, USED_AGAIN, DROPPED, NOT_PERSISTED)
+OPERATORS = (
+    REMOVE_CONDITION,
+    REMOVE_GUARD,
+    HALF,
+    OFF_BY_ONE,
+    NO_MAX,
+    NO_MIN,
+    USED_AGAIN,
+    DROPPED,
+    NOT_PERSISTED,
+)
 """All mutation operators. The last one changes a node's state rather than an expression, and applies on recovery."""
 
 Position = tuple[type[ast.AST], int, int, int | None, int | None]
@@ -115,7 +126,10 @@ def _conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
         case ast.If(test=test, body=[ast.Return(value=None | ast.Constant(value=None))]) if not _awaits(
             function
         ):
-            yield from _alone(test, False)  # disable the guard
+            if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
+                yield _replace_with(test, False)
+            else:
+                yield from _alone(test, False)  # disable the guard
         case ast.If(test=ast.BoolOp(op=ast.And()), body=[*_, last], orelse=[]) if not isinstance(
             last, _EXITS
         ):
@@ -136,8 +150,9 @@ def _alone(test: ast.expr, *values: bool) -> Iterator[Change]:
     Removing operands weakens an `and` and strengthens an `or`, so these are replaced only in the other direction.
     """
     if isinstance(test, ast.BoolOp):
-        values = tuple(value for value in values if value == isinstance(test.op, ast.Or))
-    if not isinstance(test, ast.Constant):
+        if (is_or := isinstance(test.op, ast.Or)) in values:
+            yield evolve(_replace_with(test, is_or), operator=REMOVE_GUARD)
+    elif not isinstance(test, ast.Constant):
         yield from (_replace_with(test, value) for value in values)
 
 
