@@ -224,3 +224,9 @@ def test_generated_code_is_proved_only_to_do_what_python_does(seed, tmp_path):
     test = f"s.out != {min(outcomes)}" if outcomes - {None} else "True"
     if outcomes:
         assert not is_proved(load(text.replace("s.out in (-1, self.claimed)", test), tmp_path).Program())
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_the_same_effort_proves_what_python_does(seed, tmp_path):
+    module = load(generate(seed), tmp_path)
+    assert is_proved(module.Program(claimed=run_in_python(module, 7)))
