@@ -70,7 +70,7 @@ def explain_status(game: Simulator, moments: Sequence[TraceState], name: str) ->
     states = [move.state for move in behaviour[-2 if prop.kind == "step" else -1 :]]
     if prop.kind == "step" and len(states) < 2:
         return {"said": f"{prop.doc} No step has been taken yet.", "lines": []}
-    outcome = walk(prop.function, (declaration.model, *states))
+    outcome = declaration.guard.attempt(walk, prop.function, (declaration.model, *states))
     why = outcome.reason if outcome else None
     if since is None or prop.kind == "sometimes":
         return {"said": format_status(prop, why, since), "lines": format_reason(why) if why else []}

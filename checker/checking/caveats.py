@@ -58,7 +58,13 @@ def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
         Diagnostic(codes.get(problem.code, WarningCode.SUSPICIOUS_DECLARATION), problem.what)
         for problem in declaration.diagnostics
     )
-    return *warnings, *list_uninjected_faults(declaration)
+    texts = (
+        f"a step changes {place}, which is not in the state. Each step was checked with its original value. "
+        "Make it a field of the state, or use functools.cache for a memo table."
+        for place in declaration.guard.list_changed()
+    )
+    hidden = all_with_code(WarningCode.MODEL_LIMIT, texts)
+    return *warnings, *hidden, *list_uninjected_faults(declaration)
 
 
 def search_notes(

@@ -108,7 +108,9 @@ class DeadlineProbe:
         for prop in declaration.properties:
             with suppress(Exception):  # the state may be unreachable; the comparisons so far still count
                 state = self._replay(start, steps, f"`{prop.name}`")
-                as_written(prop.function)(declaration.model, *[state] * (2 if prop.kind == "step" else 1))
+                declaration.guard.call(
+                    as_written(prop.function), declaration.model, *[state] * (2 if prop.kind == "step" else 1)
+                )
         for index, action in enumerate(declaration.actions):
             guard = getattr(action.function, GUARD, None)
             with suppress(Exception), self._adapter.without_widening():

@@ -282,6 +282,7 @@ def load_target(name: str, constants: Sequence[str]) -> Target:
 def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     from attrs import evolve
 
+    from checker.frontend.confinement.guard import confine_methods
     from checker.lang import Cluster, NodeProtocol
     from checker.lang.errors import CallError
     from checker.lang.hints import type_arguments
@@ -303,16 +304,16 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     original = (variant_of(original) or cls) if is_broken(cls) and not is_path(name) else cls
     if type_arguments(original, NodeProtocol) != type_arguments(cls, NodeProtocol):
         original = cls  # which extends a protocol, and so does more
-    followed = with_constants_of(original, protocol)
+    followed, confined = with_constants_of(original, protocol), confine_methods(protocol)
     if not isinstance(protocol, Cluster):
-        return Target(ProtocolSubject(protocol), followed, Faults())
+        return Target(ProtocolSubject(confined), followed, Faults())
     world, invariants = first_world(protocol), tuple(invariants_of(protocol))
     try:
         seeds = seed_states(protocol, world)
     except CallError:  # nodes cannot start where the model does, so its invariants cannot be checked
-        return Target(ProtocolSubject(protocol), followed, allowed_by(protocol), invariants=invariants)
+        return Target(ProtocolSubject(confined), followed, allowed_by(protocol), invariants=invariants)
     return Target(
-        ProtocolSubject(protocol, seeds),
+        ProtocolSubject(confined, seeds),
         followed,
         allowed_by(protocol),
         model=protocol,

@@ -14,14 +14,14 @@ from typing import Any, NamedTuple, NoReturn
 from attrs import define, field
 
 from checker.coroutines.readings import require_number
-from checker.frontend.confinement.sandbox import (
-    UPTIME,
+from checker.frontend.confinement.barrier import (
     Host,
     find_user_frame,
     locate,
     refuse_io,
     refuse_thread,
 )
+from checker.frontend.confinement.sandbox import UPTIME
 from checker.lang.errors import Location
 
 

@@ -30,10 +30,10 @@ from checker.coroutines.liveness import list_live_locals
 from checker.coroutines.loop import Callback, Future, Loop, Member, Wait, WaitKind, member
 from checker.coroutines.shared_state import Time, View
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
-from checker.coroutines.step import Abort, Blocked, ProcessStep, Script, is_statement
+from checker.coroutines.step import Blocked, ProcessStep, Script, is_statement
 from checker.diagnostics import WarningCode
 from checker.display.process_view import format_locals, format_place
-from checker.frontend.confinement.sandbox import locate, refuse
+from checker.frontend.confinement.barrier import Abort, locate, refuse
 from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -144,13 +144,18 @@ class Run(ProcessStep):
     @contextmanager
     def opened(self) -> Iterator[None]:
         """Make the loop the running one inside the sandbox, and unwind every coroutine afterwards."""
+        gc.collect(0)  # or closing would run the finalisers of unrelated objects in the sandbox
         with ExitStack() as stack:
             stack.enter_context(self.confined())
             stack.enter_context(self.state.observing_services())
             stack.callback(asyncio._set_running_loop, asyncio._get_running_loop())
             stack.callback(sys.set_asyncgen_hooks, *sys.get_asyncgen_hooks())
             stack.enter_context(warnings.catch_warnings(action="ignore"))  # closing drops coroutines
+            stack.callback(sys.setprofile, sys.getprofile())
             stack.callback(self._close)
+            stack.callback(
+                sys.setprofile, self.context.statics.observe
+            )  # closing runs handlers that no step has
             asyncio._set_running_loop(self.loop)
             sys.set_asyncgen_hooks(self._adopt_generator, self._finalise_generator)
             for name, seed in copy.deepcopy(dict(self._seeds)).items():

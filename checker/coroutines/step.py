@@ -23,7 +23,7 @@ from checker.diagnostics import WarningCode
 from checker.display.process_view import format_place
 from checker.display.show import show
 from checker.frontend.confinement import sandbox
-from checker.frontend.confinement.sandbox import find_user_frame, locate, refuse
+from checker.frontend.confinement.barrier import Abort, find_user_frame, locate, refuse
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError, counted
@@ -35,10 +35,6 @@ T = TypeVar("T")
 
 MAX_CHOICES = 40
 """Maximum number of choices in one step."""
-
-
-class Abort(BaseException):
-    """Unwinds the user's code. The reason is in `ProcessStep.aborted`, where no handler can lose it."""
 
 
 class Blocked(BaseException):
@@ -162,7 +158,7 @@ class ProcessStep:
             try:
                 if is_new:
                     sys.settrace(self._trace_call)
-                    sys.setprofile(sandbox.find_escapes)
+                    sys.setprofile(self.context.statics.observe)
                 result = function()
             finally:
                 if is_new:
@@ -199,8 +195,6 @@ class ProcessStep:
         return self._call_confined(function, is_new=is_traced)
 
     def _trace_call(self, frame: FrameType, event: str, argument: Any) -> Any:
-        if id(frame.f_code) not in self.context.statics.codes:
-            self.context.statics.watch_frame(frame)
         if owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY) or self._read_sites:
             frame.f_trace_lines = False
             return self._trace_exception
@@ -251,6 +245,9 @@ class ProcessStep:
     def watch(self, module: object) -> None:
         """Watch a module that a function has imported."""
         self.context.statics.watch(module, "a module")
+
+    def write(self, stream: str, text: str) -> None:
+        """Drop the output, which every rerun would repeat."""
 
     def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
         """Restart after an import that has not been tried yet."""

@@ -185,7 +185,7 @@ def _count_known_steps(exercise: Exercise, simulator: Simulator) -> int | None:
 def _explain_unreached(declaration: Declaration, goal: str, state: Any) -> str:
     """Name the condition of a `sometimes` that is false in a state, with the values that decide it."""
     prop = next(prop for prop in declaration.properties if prop.name == goal)
-    outcome = walk(prop.function, (declaration.model, state))
+    outcome = declaration.guard.attempt(walk, prop.function, (declaration.model, state))
     lines = format_reason(outcome.reason) if outcome and outcome.reason else []
     # The first of several lines repeats the whole condition.
     return "; ".join(" ".join(text.split()) for text in lines[1:] or lines)

@@ -8,15 +8,16 @@ from __future__ import annotations
 
 import copy
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
 from enum import Enum
 from functools import cached_property, wraps
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
+from checker.frontend.atomic import call_atomic
+from checker.frontend.confinement.guard import Guard
 from checker.frontend.lowering.lowered import GUARD, lowering_of
 from checker.frontend.lowering.support import Inexact
-from checker.frontend.outside_state import Outside, OutsideFinder, call_confined, keeping_statics
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import contents
 from checker.lang import source
@@ -33,9 +34,6 @@ from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
 from checker.lang.world import World
 from checker.lang.wrappers import as_written, mark_adapted
-
-if TYPE_CHECKING:
-    from checker.frontend.confinement.statics import Statics
 
 T = TypeVar("T")
 Function = Callable[..., Any]
@@ -61,17 +59,16 @@ class Adapter:
         model: Model[Any],
         state: RecordType,
         types: Resolver,
-        finder: OutsideFinder,
+        guard: Guard,
         *,
         plain: bool,
         guesses: bool,
     ) -> None:
         self.plain, self.guesses = plain, guesses
-        self._model, self._state, self._types, self._finder = model, state, types, finder
+        self._model, self._state, self._types, self._guard = model, state, types, guard
         self.table = cast(Guesses, types.guesses)
         self._lowering = lowering_of(model)
         self._may_widen = True
-        self._statics: Statics | None = None
         self.sharing_step: Function | None = None
         self.replayed: Collection[Function] = ()
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
@@ -146,7 +143,7 @@ class Adapter:
     def default_state(self) -> Any:
         """The frozen form of `State()`, from which an @initial method that takes a state starts."""
         cls = python_class(self._state.cls)
-        return self._successor(cls, cls(), None)
+        return self._successor(cls, self._guard.call(cls), None)
 
     # -- functions --
 
@@ -254,7 +251,9 @@ class Adapter:
         """Wrap a method that builds a temporal formula from its parameters."""
         kinds = [parameter.type for parameter in parameters]
         return self._adapted(
-            lambda model, *frozen: function(model, *self._thaw_all(kinds, frozen)), function, kinds
+            lambda model, *frozen: self._guard.call(function, model, *self._thaw_all(kinds, frozen)),
+            function,
+            kinds,
         )
 
     def drawing(self, parameters: dict[str, Sequence[Parameter]]) -> Model[Any]:
@@ -289,10 +288,12 @@ class Adapter:
     ) -> Any:
         """Run an action or @initial method on a Python state, if it takes one. Return the next state, unfrozen.
 
-        Nothing stops it from changing the `outside_objects`. For a property, return its value.
+        For a property, return its value.
         """
         values = self._thaw_all([parameter.type for parameter in parameters], arguments)
-        result = as_written(function)(self._isolated, *(values if state is None else [state, *values]))
+        result = self._guard.call(
+            as_written(function), self._isolated, *(values if state is None else [state, *values])
+        )
         return state if result is None else result
 
     def _in_any_order(self, function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
@@ -303,6 +304,7 @@ class Adapter:
 
         first = Iteration(is_tied=is_tied)
         result = attempt(first)
+        self._guard.compare(function, lambda: attempt(Iteration(is_tied=is_tied)), result)
         sites = list(first.sites)
         for arrange, parts in _other_orders(first) if sites else ():
             if attempt(Iteration(arrange, only_in=parts, is_tied=is_tied)) == result:
@@ -347,10 +349,9 @@ class Adapter:
     def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
         isolated = self._isolated
         try:
-            with keeping_statics(function, self._watch_statics()) if self._lowering else nullcontext():
-                result = call_confined(
-                    function, [isolated if model is self._model else model, *values], self._outside
-                )
+            result = call_atomic(
+                function, [isolated if model is self._model else model, *values], self._guard
+            )
         except Inexact as error:
             raise misuse.inexact(error, state) from None
         for name in self._mutable:
@@ -361,23 +362,12 @@ class Adapter:
         return result
 
     @cached_property
-    def _outside(self) -> Outside:
-        return self._finder.find(self._state)
-
-    def _watch_statics(self) -> Statics:
-        """Return the watched places as they are now. The caller of a check may change them between two steps."""
-        if self._statics is None or self._statics.is_outdated():
-            self._statics = self._finder.watch_statics(self._state)
-        return self._statics
-
-    @cached_property
     def outside_objects(self) -> dict[int, Any]:
         """The mutable objects in globals and constants, by id."""
-        self._finder.find(self._state)
         parts = [getattr(self._isolated, name) for name in self._mutable]
         for part in parts:  # a constant has a finite type, and so no cycle
             parts += () if isinstance(part, str | Enum) else contents(part)
-        objects = (*self._finder.objects, *filter(is_mutable_value, parts))
+        objects = filter(is_mutable_value, (*self._guard.statics.objects.values(), *parts))
         return {id(value): value for value in objects}
 
     @cached_property

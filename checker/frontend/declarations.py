@@ -12,7 +12,7 @@ import ast
 import inspect
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, TypeVar, cast, get_args, get_origin
 
 import attrs
@@ -24,7 +24,9 @@ from checker.frontend.checks.node_protocols import check_types
 from checker.frontend.checks.review import review, review_for_running
 from checker.frontend.checks.stray_marks import check_stray_marks
 from checker.frontend.checks.unused import likely_mark
+from checker.frontend.checks.value_classes import classes_of
 from checker.frontend.classes import user_classes
+from checker.frontend.confinement.guard import guard_for
 from checker.frontend.constants import constant_types, constants_in, describe
 from checker.frontend.declared import (
     FAIRNESS,
@@ -42,7 +44,6 @@ from checker.frontend.definitions import definition
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of
 from checker.frontend.network_lemmas import proof_fields_in
-from checker.frontend.outside_state import OutsideFinder
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
 from checker.frontend.processes import REQUESTED, is_lowering_obstacle, is_lowering_optional
@@ -87,6 +88,9 @@ __all__ = [
 
 T = TypeVar("T")
 Function = Callable[..., Any]
+
+_GROUPS = ("initial", "actions", "properties", "lemmas", "final", "boundary")
+"""The parts of a declaration whose functions take or return states."""
 
 
 def declare(model: object) -> Declaration:
@@ -180,15 +184,14 @@ def redeclare(declaration: Declaration) -> Declaration:
         )
 
     typed = ("function", "parameters")
-    groups: dict[str, Any] = {
-        group: renew(group) for group in ("initial", "actions", "properties", "lemmas", "final", "boundary")
-    }
+    groups: dict[str, Any] = {group: renew(group) for group in _GROUPS}
     first = None if declaration.first is None else fresh.freeze(declaration.thaw(declaration.first))
     return attrs.evolve(
         declaration,
         constants=fresh.constants,
         state=fresh.state,
         adapter=fresh.adapter,
+        guard=fresh.guard,
         first=first,
         **groups,
     )
@@ -278,10 +281,6 @@ class _Reader:
         self.guesses = guesses or guesses_for(cls, self.values)
         self.marked: Marked | None = None
 
-    @cached_property
-    def _finder(self) -> OutsideFinder:
-        return OutsideFinder(self.cls, self.marked or {})
-
     def _required(self, read: Callable[[], T]) -> T:
         """Return something without which reading cannot continue. If it is faulty, raise all errors so far."""
         try:
@@ -347,13 +346,15 @@ class _Reader:
         result = attrs.evolve(result, diagnostics=(*notes, *(lowering.notes if lowering else ())))
         types += [state, *(parameter.type for prop in result.temporal for parameter in prop.parameters)]
         plain = is_plain(*types) or self.types.infers or any(source.draft for source in result.initial)
+        result = attrs.evolve(result, guard=guard_for([self.cls, *classes_of(types)], plain=plain))
+        result = _wrap_in_guard(result, plain=plain)
         if not plain and not is_guessed(*types):
             return result
         adapter = Adapter(
             self.model,
             state,
             self.types,
-            self._finder,
+            result.guard,
             plain=plain,
             guesses=self.types.infers or is_guessed(*types),
         )
@@ -621,6 +622,25 @@ class _Reader:
             )
         place = Place(f"the condition of `{function.__name__}`", partial(source.at_function, function))
         return evaluate_condition(when, self.values, place)
+
+
+def _wrap_in_guard(declaration: Declaration, *, plain: bool) -> Declaration:
+    """Wrap the functions of a declaration, except those that the adapter of a `plain` one calls."""
+
+    def wrap(item: Any) -> Any:
+        if isinstance(item, Action):
+            item = attrs.evolve(item, parameters=tuple(map(wrap, item.parameters)))
+        return attrs.evolve(
+            item,
+            function=item.function
+            and declaration.guard.wrap(item.function, compares=not isinstance(item, Temporal | Fairness)),
+        )
+
+    if not declaration.guard.is_needed:
+        return declaration
+    names = ("fairness",) if plain else (*_GROUPS, "temporal", "fairness")
+    groups: dict[str, Any] = {group: tuple(map(wrap, getattr(declaration, group))) for group in names}
+    return attrs.evolve(declaration, **groups)
 
 
 def _adapt(declaration: Declaration, adapter: Adapter) -> Declaration:

@@ -12,6 +12,7 @@ import attrs
 from attrs import frozen
 
 from checker.frontend.adapter import Adapter
+from checker.frontend.confinement.guard import Guard
 from checker.frontend.parameters import Parameter
 from checker.lang.errors import Problem
 from checker.lang.freezing import thaw
@@ -154,7 +155,7 @@ class Declaration:
 
     A model with plain or guessed types has an `adapter`. If it is `plain`, the functions here are wrappers
     that take and return frozen values, and `checker.lang.wrappers.as_written` gives the spec's own. Refinement
-    mappings and the predicates inside formulas are not wrapped.
+    mappings and the predicates inside formulas are not wrapped. Whatever calls the spec's own code does so through the `guard`.
 
     A model whose coroutines are run has a `tabulation` instead. Its functions look up tables, and cannot be analysed.
     """
@@ -177,6 +178,7 @@ class Declaration:
     first: Any = None
     adapter: Adapter | None = attrs.field(default=None, eq=False, repr=False)
     tabulation: Tabulation | None = attrs.field(default=None, eq=False, repr=False)
+    guard: Guard = attrs.field(factory=Guard, eq=False, repr=False)
 
     @property
     def plain(self) -> bool:

@@ -11,9 +11,10 @@ from typing import Any
 from checker.frontend.lowering.lowered import GUARD
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import Location, Problem, SpecError
 from checker.lang.freezing import HeldTwice, Misfit, UnknownField
 from checker.lang.introspection import own_annotations
+from checker.lang.model import ROLE
 from checker.lang.plain import python_class
 from checker.lang.types import RecordType
 
@@ -30,9 +31,14 @@ def _error(code: str, what: str, why: str, instead: str, at: Location | None, st
     return error
 
 
+def _is_step(function: Function) -> bool:
+    """True for a step of a process, lowered or replayed."""
+    return hasattr(function, GUARD) or getattr(function, "__module__", "") == "checker.explore.twin.execution"
+
+
 def _describe(function: Function) -> str:
     """Name a function in a message. The step of a process has no name that the user knows."""
-    return "this step" if hasattr(function, GUARD) else f"`{function.__name__}`"
+    return "this step" if _is_step(function) else f"`{getattr(function, '__name__', 'a function')}`"
 
 
 def _at_attribute(function: Function, names: list[str], *, is_ranked: bool = True) -> Location | None:
@@ -195,27 +201,49 @@ def changed_constant(function: Function, name: str) -> MisuseError:
     )
 
 
-def changed_outside(function: Function, collection: Any, at: Location | None) -> MisuseError:
-    """Return the error for a function that changed a collection in a global, a class attribute or a default."""
+def _code_of_impurity(function: Function, in_process: str) -> str:
+    if _is_step(function):
+        return in_process
+    kind = getattr(getattr(function, ROLE, None), "kind", "action")
+    subject = {"action": "action", "initial": "action", "refines": "refinement"}.get(kind, "property")
+    return f"{subject}/nondeterministic"
+
+
+def _locate(function: Any) -> Location | None:
+    at = source.at_class(function) if isinstance(function, type) else source.at_function(function)
+    return at if at and is_spec_file(at.file) else None
+
+
+def changed_outside(function: Function, place: str, at: Location | None) -> MisuseError:
+    """Return the error for a function that changed a global, a class attribute, a closure or a default."""
     return _error(
-        "action/nondeterministic",
-        f"{_describe(function)} changes a {type(collection).__name__} that is not part of the state",
+        _code_of_impurity(function, "process/global"),
+        f"{_describe(function)} changes {place}, which is not part of the state",
         "All states share a global, a default argument, and a class attribute that has no annotation.",
         "Make it an annotated field of the state, or change a copy.",
-        at or source.at_function(function),
+        at or _locate(function),
         None,
     )
 
 
-def changed_static(function: Function, place: str) -> MisuseError:
-    """Return the error for a step of a process that changed a global, a class attribute, a closure or a cache."""
+def depends_on_change(function: Function, writer: Function, place: str, at: Location | None) -> MisuseError:
+    """Return the error for a function whose result differs once `writer` has changed a place outside the state."""
+    who = "it" if writer is function else _describe(writer)
     return _error(
-        "process/global",
-        f"{_describe(function)} changes {place}, which is not part of the state",
-        "When processes are translated into actions, all states share such a place.",
-        "Make it an annotated field of the state, or use --engine tables.",
-        source.at_function(function),
+        _code_of_impurity(function, "process/global"),
+        f"{_describe(function)} gives another result after {who} has changed {place}, which is not part of the state",
+        "All states share a global, a default argument, and a class attribute that has no annotation.",
+        "Make it an annotated field of the state.",
+        at or _locate(function),
         None,
+    )
+
+
+def escapes(function: Function, problem: Problem) -> MisuseError:
+    """Return the error for a call that the sandbox has refused."""
+    code, at = _code_of_impurity(function, problem.code), problem.at or _locate(function)
+    return MisuseError(
+        code, problem.what, why=problem.why, instead=problem.instead, at=at, notes=problem.notes
     )
 
 

@@ -92,6 +92,8 @@ def owner_of_module(module: object) -> Owner:
 
 def owner_of_class(cls: type[Any]) -> Owner:
     """Return the owner of the module that defines a class. A module that has been unloaded was the user's."""
+    if type(cls.__module__) is not str:  # a descriptor for its instances, as in Cython and in proxies
+        return Owner.INSTALLED
     module = sys.modules.get(cls.__module__)
     if cls.__module__.partition(".")[0] in sys.stdlib_module_names and not is_user_class(cls):
         return Owner.PYTHON
@@ -143,7 +145,7 @@ def is_quorate_module(name: str | None) -> bool:
 
 def is_trusted_module(name: str | None) -> bool:
     """True for a module of Python, attrs or Quorate. Analyses need not inspect it, and all versions of a spec share it."""
-    top, _, rest = (name or "").partition(".")
+    top, _, rest = str(name or "").partition(".")
     if top == "quorate":
         return rest.partition(".")[0] not in ("specs", "impl")
     if top not in sys.stdlib_module_names or top == "__main__":

@@ -241,7 +241,7 @@ def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
     if attrs.has(cls):
         parts += [_fields(cls), field_hints(cls)]
     elif is_plain_class(cls) and not issubclass(cls, Universe):
-        parts += [[default_of(cls, name) for name in field_names(cls)], field_hints(cls)]
+        parts += [[default_of(cls, name, calls=False) for name in field_names(cls)], field_hints(cls)]
     if issubclass(cls, Enum):
         parts.append([[name, member.value, _own_vars(member)] for name, member in cls.__members__.items()])
     if issubclass(cls, Universe):  # parameters of actions range over their types

@@ -173,8 +173,7 @@ class Walker:
             defaults = [field.default for field in attrs.fields(cls)]
             self.follow([getattr(default, "factory", default) for default in defaults], origin)
         elif is_user_class(cls) and is_plain_class(cls):
-            with suppress(Exception):  # a default factory that fails does so in the search too
-                self.follow([default_of(cls, name) for name in field_names(cls)], origin)
+            self.follow([default_of(cls, name, calls=False) for name in field_names(cls)], origin)
 
     def visit_object(self, value: Any, origin: Origin) -> None:
         """Follow the class and the contents of an object. The constants of a model are known from its declaration."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from checker.frontend.confinement.guard import confine_methods
 from checker.frontend.declarations import Declaration
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError
@@ -30,7 +31,7 @@ class Handlers:
                 instead="Name a model that derives from Cluster, such as paxos-nodes.",
             )
         self.declaration = declaration
-        self.model: Cluster[Any, Any, Any, Any, Any, Any, Any] = declaration.model
+        self.model: Cluster[Any, Any, Any, Any, Any, Any, Any] = confine_methods(declaration.model)
         world: dict[str, Any] = dict(declaration.state.fields)
         self.nodes = list(world["nodes"].key.members())
         self.state_type: FiniteType = world["nodes"].value

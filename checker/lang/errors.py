@@ -86,6 +86,10 @@ class QuorateError(Exception):
         self.problem = Problem(code, what, why, instead, at, tuple(notes))
         super().__init__(self._plain())
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """An error may come from a worker process. The state stays behind, since its class may not be importable."""
+        return type(self).__new__, (type(self), *self.args), {"problem": self.problem, "others": self.others}
+
     def add(self, note: str) -> None:
         """Append a note to the error."""
         self.problem = evolve(self.problem, notes=(*self.problem.notes, note))

@@ -84,7 +84,7 @@ def is_plain_class(cls: Any) -> bool:
     if not isinstance(cls, type) or attrs.has(cls) or issubclass(cls, Enum | Sort | Map | Bag):
         return False
     bases = (base for base in cls.__mro__ if base not in (object, Generic, Protocol, ABC))
-    modules = {base.__module__.partition(".")[0] for base in bases} - {"__main__"}
+    modules = {str(base.__module__).partition(".")[0] for base in bases} - {"__main__"}
     is_own = cls not in (object, Generic, Protocol, ABC) and modules.isdisjoint(sys.stdlib_module_names)
     is_shared = hasattr(cls, "__quorate_defaults__")  # its file may be named like a module of Python's
     return is_own or is_shared or is_named_tuple(cls) or dataclasses.is_dataclass(cls)

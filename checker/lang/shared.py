@@ -161,12 +161,15 @@ def initial_value(cls: type[Any], name: str) -> Any:
         ) from error
 
 
-def default_of(cls: type[Any], name: str) -> Any:
-    """Return the default of a field of any record class; NO_DEFAULT if it has none."""
+def default_of(cls: type[Any], name: str, *, calls: bool = True) -> Any:
+    """Return the default of a field of any record class; NO_DEFAULT if it has none.
+
+    Unless it `calls` a default factory, which only confined code may, it returns the factory.
+    """
     if attrs.has(cls):
         declared: Any = attrs.fields_dict(cls)[name].default
         if hasattr(declared, "takes_self"):  # an `attrs.Factory`
-            return NO_DEFAULT if declared.takes_self else declared.factory()
+            return NO_DEFAULT if declared.takes_self else declared.factory() if calls else declared.factory
         return NO_DEFAULT if declared is attrs.NOTHING else declared
     if is_named_tuple(cls):
         return cls._field_defaults.get(name, NO_DEFAULT)
@@ -175,7 +178,7 @@ def default_of(cls: type[Any], name: str) -> Any:
             return default
         field = vars(base).get("__dataclass_fields__", {}).get(name)
         if field is not None and field.default_factory is not dataclasses.MISSING:
-            return field.default_factory()
+            return field.default_factory() if calls else field.default_factory
         if field is not None and field.default is not dataclasses.MISSING:
             return field.default
         if name in vars(base) and not hasattr(type(vars(base)[name]), "__get__"):

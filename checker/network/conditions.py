@@ -23,6 +23,7 @@ from checker.frontend.walker import Origin, Walker
 from checker.lang import source
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.plain import options_of, python_class
+from checker.lang.protocol import HANDLERS
 from checker.lang.type_parts import all_parts
 from checker.lang.types import BoolType, EnumType, NoneType, RecordType, SortType
 from checker.lang.wrappers import as_written
@@ -64,6 +65,23 @@ def require_conditions(declaration: Declaration) -> None:
     for prop in declaration.boundary:
         raise Unsupported(f"the boundary `{prop.name}` constrains the whole state (bound the types instead)")
     require_standard_environment(declaration)
+
+
+def require_unbounded_code(model: type[Any], functions: list[Callable[..., Any]]) -> None:
+    """Raise Unsupported if a handler or one of the functions reads the bound that the search ignores."""
+    walker = _BoundFinder()
+    walker.add_class(model)
+    for name in (*HANDLERS, "remember", "may_fire", "is_new", "record"):
+        walker.read_attribute(name, Origin())
+    walker.walk(functions, Origin())
+
+
+class _BoundFinder(Walker):
+    def read_attribute(self, name: str, origin: Origin) -> None:
+        if name == "max_in_flight":
+            raise Unsupported("its code reads `max_in_flight`")
+        if name != "with_message":  # the search ignores that too
+            super().read_attribute(name, origin)
 
 
 def require_standard_environment(declaration: Declaration) -> None:

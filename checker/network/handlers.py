@@ -47,7 +47,7 @@ class Handlers:
     ) -> Callable[..., Any]:
         model, adapter = self._declaration.model, self._declaration.adapter
         if adapter is None or not adapter.plain:
-            return cast("Callable[..., Any]", getattr(model, name))
+            return self._declaration.guard.wrap(getattr(model, name))
 
         def call(isolated: Any, *arguments: Any) -> Any:
             return getattr(isolated, name)(*arguments)

@@ -70,6 +70,7 @@ class ClusterProperties:
         self.evaluations = [0] * len(self.scopes)
         self._tracker = tracker = transitions.tracker
         self.read_local, self.read_shared = tracker.read_local, tracker.read_shared
+        self._call = transitions.system.declaration.guard.call
         self._model, self._is_plain = transitions.system.model, transitions.system.declaration.plain
         self._give_up = give_up
         self._join = lru_cache(1024)(transitions.join)
@@ -115,9 +116,9 @@ class ClusterProperties:
         worlds = [self._tracker.build_world(state, side, reads, goal.function) for side, state in sides]
         try:
             try:
-                value = self._conjuncts[index](forks, self._model, *worlds)
+                value = self._call(self._conjuncts[index], forks, self._model, *worlds)
             except Entangled:
-                value = goal.function(self._model, *worlds)
+                value = self._call(goal.function, self._model, *worlds)
             holds = bool(value) != (goal.kind == "sometimes")
         except Exception:
             value = holds = False
@@ -141,7 +142,7 @@ class ClusterProperties:
     def _list_mapping_reads(self, index: int, state: State, side: int) -> Sequence[int]:
         function, reads = self.goals[index].function, list[int]()
         try:
-            _touch(function(self._model, self._tracker.build_world(state, side, reads, function)))
+            _touch(self._call(function, self._model, self._tracker.build_world(state, side, reads, function)))
         except Exception:
             if not self.is_met(index, state, state):
                 raise Unsupported("the fields that it reads cannot be tracked") from None

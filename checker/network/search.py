@@ -20,8 +20,7 @@ from checker.explore.reference.watchdog import Abandoned, speculate
 from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.lang.errors import SpecError
 from checker.lang.types import SortType
-from checker.network.conditions import Unsupported, require_conditions
-from checker.network.hidden_state import Snapshot
+from checker.network.conditions import Unsupported, require_conditions, require_unbounded_code
 from checker.network.properties import ClusterProperties, Goal
 from checker.network.replay import replay
 from checker.network.shared import HistoryCountsIdleSteps
@@ -83,7 +82,7 @@ def search_cluster(
     require_conditions(system.declaration)
     skips_idle_steps, notes = True, list[Diagnostic]()
     initial = [action.function for action in system.declaration.initial]
-    snapshot = Snapshot(type(system.model), [*(goal.function for goal in goals), *initial])
+    require_unbounded_code(type(system.model), [*(goal.function for goal in goals), *initial])
     while True:
         tables = ClusterTransitions(
             system, Permutations(sorts), any_crashes=settings.any_crashes, skips_idle_steps=skips_idle_steps
@@ -104,7 +103,8 @@ def search_cluster(
             sorts = ()
             notes.append(Diagnostic(NoteCode.NO_SYMMETRY, f"no symmetry: {culprit} tells identities apart."))
         else:
-            snapshot.require_unchanged()
+            for place in system.declaration.guard.list_changed():  # a table has each result only once
+                raise Unsupported(f"its code changes {place}, which is not in the state")
             covers_safety = all(
                 goal.kind == "sometimes" or goal.name not in search.undecided for goal in goals
             )

@@ -70,6 +70,7 @@ class SharedStates:
         any_crashes: bool,
     ) -> None:
         self._model: Any = declaration.model
+        self._call = declaration.guard.call
         self._world, self._handlers, self._group, self._nodes = declaration.state, handlers, group, nodes
         self.any_crashes = any_crashes
         self.records_requests = isinstance(self._model, RecordingCluster)
@@ -243,8 +244,8 @@ class SharedStates:
         command = thaw(self._handlers.command_type, command)
         after = None
         with suppress(Inspected):
-            if self._model.is_new(world, command):
-                after = self._model.record(world, node, command)
+            if self._call(self._model.is_new, world, command):
+                after = self._call(self._model.record, world, node, command)
                 if type(after) is not type(world):
                     raise TypeError(type(after))
         if after is not None:

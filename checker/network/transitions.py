@@ -239,7 +239,11 @@ class ClusterTransitions:
         reads: list[int] = []
         world = self.tracker.build_world(state, 0, reads, method)
         try:
-            result = bool(method(self._model, world, me, thaw(self._handlers.timer_type, timer)))
+            result = bool(
+                self.system.declaration.guard.call(
+                    method, self._model, world, me, thaw(self._handlers.timer_type, timer)
+                )
+            )
         except (Unsupported, Exception):
             result = None
         if result is None or any(read & 15 != slot for read in reads):

@@ -209,8 +209,10 @@ class Letters:
         value: Any
         declaration = self.declaration
         try:
-            if declaration.adapter is None or not declaration.plain or _takes_frozen(function):
+            if _takes_frozen(function) or not (declaration.plain or declaration.guard.is_needed):
                 value = function(*states, **keywords)
+            elif declaration.adapter is None or not declaration.plain:
+                value = declaration.guard.wrap(wraps(function)(partial(function, **keywords)))(*states)
             else:
                 method = wraps(function)(
                     lambda _, s, *rest: function(s, **dict(zip(keywords, rest, strict=True)))

@@ -20,7 +20,9 @@ from typing import Any
 from attrs import define, field, frozen
 
 from checker.files.journal import JournalEntry, Started, Stepped
+from checker.frontend.confinement.guard import confine_methods
 from checker.lang import CancelTimer, NodeProtocol, Receive, Send, SetTimer, Start, Timeout
+from checker.lang.errors import SpecError
 from checker.lang.plain import field_names
 
 Digest = Callable[[Any], Any]
@@ -67,7 +69,7 @@ def validate(
     """
     followers = {}
     for node, log in logs.items():
-        follower = NodeReplayer(protocol, node, digest, any_order=any_order)
+        follower = NodeReplayer(confine_methods(protocol), node, digest, any_order=any_order)
         failure = follower.replay(log)
         if failure is not None:
             return failure
@@ -163,6 +165,8 @@ class NodeReplayer:
         before = self.states[instance]
         try:
             step = self.protocol.step(self.me, before, event)
+        except SpecError:
+            raise
         except Exception as error:
             # A journal may contain anything, and a protocol need not handle impossible input.
             why = f"the protocol raises an error on {event} in this state: {type(error).__name__}: {error}"

@@ -18,8 +18,10 @@ from attrs import evolve, frozen
 
 from checker.explore.reference.system import ReferenceSystem
 from checker.files.journal import Stepped
+from checker.frontend.confinement.guard import confine_methods
 from checker.frontend.declarations import declare
 from checker.frontend.marks import marked_methods
+from checker.frontend.misuse import MisuseError
 from checker.lang import Cluster, Receive, Request, Send, Start, Timeout
 from checker.lang.errors import CallError
 from checker.lang.introspection import signature
@@ -64,6 +66,7 @@ def first_world(model: Any) -> Any:
 
 
 def _has_just_booted(model: Any, world: Any) -> bool:
+    model = confine_methods(model)
     return all(node == model.start(me, model.boot(me))[0] for me, node in world.nodes.items())
 
 
@@ -76,6 +79,7 @@ def seed_states(model: Any, world: Any) -> dict[Any, Any]:
     """
     if world is None or _has_just_booted(model, world):
         return {}
+    model = confine_methods(model)
     seeds = {me: model.recover(me, node) for me, node in world.nodes.items()}
     for me, seed in seeds.items():
         chosen = diff_fields(model.start(me, model.boot(me))[0], world.nodes[me])
@@ -109,7 +113,9 @@ def check_invariants(
     @cache
     def with_bounds(requests: int, crashes: int) -> Any:
         """An invariant may rely on the model's bounds, such as a search that takes `requests` steps."""
-        return evolve(model, requests=max(model.requests, requests), crashes=max(model.crashes, crashes))
+        return confine_methods(
+            evolve(model, requests=max(model.requests, requests), crashes=max(model.crashes, crashes))
+        )
 
     trace: list[tuple[Any, Any, Any, Any]] = []
     states, before = 0, None
@@ -124,6 +130,8 @@ def check_invariants(
             states, before = states + 1, after
     except OutsideModel as error:
         return InvariantCheck(states, stopped=str(error))
+    except MisuseError:
+        raise
     except Exception as error:  # a model need not handle states beyond its bounds
         return InvariantCheck(states, stopped=f"the model raises {type(error).__name__}: {error}")
     return InvariantCheck(states)
@@ -133,7 +141,7 @@ class Replay:
     """Takes the model's action for each step of a node."""
 
     def __init__(self, model: Any, order: Order, digest: Digest) -> None:
-        self._model = model
+        self._model = confine_methods(model)
         self._order = order
         self._digest = digest
         received = defaultdict(list)

@@ -14,6 +14,7 @@ from typing import Any, Protocol, TypeVar
 from attrs import frozen
 
 from checker.lang import Receive, Send
+from checker.lang.errors import SpecError
 from impl.cluster.identity import Introduction
 from impl.node import Batch, Changes, Input, Node, Service, Step, run
 from impl.simulation.faults import Crash, Fault, Faults, LostDisk, Partition, Pause
@@ -241,6 +242,8 @@ class Host:
         """
         try:
             return work()
+        except SpecError:
+            raise
         except Exception as error:
             raise NodeFailed(f"{self.me} raised an exception: {type(error).__name__}: {error}") from error
 

@@ -28,6 +28,7 @@ from checker.lang.errors import SpecError
 from checker.result.result import Counts, Evidence
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 from tests.explore.models import Clock, Counter, Graph
+from tests.unwatched import unwatched
 
 ENDLESS = Counter(most=10**9)
 
@@ -332,7 +333,7 @@ def test_only_selected_properties_are_judged() -> None:
     assert result.holds
 
 
-_asked: list[int] = []
+_goal = unwatched(is_reached=False)
 
 
 @frozen
@@ -361,7 +362,7 @@ class Rising(Model[Number]):
     @sometimes
     def arrives(self, s: Number) -> bool:
         if s.n == 900:
-            _asked.append(s.n)
+            _goal.is_reached = True
         return s.n == 900
 
     @always
@@ -375,8 +376,8 @@ def test_what_was_found_stays_when_a_budget_ends_the_rebuilding(
 ) -> None:
     """A `sometimes` is reached without a witness then; a counterexample is rebuilt all the same."""
     monkeypatch.setattr(Meter, "CHECK_EVERY_S", 0.0)
-    _asked.clear()
-    found = check(Rising(), engine="python", properties=[name], stopped=lambda: bool(_asked))
+    _goal.is_reached = False
+    found = check(Rising(), engine="python", properties=[name], stopped=lambda: _goal.is_reached)
     result = found[name]
     if name == "stays_below":
         assert result.verdict.evidence is Evidence.VIOLATED

@@ -179,8 +179,9 @@ def test_the_outside_world_is_an_error_at_the_line_whatever_catches_it(line, cod
 
 
 def test_hidden_nondeterminism_is_an_error(tmp_path):
+    top = "from tests.unwatched import unwatched\nHIDDEN = unwatched(numbers=iter(range(999)))"
     with pytest.raises(SpecError, match="run again"):
-        run(tmp_path, "await step()\ns.log.append(random.Random().random())")
+        run(tmp_path, "await step()\ns.log.append(next(HIDDEN.numbers))", top=top)
 
 
 def test_nothing_stays_replaced(tmp_path):

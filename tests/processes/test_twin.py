@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from contextlib import nullcontext
 
 import pytest
 
@@ -202,7 +201,9 @@ class Counts(Model[State]):
 )
 def test_a_known_limit_is_a_mistake_in_the_spec(name, code, text, monkeypatch, tmp_path):
     # The replay must find the change by itself, as it would if the lowering had dropped the statement.
-    monkeypatch.setattr("checker.frontend.adapter.keeping_statics", lambda *_: nullcontext())
+    monkeypatch.setattr(
+        "checker.frontend.adapter.call_atomic", lambda function, arguments, _: function(*arguments)
+    )
     module = load(LIMITS, tmp_path)
     with pytest.raises(SpecError, match=text) as raised:
         replay_by_coverage(state_graph(getattr(module, name)()).declaration)

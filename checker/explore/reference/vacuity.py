@@ -57,14 +57,17 @@ def _find_unevaluated_conclusion(
     In `not P or Q`, the conclusion is Q. Returns None if the property is not vacuous or cannot be analysed.
     """
     evaluated: set[int] = set()
-    instrumented = _instrument(as_written(prop.function), evaluated.add)
+    # The guard would follow a bound method to the set, and restore it.
+    instrumented = _instrument(as_written(prop.function), lambda number: evaluated.add(number))
     if instrumented is None:
         return None
     probed, conclusions = instrumented
     single_states: Iterable[tuple[State, ...]] = ((state,) for state in states)
     for arguments in _steps(system, states) if prop.kind == "step" else single_states:
         try:
-            probed(*call_as_written(prop.function, (system.model, *arguments))[1])
+            system.declaration.guard.attempt(
+                probed, *call_as_written(prop.function, (system.model, *arguments))[1]
+            )
         except Exception:
             return None  # the function's behaviour cannot be reproduced from its source
         if evaluated:

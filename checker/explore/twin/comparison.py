@@ -25,6 +25,7 @@ from checker.explore.twin.values import fingerprint, walk
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.bindings import ITEM, Path
 from checker.frontend.lowering.lowered import Await, Join, Lowering, Outcome, ProcessStep
+from checker.frontend.misuse import MisuseError
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -50,7 +51,6 @@ class Twin:
         self.offered: list[list[Any]] = []
         self.early_reads: EarlyReads = set()
         self._shared = [name for name, _ in declaration.state.fields if name not in lowering.fields]
-        self._globals = {name: fingerprint(value) for name, value in lowering.constants.items()}
         self._history: list[Move] = []
         self._at: Location | None = None
         self._has_raced = False
@@ -61,7 +61,9 @@ class Twin:
                 [(me,) for me in getattr(self.expected, process.field)] if process.identity else [()]
             )
         ]
-        self.real = Execution(declaration.model, thaw(declaration.state, initial), instances)
+        self.real = Execution(
+            declaration.model, thaw(declaration.state, initial), instances, declaration.guard
+        )
 
     def begin(self) -> None:
         """Run each process to where it is in the initial state."""
@@ -174,6 +176,9 @@ class Twin:
             with self.real.failing_at_assertion(instance, _is_assertion) if asserts else nullcontext():
                 call = self.real.take(move)
                 self._catch_up(instance)
+        except MisuseError as error:
+            error.add(self._steps())
+            raise
         except Blocked:
             raise self.mismatch(
                 "the real coroutines are blocked, or have other options to choose from"
@@ -255,14 +260,6 @@ class Twin:
     # -- comparisons --
 
     def _compare(self, instances: Sequence[Instance]) -> None:
-        for name, value in self.lowering.constants.items():
-            if fingerprint(value) != self._globals[name]:
-                raise self._spec_error(
-                    "process/global",
-                    f"this step changes the global `{name}`",
-                    "The checker saves and restores only the state, so the change would leak into other behaviours.",
-                    "Make it a field of the state.",
-                )
         for instance in instances:
             self._compare_process(instance)
         for name in self._shared:

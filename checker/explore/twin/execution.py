@@ -10,19 +10,24 @@ import copy
 import sys
 from collections.abc import Awaitable, Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager, suppress
+from functools import wraps
 from types import FrameType
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from attrs import define, evolve, field, frozen
 
 from checker.explore.twin.records import ReplayedCall
 from checker.explore.twin.tasks import ControlledLoop, Pause, Thread
 from checker.explore.twin.values import checkpoint, walk
+from checker.frontend.confinement.guard import Guard
 from checker.frontend.lowering.lowered import Outcome, Process
 from checker.frontend.lowering.support import free_key
+from checker.frontend.misuse import MisuseError
 from checker.lang.introspection import signature
 from checker.lang.processes import Service, scheduler, serving, snapshot
 from checker.lang.thawed import ThawedFrozenSet
+
+Method = TypeVar("Method", bound=Callable[..., Any])
 
 
 class Blocked(BaseException):
@@ -69,10 +74,21 @@ class RealMove:
     timeout: int = 0
 
 
+def _confined(method: Method) -> Method:
+    """Decorate a method of `Execution` that runs the user's code."""
+
+    @wraps(method)
+    def confined(self: Execution, *arguments: Any) -> Any:
+        return self.guard.call(method, self, *arguments, is_replay=True)
+
+    return cast(Method, confined)
+
+
 class Execution:
     """The real processes of a model. It is their `Scheduler`, and `decide` makes their choices."""
 
-    def __init__(self, model: Any, state: Any, instances: list[Instance]) -> None:
+    def __init__(self, model: Any, state: Any, instances: list[Instance], guard: Guard) -> None:
+        self.guard = guard
         self.model, self.state, self.instances = copy.copy(model), state, instances
         # The tasks of a `gather` over a set are matched with their keys by this order.
         vars(self.model)["every"] = lambda kind: ThawedFrozenSet(model.every(kind))
@@ -88,6 +104,11 @@ class Execution:
 
     def close(self) -> None:
         """Unwind every coroutine. This changes the state."""
+        with suppress(MisuseError):  # no behaviour has this cancellation
+            self._unwind()
+
+    @_confined
+    def _unwind(self) -> None:
         self.decide = _block
         self.loop.close()
         for close in self._waiting:
@@ -147,6 +168,7 @@ class Execution:
             if can["crashes"] and instance.threads and instance.failure is None:
                 yield RealMove(index, Address(instance.process.field), Outcome.CRASH)
 
+    @_confined
     def take(self, move: RealMove) -> Call | None:
         """Take a move, and return the call at which it began. Raises Blocked, after which no move is possible."""
         instance, outcome = self.instances[move.instance], move.outcome
@@ -176,12 +198,14 @@ class Execution:
         self.collect(instance)
         return pause.subject if isinstance(pause.subject, Call) else None
 
+    @_confined
     def is_waiting(self, move: RealMove) -> bool:
         """True if a move is blocked by the false condition of an `until`, which can be found without trying it."""
         thread = self.instances[move.instance].threads.get(move.address)
         pause = thread.pause if thread and move.outcome is Outcome.NORMAL else None
         return pause is not None and pause.kind == "until" and not pause.subject()
 
+    @_confined
     def resume(self, thread: Thread) -> None:
         """Run a thread to its next await."""
         self.loop.resume(thread)
@@ -200,6 +224,7 @@ class Execution:
                 if thread.parent is None:
                     instance.failure = thread.error
 
+    @_confined
     def _start(self, instance: Instance) -> None:
         thread = instance.threads[Address(instance.process.field)] = Thread()
         coroutine = getattr(self.model, instance.process.name)(self.state, *instance.identity)

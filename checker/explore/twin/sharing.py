@@ -63,6 +63,7 @@ def compare_shared_objects(
     frontier: Frontier[_Node] = Frontier()
     seen: set[Hashable] = set()
     size, has_borrowed = 0, False
+    run = partial(declaration.guard.call, _run)  # as one call, since it restores the globals that it changes
 
     def add(
         state: State, real: Any, borrowed: dict[int, Any], action: Action, before: _Node | None, *steps: str
@@ -90,11 +91,11 @@ def compare_shared_objects(
                 expected = prop.function(declaration.model, node.state)
             except Exception:  # noqa: S112 - a search that evaluates this property reports it
                 continue
-            if _run(declaration, node, prop.function)[0] != expected:
+            if run(declaration, node, prop.function)[0] != expected:
                 raise _difference(declaration, node, prop.name, node.real, node.steps)
         for index, arguments, state in _attempts(system, node):
             action, steps = declaration.actions[index], (*node.steps, system.describe(index, arguments))
-            real, borrowed = _run(declaration, node, action.function, action.parameters, arguments)
+            real, borrowed = run(declaration, node, action.function, action.parameters, arguments)
             if may_differ and fingerprint(real) != fingerprint(declaration.thaw(state)):
                 raise _difference(declaration, node, action.name, real, steps)
             if real is not None:

@@ -1,7 +1,7 @@
 """Rejects a model whose functions depend on more than their arguments: the clock, randomness, files or the environment.
 
-A search calls a function twice and compares the results, but that misses a clock that has not advanced in between. So
-this rule looks for such calls in the code of each marked method, and in the methods and global functions that it calls.
+Nothing relies on this rule: the guard refuses such a call when it is made. But a search may be too small to reach it,
+so the rule reports the obvious ones early, in the code of each marked method, and in the methods and global functions that it calls.
 In a model without processes it also looks for `choose`, `step` and the like, which only a process can use.
 """
 

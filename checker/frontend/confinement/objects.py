@@ -9,7 +9,13 @@ import pathlib
 import re
 import uuid
 from enum import Enum
-from types import BuiltinFunctionType, MemberDescriptorType, ModuleType
+from types import (
+    BuiltinFunctionType,
+    MemberDescriptorType,
+    MethodDescriptorType,
+    ModuleType,
+    WrapperDescriptorType,
+)
 from typing import Any
 
 from checker.lang.hints import memoize
@@ -20,6 +26,7 @@ IMMUTABLE = (
     *(decimal.Decimal, fractions.Fraction, pathlib.PurePath, uuid.UUID),
 )
 
+_NATIVE_METHODS = (MethodDescriptorType, WrapperDescriptorType)
 _HEAP_TYPE, _IMMUTABLE_TYPE = 1 << 9, 1 << 8
 
 
@@ -50,6 +57,7 @@ def attributes_of(value: Any) -> dict[str, Any]:
         return found
 
 
+@memoize
 def native_base(cls: type[Any]) -> Any:
     """Return the first class in the MRO that is implemented in C. Its state is not in any attribute."""
     return next(
@@ -57,4 +65,15 @@ def native_base(cls: type[Any]) -> Any:
         for base in cls.__mro__
         if base.__flags__ & (_HEAP_TYPE | _IMMUTABLE_TYPE) != _HEAP_TYPE
         or isinstance(vars(base).get("__new__"), BuiltinFunctionType)
+        or any(type(item) in _NATIVE_METHODS and item.__objclass__ is base for item in vars(base).values())
     )
+
+
+def is_heap_type(cls: type[Any]) -> bool:
+    """True for a class that was created at run time, unlike `int` or the type of functions."""
+    return bool(cls.__flags__ & _HEAP_TYPE)
+
+
+def is_immutable_type(cls: type[Any]) -> bool:
+    """True for a native class whose attributes cannot be set."""
+    return bool(cls.__flags__ & _IMMUTABLE_TYPE)

@@ -1,4 +1,4 @@
-"""Confines the user's code while it runs: clocks, randomness and ids are replaced, and I/O and threads are errors.
+"""Confines the user's code while it runs: clocks, randomness and ids are replaced, and the `barrier` is raised.
 
 The replacements are installed only for the duration of a call. In another thread, and for Quorate's own code, each of
 them defers to the original.
@@ -7,6 +7,7 @@ them defers to the original.
 from __future__ import annotations
 
 import asyncio
+import atexit
 import builtins
 import datetime
 import functools
@@ -25,12 +26,20 @@ import uuid
 from collections.abc import Callable, Iterator, MutableSequence, Sequence
 from contextlib import contextmanager
 from importlib.util import resolve_name
-from types import BuiltinFunctionType, CodeType, FrameType
-from typing import Any, NoReturn, Protocol, TypeVar
+from types import BuiltinFunctionType
+from typing import Any, TypeVar
 
-from checker.frontend.owners import Owner, file_of, owner_of
-from checker.lang import source
-from checker.lang.errors import Location, SpecError
+from checker.frontend.confinement.barrier import (
+    Host,
+    active,
+    find_host,
+    install_audit_hook,
+    is_installed_file,
+    is_quorates,
+    lock,
+    refuse_io,
+    refuse_thread,
+)
 
 T = TypeVar("T")
 
@@ -43,101 +52,12 @@ MAX_OPTIONS = 8
 _FRACTIONS = (0.5, 0.001, 0.999)
 
 
-class Host(Protocol):
-    """Answers for the outside world during one step."""
-
-    def read_clock(self, name: str, *, is_wall: bool) -> float:
-        """Return the seconds since the start."""
-
-    def block(self, seconds: float) -> None:
-        """Let time pass without ending the step."""
-
-    def draw(self, name: str) -> bytes:
-        """Return a seed that no other draw in the behaviour gets."""
-
-    def pick(self, name: str, options: Sequence[T], *, is_sample: bool) -> T:
-        """Return any of the options."""
-
-    def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
-        """Unless that has been tried, end the step, import outside any run, and restart."""
-
-    def identify(self, value: object) -> int:
-        """Return a number for an object that, unlike its address, is the same in every rerun."""
-
-    def watch(self, module: object) -> None:
-        """Watch a module that a function has imported."""
-
-    def arrange(self, members: list[T]) -> list[T]:
-        """Return the members of a set in some order."""
-
-    def abort(self, error: BaseException) -> NoReturn:
-        """End the step with an error that the user's code cannot catch."""
-
-
-class _Active(threading.local):
-    host: Host | None = None
-
-
-_active = _Active()
-_lock = threading.RLock()
-"""The replacements and the watched globals belong to the whole interpreter."""
-
-
 def _host_of_caller() -> Host | None:
-    host = _active.host
+    host = active.host
     if host is None:
         return None
     frame = sys._getframe(2)
-    return None if owner_of(frame.f_code.co_filename) is Owner.QUORATE else host
-
-
-def find_user_frame(frame: FrameType | None, *, or_package: bool = False) -> FrameType | None:
-    """Return the innermost frame of the user's code on the stack of a step."""
-    owners = (Owner.USER, Owner.INSTALLED) if or_package else (Owner.USER,)
-    while frame is not None and frame.f_code.co_name != "_call_confined":
-        file = frame.f_code.co_filename
-        if owner_of(file) in owners and file == file_of(frame):
-            return frame
-        frame = frame.f_back
-    return None
-
-
-def locate(frame: FrameType | None) -> Location | None:
-    """Return the location of the instruction that a frame is at."""
-    return frame and _locate_instruction(
-        frame.f_code.co_filename, frame.f_code, frame.f_lasti, frame.f_lineno
-    )
-
-
-@functools.lru_cache(maxsize=4096)
-def _locate_instruction(file: str, code: CodeType, offset: int, line: int) -> Location:
-    """Equal code objects can come from different files."""
-    return source.at_instruction(code, offset, line)
-
-
-def refuse(what: str, why: str, instead: str, code: str = "process/outside") -> SpecError:
-    """Return an error at the user's line, with the line of the package that it has called, if any."""
-    user, inner = (find_user_frame(sys._getframe(), or_package=flag) for flag in (False, True))
-    notes = [f"It happens in {locate(inner)}."] if user and inner is not user else []
-    return SpecError(code, what, why=why, instead=instead, at=locate(user or inner), notes=notes)
-
-
-def refuse_io(what: str) -> SpecError:
-    """Return the error for real I/O."""
-    return refuse(
-        f"this {what}",
-        "The checker runs the code many times, and cannot undo or reorder what happens outside it.",
-        "Pass in a `Service` that stands for the other system. For Redis, use `RedisServer`.",
-    )
-
-
-def refuse_thread() -> SpecError:
-    """Return the error for work in another thread."""
-    return refuse(
-        "this runs code in another thread",
-        "The checker controls only the event loop, so it would miss the races of threads.",
-        "Call the function directly, or make it a method of a `Service`.",
-    )
+    return None if is_quorates(frame) else host
 
 
 # -- the replacements --
@@ -307,7 +227,7 @@ _DATETIME, _IMPORT, _IMPORT_MODULE = datetime.datetime, builtins.__import__, imp
 
 def _import(name: str, globals: Any = None, locals: Any = None, fromlist: Any = (), level: int = 0) -> Any:
     load = functools.partial(_IMPORT, name, globals, locals, fromlist, level)
-    if _active.host is None:
+    if active.host is None:
         return load()
     module = "." * level + name
     return _load(resolve_name(module, globals.get("__package__")) if level else name, fromlist or (), load)
@@ -315,34 +235,37 @@ def _import(name: str, globals: Any = None, locals: Any = None, fromlist: Any = 
 
 def _import_module(name: str, package: str | None = None) -> Any:
     load = functools.partial(_IMPORT_MODULE, name, package)
-    return load() if _active.host is None else _load(resolve_name(name, package), (), load)
+    return load() if active.host is None else _load(resolve_name(name, package), (), load)
 
 
 def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
     """Import outside the sandbox. A module is executed only once, and what it registers must not be undone."""
-    host, hooks = _active.host, (sys.gettrace(), sys.getprofile())
+    host, hooks = active.host, (sys.gettrace(), sys.getprofile())
     assert host is not None
     if name in sys.modules and all(member in vars(sys.modules[name]) for member in members):
         host.watch(sys.modules[name])
-        return load()
+        host.watch(module := load())  # `import a.b` binds `a`
+        return module
     if name.partition(".")[0] not in sys.stdlib_module_names:
         host.preload((name, *members), load)
-    _active.host = None
+    active.host = None
     sys.settrace(None)
     sys.setprofile(None)
     try:
-        return load()
+        module = load()
     finally:
-        _active.host = host
+        active.host = host
         sys.setprofile(hooks[1])
         sys.settrace(hooks[0])
+    host.watch(module)
+    return module
 
 
 class _Finished(set[Any]):
     """The finished tasks of `asyncio.wait`. Their order depends on addresses, so it is a choice."""
 
     def __iter__(self) -> Iterator[Any]:
-        members, host = sorted(set.__iter__(self), key=hash), _active.host
+        members, host = sorted(set.__iter__(self), key=hash), active.host
         return iter(members if host is None or len(members) < 2 else host.arrange(members))
 
     def pop(self) -> Any:
@@ -360,15 +283,43 @@ async def _wait(*arguments: Any, original: Any = asyncio.wait, **keywords: Any) 
 def _as_completed(fs: Any, *, original: Any = asyncio.as_completed, **keywords: Any) -> Any:
     """Start the tasks in the given order, and not in that of their addresses."""
     return original(
-        fs if _active.host is None else [*map(asyncio.ensure_future, dict.fromkeys(fs))], **keywords
+        fs if active.host is None else [*map(asyncio.ensure_future, dict.fromkeys(fs))], **keywords
     )
 
 
 def _start_thread(thread: threading.Thread, start: Callable[..., None] = threading.Thread.start) -> None:
     """Refuse a thread. Some releases of Python 3.11 raise no audit event for it."""
-    if (host := _active.host) is not None:
+    if (host := active.host) is not None:
         host.abort(refuse_thread())
     start(thread)
+
+
+def _seed(generator: Any, a: Any = None, version: int = 2, seed: Any = random.Random.seed) -> None:
+    """Without a seed, a generator would take one from the operating system."""
+    if type(generator) is _Generator:
+        vars(generator).clear()
+    if a is None and (host := find_host(sys._getframe(1))):
+        a = host.draw("random.Random")
+    seed(generator, a, version)
+
+
+class _Generator(random.Random):
+    """Stands in for a global generator, whose seed may differ on every import. It acts like `random` until it is seeded."""
+
+    def __init__(self) -> None:
+        super().__init__(0)
+        vars(self).update(
+            {name: fake for module, name, fake in _PATCHES if module is random and name != "seed"}
+        )
+
+
+def _for_installed_files(original: Callable[..., Any]) -> Callable[..., Any]:
+    def call(path: Any, *arguments: Any, **keywords: Any) -> Any:
+        if (host := find_host(sys._getframe(1))) and not is_installed_file(path):
+            host.abort(refuse_io(f"inspects the file {path!r}"))
+        return original(path, *arguments, **keywords)
+
+    return _Unbound(call, original)
 
 
 def _list_patches() -> Iterator[tuple[Any, str, Any]]:
@@ -399,20 +350,29 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield asyncio, "wait", _wait
     yield asyncio, "as_completed", _as_completed
     yield threading.Thread, "start", _start_thread
-    yield from ((sys, name, _SINK) for name in ("stdout", "stderr"))
+    yield sys, "unraisablehook", lambda _: None
+    yield random.Random, "seed", _seed
+    yield patch(atexit, "register", lambda host, function, /, *_, **__: function)
+    yield from ((os, name, _for_installed_files(getattr(os, name))) for name in ("access", "lstat", "stat"))
+    yield from ((sys, name, sink) for name, sink in _SINKS.items())
 
 
 class _Sink(io.TextIOBase):
+    def __init__(self, stream: str) -> None:
+        self._stream = stream
+
     def write(self, text: str) -> int:
+        if active.host is not None:
+            active.host.write(self._stream, text)
         return len(text)
 
 
-_SINK = _Sink()
+_SINKS = {name: _Sink(name) for name in ("stdout", "stderr")}
 _PATCHES = list(_list_patches())
 _FAKES = {
     id(getattr(module, name)): fake
     for module, name, fake in _PATCHES
-    if module not in (sys, builtins, threading.Thread)
+    if module not in (sys, builtins, threading.Thread, random.Random)
 }
 _FAKES[id(id)] = _replacing(id, lambda host, value: host.identify(value))
 _ORIGINALS = [getattr(module, name) for module, name, _ in _PATCHES]  # their ids must stay unique
@@ -422,106 +382,34 @@ def substitute(value: Any) -> Any:
     """Return the replacement for a function that code has imported by name, or else the value."""
     if type(value) is BuiltinFunctionType and (fake := _FAKES.get(id(value.__self__))) is not None:
         return vars(fake).get(value.__name__, value)  # as in `default_factory=datetime.now`
-    is_console = value is not None and (value is sys.__stdout__ or value is sys.__stderr__)
-    return _SINK if is_console else _FAKES.get(id(value), value)
-
-
-# -- what cannot be replaced --
-
-_FORBIDDEN = {
-    **dict.fromkeys(("connect", "bind", "sendto", "sendmsg", "getaddrinfo", "gethostbyname"), "socket"),
-    **dict.fromkeys(
-        (
-            "system",
-            "exec",
-            "fork",
-            "posix_spawn",
-            "kill",
-            "putenv",
-            "unsetenv",
-            "remove",
-            "rename",
-            "mkdir",
-            "rmdir",
-        ),
-        "os",
-    ),
-    "Popen": "subprocess",
-}
-_EVENTS = {f"{module}.{name}" for name, module in _FORBIDDEN.items()} | {"sqlite3.connect", "builtins.input"}
-_THREAD_EVENTS = ("_thread.start_new_thread", "_thread.start_joinable_thread")
-
-
-def _reads_installed_file(path: Any, mode: Any, flags: int) -> bool:
-    """True for reading data that never changes, such as a time zone or the version of a package."""
-    if flags & (os.O_WRONLY | os.O_RDWR) or not isinstance(path, str | os.PathLike):
-        return False
-    return owner_of(str(path)) in (Owner.PYTHON, Owner.INSTALLED) or f"{os.sep}zoneinfo{os.sep}" in str(path)
-
-
-def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    if (host := _active.host) is None:
-        return
-    if event in _THREAD_EVENTS:
-        host.abort(refuse_thread())
-    if event != "open" and event not in _EVENTS:
-        return
-    if event == "open" and _reads_installed_file(*arguments):
-        return
-    frame: FrameType | None = sys._getframe(1)
-    while frame is not None and owner_of(frame.f_code.co_filename) is Owner.PYTHON:
-        if frame.f_globals.get("__name__", "").startswith(("importlib", "linecache")):
-            return
-        frame = frame.f_back
-    if frame is not None and owner_of(frame.f_code.co_filename) is not Owner.QUORATE:
-        host.abort(
-            refuse_io(f"opens the file {arguments[0]!r}" if event == "open" else f"does real I/O ({event})")
-        )
-
-
-_UNREPLACED = {
-    *(value for value in _ORIGINALS if type(value) is BuiltinFunctionType and value.__module__ != "builtins"),
-    *(time.process_time, time.thread_time, time.clock_gettime, _DATETIME.now, _DATETIME.utcnow),
-} - {time.gmtime, time.localtime, time.ctime, time.strftime}
-
-
-def find_escapes(frame: FrameType, event: str, function: Any) -> None:
-    """A profile function that catches the calls which have evaded the replacements."""
-    if event == "c_call" and function in _UNREPLACED and (host := _active.host) is not None:
-        owner = owner_of(frame.f_code.co_filename)
-        if owner in (Owner.USER, Owner.INSTALLED):
-            error = refuse(
-                f"`{function.__name__}` gives another result on every run, and the checker cannot replace it here",
-                "The checker reruns a process, and needs it to do the same each time.",
-                "Use time.monotonic() or uuid.uuid4(), and call it by that name.",
-                "process/nondeterministic",
-            )
-            host.abort(error)
-
-
-@functools.cache
-def _install_audit_hook() -> None:
-    sys.addaudithook(_audit)  # it can never be removed
+    if type(value) is random.Random:
+        return _Generator()
+    if value is not None and (value is sys.__stdout__ or value is sys.__stderr__):
+        return _SINKS["stdout" if value is sys.__stdout__ else "stderr"]
+    return _FAKES.get(id(value), value)
 
 
 @contextmanager
 def confine(host: Host) -> Iterator[None]:
     """Let `host` answer for the outside world in this block. The collector is off, so no finaliser runs at random."""
-    _install_audit_hook()
-    with _lock:
+    install_audit_hook()
+    with lock:
         saved = [(module, name, getattr(module, name)) for module, name, _ in _PATCHES]
-        before, level, collects = _active.host, logging.root.manager.disable, gc.isenabled()
+        before, level, collects = active.host, logging.root.manager.disable, gc.isenabled()
+        callbacks = gc.callbacks.copy()  # other tools' hooks would count as the spec's code
         try:
             gc.disable()
+            gc.callbacks.clear()
             logging.disable(sys.maxsize)
             for module, name, fake in _PATCHES:
                 setattr(module, name, fake)
-            _active.host = host
+            active.host = host
             yield
         finally:
-            _active.host = before
+            active.host = before
             for module, name, value in saved:
                 setattr(module, name, value)
             logging.disable(level)
+            gc.callbacks[:] = callbacks
             if collects:
                 gc.enable()

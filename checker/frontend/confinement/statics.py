@@ -6,17 +6,19 @@ instruction, everything that its names lead to is put under watch.
 
 from __future__ import annotations
 
-import asyncio
 import dis
 import functools
 import gc
 import io
 import itertools
+import pickle
 import random
+import re
 import threading
 import types
+import weakref
 from ast import literal_eval
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import suppress
 from contextvars import ContextVar
@@ -26,31 +28,52 @@ from typing import Any
 
 from attrs import define
 
-from checker.frontend.confinement.objects import IMMUTABLE, attributes_of, inherits, native_base
+from checker.frontend.confinement import known
+from checker.frontend.confinement.barrier import Proxy, check_call, make_proxy
+from checker.frontend.confinement.objects import (
+    IMMUTABLE,
+    attributes_of,
+    inherits,
+    is_immutable_type,
+    native_base,
+)
 from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
-from checker.lang import source
-from checker.lang.hints import memoize
-from checker.lang.model import Model, constants_of
-from checker.lang.values import Sort
+from checker.lang.errors import SpecError
+from checker.lang.introspection import is_named_tuple
+from checker.lang.model import Choice, Model, constants_of
+from checker.lang.plain import is_mutable_value
+from checker.lang.values import Bag, Map, Sort
 
 _MISSING: Any = object()
 _CACHE: type[Any] = type(functools.cache(int))
 _FOREIGN = (Owner.PYTHON, Owner.QUORATE)
 
+_ATOMS = frozenset({int, bool, float, str, bytes, type(None)})
+_DESCRIPTORS = (
+    types.FunctionType,
+    staticmethod,
+    classmethod,
+    property,
+    types.DynamicClassAttribute,
+    functools.cached_property,
+    _CACHE,
+)
+
+PARTLY_INERT = ("asyncio", "quorate")
+"""Modules that `is_inert` leaves out, because it depends on the attribute."""
+
 _MEMOS = ("_attrs_cached_hash", "_inverted_")
 """Attributes in which attrs and `enum.Flag` remember a result."""
 
-_STATEFUL_MODULES = (
-    "asyncio",
-    "collections",
-    "queue",
-    "types",
-    "weakref",
-    "_weakrefset",
-    "threading",
-    "_thread",
-)
-"""The parts of the standard library whose instances can hold a program's state. Others are loggers and the like."""
+_UNWATCHED = ("attr", "dataclasses", "inspect", "ipaddress", "logging", "os", "typing", "typing_extensions")
+"""The parts of Python whose instances only describe or cache. The sandbox turns off logging, and refuses `putenv`."""
+
+_LOCK, _RLOCK = type(threading.Lock()), type(threading.RLock())
+_RESTORABLE = (_LOCK, _RLOCK, threading.local, io.StringIO, io.BytesIO, random.Random, tuple, *IMMUTABLE)
+_METHODS = (types.MethodType, types.MethodWrapperType, types.BuiltinFunctionType)
+
+MAX_CACHED = 500
+"""Maximum number of cells that the results of cached functions may add before the watch starts afresh."""
 
 _TELEMETRY = ("prometheus_client", "opentelemetry", "statsd", "datadog", "structlog", "loguru", "sentry_sdk")
 """Packages whose objects only record. Each process gets its own copy, even of one in the user's globals."""
@@ -72,8 +95,14 @@ class Cell:
     saved: list[Any]
     is_same: Callable[[Any, Any], bool] = is_
     is_cache: bool = False
+    is_container: bool = False
+    is_restorable: bool = True
     views: tuple[Collection[Any], ...] = ()
     variable: tuple[dict[str, Any], str] | None = None
+
+    def holds(self, contents: list[Any], expected: list[Any]) -> bool:
+        """True if two readings agree."""
+        return len(contents) == len(expected) and all(map(self.is_same, contents, expected))
 
     @property
     def is_covered(self) -> bool:
@@ -143,26 +172,50 @@ def _make_cursor(iterator: Iterator[Any]) -> Cursor:
     return Cursor(fetch)
 
 
+class _WatchedCache:
+    """Stands in for a cached function. A cache changes no result, unless the code changes an object that it returns."""
+
+    def __init__(self, cache: Any, watch: Callable[[Any], Any]) -> None:
+        self.cache, self._watch = cache, watch
+
+    def __call__(self, /, *arguments: Any, **keywords: Any) -> Any:
+        return self._watch(self.cache(*arguments, **keywords))
+
+    def __get__(self, instance: Any, owner: Any = None) -> Any:
+        return self if instance is None else types.MethodType(self, instance)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.cache, name)
+
+
+_spoiled: dict[int, Any] = {}
+"""The native objects that a run has changed for good, by id. No later run may use them."""
+
+
 class Statics:
     """The watched objects of one model. `substitute` returns the fake for a value, or the value itself.
 
-    With `fixes_hashes`, new instances do not hash by address while the fakes are in place.
+    Without `substitute`, nothing is replaced or refused, and `is_inert` says whether that is safe. `is_for_steps` means
+    that no object outlives a call. Otherwise caches start empty, and new instances do not hash by address.
     """
 
-    def __init__(self, substitute: Callable[[Any], Any], *, fixes_hashes: bool = True) -> None:
+    def __init__(self, substitute: Callable[[Any], Any] | None, *, is_for_steps: bool = False) -> None:
         self.objects: dict[int, Any] = {}
         self.codes: dict[int, types.CodeType] = {}  # by id, since code from two files can be equal
-        self._substitute, self._fixes_hashes = substitute, fixes_hashes
+        self.is_inert, self.has_containers = True, False
+        self._substitute, self._is_for_steps, self._cached = substitute, is_for_steps, 0
         self._cells: list[Cell] = []
         self._baseline: _Baseline | None = None  # of a moment at which no covered cell had changed
         self._faked: list[Cell] = []
         self._names: set[str] = set()
         self._slots: set[tuple[int, str]] = set()
         self._deferred: dict[str, list[Callable[[], None]]] = {}
-        self._cursors: dict[int, tuple[Any, Cursor]] = {}
+        self._replacements: dict[int, tuple[Any, Any]] = {}
         self._pending: list[tuple[Any, str, bool]] = []
-        for cls in (asyncio.Queue, asyncio.Event, asyncio.Lock, asyncio.Condition, asyncio.Semaphore):
-            if fixes_hashes:
+        if not is_for_steps:
+            import asyncio  # only processes need it
+
+            for cls in (asyncio.Queue, asyncio.Event, asyncio.Lock, asyncio.Condition, asyncio.Semaphore):
                 self._replace_hash(cls)
 
     # -- runs --
@@ -178,24 +231,36 @@ class Statics:
         baseline = self._baseline if self._baseline and self._baseline.is_current() else None
         for number, cell in baseline.others if baseline else enumerate(self._cells):
             contents = cell.read()
-            if len(contents) != len(cell.saved) or not all(map(cell.is_same, contents, cell.saved)):
+            if not cell.holds(contents, cell.saved):
                 changes.append((number, cell, contents))
         if not baseline and not any(cell.is_covered for _, cell, _ in changes):
             self._baseline = _Baseline(self._cells)
         return changes
 
-    def is_outdated(self) -> bool:
-        """True if anything but a cache has changed while the fakes were not in place."""
-        return any(
-            not cell.is_cache
-            and not (len(now) == len(cell.original) and all(map(cell.is_same, now, cell.original)))
-            for _, cell, now in self.list_changes()
-        )
+    def install_if_current(self) -> bool:
+        """Put the fakes in place, unless something has changed while they were not."""
+        if self._cached > MAX_CACHED or not all(
+            cell.holds(cell.read(), cell.original) for cell in self._faked
+        ):
+            return False
+        self.install()
+        if is_outdated := bool(self.list_changes()):
+            self.uninstall()
+        return not is_outdated
 
-    def undo_changes(self) -> None:
-        """Restore every cell, as at the start of a run."""
-        for _, cell, _ in self.list_changes():
+    def undo_changes(self) -> list[tuple[int, Cell, list[Any]]]:
+        """Restore every cell, as at the start of a run, and return the changes. Raises SpecError if one cannot be."""
+        changes = self.list_changes()
+        for _, cell, _ in changes:
             cell.write(cell.saved)
+        for cell in (cell for _, cell, _ in changes if not cell.is_restorable):
+            raise SpecError(
+                "process/global",
+                f"a step changes {cell.title}, a native object that the checker cannot restore",
+                why="The checker runs the code many times, and each run must start from the same state.",
+                instead="Create the object where it is used, or keep plain data in the state.",
+            )
+        return changes
 
     def uninstall(self) -> None:
         """Remove the fakes."""
@@ -204,37 +269,15 @@ class Statics:
 
     # -- discovery --
 
-    def watch_frame(self, frame: types.FrameType) -> None:
-        """Watch what the function of a frame can name."""
-        self._watch_code(frame.f_code, frame.f_globals, owner_of(file_of(frame)))
+    def observe(self, frame: types.FrameType, event: str, function: Any) -> None:
+        """A profile function that watches what each new function can name, and refuses unsafe native calls."""
+        if event == "c_call":
+            check_call(frame, function)
+        elif event == "call" and id(frame.f_code) not in self.codes:
+            self.watch_code(frame.f_code, frame.f_globals, owner_of(file_of(frame)))
 
-    def watch_reachable(self) -> None:
-        """Watch what every function found so far can name, without waiting for it to run.
-
-        The code of packages is left out: by name alone, it reaches far more than can run.
-        """
-        done: set[int] = set()
-        stored: set[str] = set()
-        while found := [
-            v for k, v in self.objects.items() if type(v) is types.FunctionType and k not in done
-        ]:
-            done.update(map(id, found))
-            for function in found:
-                owner, codes = owner_of(function.__code__.co_filename), [function.__code__]
-                for code in codes:
-                    codes += [each for each in code.co_consts if type(each) is types.CodeType]
-                    if owner in (Owner.USER, Owner.LIBRARY) and not _is_boilerplate(function):
-                        self._watch_code(code, function.__globals__, owner)
-                    if owner is Owner.USER and not source.is_generated(code.co_filename):
-                        stored |= _find_stored_attributes(code)
-                        for module in _import_early(code, function.__globals__):
-                            self.watch(module, module.__name__)
-        for value in list(self.objects.values()):  # an assignment can also add a global to a module
-            if type(value) is types.ModuleType and owner_of_module(value) is Owner.USER:
-                for name in sorted(stored - vars(value).keys()):
-                    self._watch_slot(vars(value), name, True)
-
-    def _watch_code(self, code: types.CodeType, scope: dict[str, Any], owner: Owner) -> None:
+    def watch_code(self, code: types.CodeType, scope: dict[str, Any], owner: Owner) -> None:
+        """Watch what a function can name."""
         self.codes[id(code)] = code
         if owner is Owner.QUORATE:
             return
@@ -244,11 +287,18 @@ class Statics:
         ]
         if owner is Owner.USER and "globals" in names:
             names += [name for name in scope if not name.startswith("__")]
+        may_define = "globals" in code.co_names or dis.opmap["STORE_GLOBAL"] in code.co_code[::2]
         for name in names:
             value = scope.get(name)
-            is_global = name in code.co_names or "globals" in code.co_names  # or a string for `getattr`
-            if is_global and (owner is not Owner.PYTHON or self._substitute(value) is not value):
-                self._watch_slot(scope, name, owner is not Owner.INSTALLED)
+            # It may also be an attribute, or a string for `getattr`.
+            is_global = may_define or (name in code.co_names and (name in scope or name == "id"))
+            if is_global and (owner is not Owner.PYTHON or self._is_replaced(value)):
+                self.watch_variable(scope, name, owner is not Owner.INSTALLED)
+        self.use_names(names)
+
+    def use_names(self, names: Iterable[str]) -> None:
+        """Watch the attributes with these names, in any class or module."""
+        for name in names:
             if name not in self._names:
                 self._names.add(name)
                 for resume in self._deferred.pop(name, ()):
@@ -263,11 +313,19 @@ class Statics:
     def _drain(self) -> None:
         while self._pending:
             value, name, is_users = self._pending.pop()
-            is_atom = isinstance(value, (*IMMUTABLE, Sort)) and not isinstance(value, type | types.ModuleType)
-            if isinstance(value, types.BuiltinFunctionType):
-                self._follow([getattr(value, "__self__", None)], name, is_users)
-            elif not is_atom and value is not None and id(value) not in self.objects:
-                if type(value) is not tuple:  # equal tuples need not be identical
+            cls = type(value)
+            if cls in _ATOMS or id(value) in self.objects:
+                continue
+            if self.is_inert and not (issubclass(cls, types.ModuleType) and value.__name__ in PARTLY_INERT):
+                self.is_inert = known.is_inert(value)
+            if issubclass(cls, types.BuiltinFunctionType):
+                self._follow(
+                    [value.__self__] * (type(value.__self__) is not types.ModuleType), name, is_users
+                )
+            elif issubclass(cls, (*IMMUTABLE, Sort)) and not issubclass(cls, type | types.ModuleType):
+                self._follow([cls], name, is_users)
+            else:
+                if cls is not tuple:  # equal tuples need not be identical
                     self.objects[id(value)] = value
                 self._visit(value, name, is_users)
 
@@ -300,16 +358,62 @@ class Statics:
         return cell
 
     def _replace(self, value: Any) -> Any:
-        iterator: Any = value.__self__ if type(value) is types.MethodWrapperType else value
-        cls = type(iterator)
-        if not (cls.__module__ in ("builtins", "itertools") and hasattr(cls, "__next__")):
-            return self._substitute(value)
-        if id(iterator) not in self._cursors:
-            self._cursors[id(iterator)] = iterator, _make_cursor(iterator)
-        cursor = self._cursors[id(iterator)][1]
-        return cursor if iterator is value else getattr(cursor, value.__name__)
+        """Return what the code sees in the place of a value."""
+        if type(value) in _ATOMS:
+            return value
+        if id(value) not in self._replacements:
+            self._replacements[id(value)] = value, self._make_replacement(value)
+        return self._replacements[id(value)][1]
 
-    def _watch_slot(self, names: dict[str, Any], name: str, is_users: bool) -> None:
+    def _is_replaced(self, value: Any) -> bool:
+        """True for a global of Python's own that needs a fake. Its counters and classes can stay."""
+        if isinstance(value, type) and self._substitute:
+            return self._substitute(value) is not value
+        return (
+            isinstance(value, types.BuiltinFunctionType | types.MethodType | types.FunctionType)
+            and self._replace(value) is not value
+        )
+
+    def _make_replacement(self, value: Any) -> Any:
+        cls = type(value)
+        if cls is _CACHE and self._is_for_steps and _owner_of_cache(value) not in _FOREIGN:
+            return _WatchedCache(value, functools.partial(self._watch_result, value))
+        if self._substitute and (fake := self._substitute(value)) is not value:
+            return fake
+        # An object that cannot be changed is rebuilt around the replacements of its parts.
+        if cls in (tuple, frozenset) or is_named_tuple(cls):
+            items = list(map(self._replace, value))
+            return value if all(map(is_, items, value)) else native_base(cls).__new__(cls, items)
+        if cls in (staticmethod, classmethod, property):
+            part = value.fget if cls is property else value.__func__
+            new = self._replace(part)
+            return value if new is part else value.getter(new) if cls is property else cls(new)
+        if cls is functools.partial:
+            new = self._replace(parts := (value.func, *value.args))
+            return value if new is parts else functools.partial(*new, **value.keywords)
+        if not self._substitute or issubclass(cls, Proxy | types.ModuleType):
+            return value
+        if issubclass(cls, _METHODS) and (owner := self._replace(value.__self__)) is not value.__self__:
+            return make_proxy(value) if issubclass(type(owner), Proxy) else getattr(owner, value.__name__)
+        if (
+            cls.__module__ in ("builtins", "itertools")
+            and hasattr(cls, "__next__")
+            and known.is_harmless(value)
+        ):
+            return _make_cursor(value)
+        return value if _is_safe(value) else make_proxy(value)
+
+    def _watch_result(self, cache: Any, result: Any) -> Any:
+        if not _is_value(result):
+            count, result = len(self._cells), self._replace(result)
+            is_users = _owner_of_cache(cache) is not Owner.INSTALLED
+            self._follow([result], f"a cached result of {cache.__name__}", is_users)
+            self._drain()
+            self._cached += len(self._cells) - count
+        return result
+
+    def watch_variable(self, names: dict[str, Any], name: str, is_users: bool) -> None:
+        """Watch a global, which need not exist yet."""
         if (id(names), name) in self._slots:
             return
         self._slots.add((id(names), name))
@@ -317,55 +421,57 @@ class Statics:
         def write(contents: list[Any]) -> None:
             names.pop(name, None) if contents[0] is _MISSING else names.update({name: contents[0]})
 
+        def read() -> list[Any]:
+            return [names.get(name, _MISSING)]
+
         title = name if is_users else f"{names.get('__name__')}.{name}"
-        if name == "id" and name not in names:  # hide the built-in, as no other code then pays for it
-            self._faked.append(cell := Cell(title, False, list, write, [_MISSING], [self._substitute(id)]))
+        if name == "id" and name not in names and self._substitute:  # hidden here, no other code pays for it
+            self._faked.append(cell := Cell(title, False, read, write, [_MISSING], [self._substitute(id)]))
             write(cell.saved)
             return
-        cell = self._add_and_follow(title, is_users, lambda: [names.get(name, _MISSING)], write)
-        cell.variable = names, name
+        self._add_and_follow(title, is_users, read, write).variable = names, name
+
+    def _watch_attribute(self, module: types.ModuleType, name: str, owner: Owner) -> None:
+        value = vars(module).get(name)
+        if owner is not Owner.PYTHON:
+            self.watch_variable(vars(module), name, owner is not Owner.INSTALLED)
+        elif isinstance(value, types.BuiltinFunctionType) and issubclass(type(self._replace(value)), Proxy):
+            self.watch_variable(vars(module), name, False)
 
     def _visit(self, value: Any, name: str, is_users: bool) -> None:
         cls = type(value)
         if issubclass(cls, types.ModuleType):
             owner = owner_of_module(value)
-            for attribute in list(vars(value)) if owner not in _FOREIGN else ():
+            is_followed = owner is not Owner.QUORATE and (self._substitute or owner is not Owner.PYTHON)
+            for attribute in list(vars(value)) if is_followed else ():
                 if not attribute.startswith("__"):
-                    watch = functools.partial(
-                        self._watch_slot, vars(value), attribute, owner is not Owner.INSTALLED
-                    )
-                    self._defer(attribute, watch)
+                    self._defer(attribute, functools.partial(self._watch_attribute, value, attribute, owner))
         elif issubclass(cls, type):
+            if is_immutable_type(value):
+                return
             if owner_of_class(value) not in _FOREIGN and not issubclass(value, Enum | Sort):
                 self._visit_class(value)
-            elif owner_of_class(value) not in _FOREIGN and issubclass(value, Enum):
+            elif owner_of_class(value) not in _FOREIGN:
                 is_users = owner_of_class(value) is not Owner.INSTALLED
-                for member in value:
-                    read, write = (
-                        functools.partial(_flatten, member),
-                        functools.partial(_set_attributes, member),
-                    )
-                    self._add_and_follow(f"a member of {value.__name__}", is_users, read, write)
+                self._follow_methods(value, is_users, with_data=False)
+                for member in value if issubclass(value, Enum) else ():
+                    title = f"a member of {value.__name__}"
+                    self._follow(self._add_attributes(title, is_users, member).saved, title, is_users)
         elif cls is types.FunctionType:
             self._visit_function(value, name, is_users)
         elif issubclass(cls, Model):
             self._follow([cls], cls.__name__, True)
             self._pending += [(item, f"self.{key}", True) for key, item in constants_of(value).items()]
+        elif cls is _WatchedCache:
+            self.has_containers = True
+            self._follow([value.cache.__wrapped__], name, is_users)
         elif cls is _CACHE:
-            if (
-                owner_of(getattr(getattr(value.__wrapped__, "__code__", None), "co_filename", ""))
-                not in _FOREIGN
-            ):
+            if _owner_of_cache(value) not in _FOREIGN:
                 self._visit_cache(value, name, is_users)
-        elif cls in (
-            types.MethodType,
-            types.MethodWrapperType,
-            staticmethod,
-            classmethod,
-            property,
-            ContextVar,
-        ):
+        elif cls in (*_METHODS, staticmethod, classmethod, property, ContextVar, Choice):
             self._follow([part for part in gc.get_referents(value) if type(part) is not dict], name, is_users)
+        elif cls is Map or cls is Bag:
+            self._follow(value.items(), name, is_users)
         elif cls is functools.partial:
             self._follow([value.func, value.args, value.keywords], name, is_users)
         else:
@@ -373,15 +479,15 @@ class Statics:
 
     def _visit_class(self, cls: type[Any]) -> None:
         is_users = owner_of_class(cls) is not Owner.INSTALLED
-        known: list[Any] = [[], []]
+        last: list[Any] = [[], []]
 
         def read() -> list[Any]:
             values = vars(cls).values()
-            if len(values) != len(known[0]) or not all(map(is_, values, known[0])):
+            if len(values) != len(last[0]) or not all(map(is_, values, last[0])):
                 # Python itself caches things in dunder attributes.
                 pairs = (pair for pair in vars(cls).items() if not pair[0].endswith("__"))
-                known[:] = list(values), list(itertools.chain.from_iterable(pairs))
-            return known[1]  # type: ignore[no-any-return]
+                last[:] = list(values), list(itertools.chain.from_iterable(pairs))
+            return last[1]  # type: ignore[no-any-return]
 
         def write(contents: list[Any]) -> None:
             wanted, current = _pair_up(contents), _pair_up(read())
@@ -392,15 +498,26 @@ class Statics:
                     type.__setattr__(cls, name, item)
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write).views = (vars(cls).values(),)
-        if self._fixes_hashes and inherits(cls, "__hash__") and not issubclass(cls, type):
+        if not self._is_for_steps and inherits(cls, "__hash__") and not issubclass(cls, type):
             cell = self._replace_hash(cls)
             cell.write(cell.saved)
+        self._follow_methods(cls, is_users, with_data=True)
+        defaults = list(vars(cls).get("__quorate_defaults__", {}).values())
+        for default in defaults:  # each instance gets a copy, so only the code that they lead to matters
+            if type(default) is tuple or is_mutable_value(default):
+                seen = set(map(id, defaults))
+                defaults += [part for part in gc.get_referents(default) if id(part) not in seen]
+            else:
+                self._follow([default], f"a default of {cls.__name__}", is_users)
+
+    def _follow_methods(self, cls: type[Any], is_users: bool, *, with_data: bool) -> None:
         self._follow([*cls.__bases__, type(cls)], cls.__name__, is_users)
         for name, item in list(vars(cls).items()):
-            follow = functools.partial(self._follow, [item], f"{cls.__name__}.{name}", is_users)
-            if type(item) is types.FunctionType:
+            parts = item.values() if name == "_field_defaults" else [item]  # of a `NamedTuple`
+            follow = functools.partial(self._follow, parts, f"{cls.__name__}.{name}", is_users)
+            if type(item) is types.FunctionType and name != "_missing_":
                 self._defer(name, follow)
-            elif not name.endswith("__"):
+            elif issubclass(type(item), _DESCRIPTORS) or (with_data and not name.endswith("__")):
                 follow()
 
     def _replace_hash(self, cls: type[Any]) -> Cell:
@@ -420,8 +537,16 @@ class Statics:
     def _visit_function(self, function: types.FunctionType, name: str, is_users: bool) -> None:
         owner = owner_of(function.__code__.co_filename)
         if owner in _FOREIGN and not hasattr(function, "__wrapped__"):
+            parts = (part for cell in function.__closure__ or () for part in _read_closure(cell))
+            code = (
+                types.FunctionType,
+                types.MethodType,
+                type,
+                Model,
+            )  # as in a model that Quorate has derived
+            self._follow([part for part in parts if issubclass(type(part), code)], name, is_users)
             return
-        if _is_boilerplate(function):
+        if is_boilerplate(function):
             return
         if owner is Owner.USER or vars(function):  # a package's decorator keeps statistics there
             attributes = vars(function)
@@ -432,7 +557,10 @@ class Statics:
         if any(self._replace(item) is not item for item in defaults):
             write = functools.partial(_set_defaults, function)
             self._add(name, is_users, lambda: list(function.__defaults__ or ()), write)
-        self._follow([function.__defaults__, function.__kwdefaults__], f"a default of {name}", is_users)
+        title = f"a default of {name}"
+        self._follow([function.__defaults__], title, is_users)
+        if function.__kwdefaults__:
+            self._follow(self._add_dict(title, is_users, function.__kwdefaults__).saved, title, is_users)
         for variable, cell in zip(function.__code__.co_freevars, function.__closure__ or (), strict=True):
             if variable not in ("__class__", "__classdict__"):  # the class is watched by itself
                 self._follow([cell], variable if owner is Owner.USER else name, is_users)
@@ -448,6 +576,11 @@ class Statics:
 
     def _visit_instance(self, value: Any, name: str, is_users: bool) -> None:
         cls = type(value)
+        if (
+            issubclass(cls, Proxy) or type(cls.__module__) is not str
+        ):  # a native function, or a package's proxy
+            return
+        self.has_containers |= issubclass(cls, dict | list | deque | set | bytearray)
         if cls is types.CellType:
             self._add_and_follow(
                 name, is_users, functools.partial(_read_closure, value), functools.partial(_fill, value)
@@ -456,7 +589,11 @@ class Statics:
             self._follow(self._add_dict(name, is_users, value.__dict__).saved, name, is_users)
             return
         elif issubclass(cls, dict):
-            self._follow(self._add_dict(name, is_users, value).saved, name, is_users)
+            cell = self._add_dict(name, is_users, value)
+            cell.is_container = True
+            self._follow(cell.saved, name, is_users)
+            if issubclass(cls, defaultdict):
+                self._follow([value.default_factory], name, is_users)
         elif issubclass(cls, list | deque | set | bytearray):
             base = native_base(cls)
             fill = base.update if base is set else base.extend
@@ -464,31 +601,47 @@ class Statics:
             cell = self._add_and_follow(
                 name, is_users, lambda: list(read()), lambda c: (base.clear(value), fill(value, c))
             )
+            cell.is_container = True
             cell.views = (value,) if cls is base else ()  # a subclass may hide its items
         elif issubclass(cls, tuple | frozenset):
             self._follow(value, name, is_users)
         elif cls is types.MappingProxyType:  # such as the registry of `singledispatch`
-            self._follow(value.values(), name, is_users)
+            self._follow(gc.get_referents(value), name, is_users)
+        elif issubclass(cls, weakref.ref):
+            self._follow([weakref.ref.__call__(value)], name, is_users)
+        elif cls in (_LOCK, _RLOCK):
+            self._add(name, is_users, lambda: [_count_holds(value)], functools.partial(_set_holds, value))
         elif cls in (io.StringIO, io.BytesIO) and not value.closed:
             read_all = functools.partial(_read_buffer, value)
             self._add(name, is_users, read_all, functools.partial(_write_buffer, value)).is_same = eq
         elif issubclass(cls, random.Random) and cls.getstate is random.Random.getstate:
             cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
             cell.is_same = tuple.__eq__
-        is_foreign = owner_of_class(cls) in _FOREIGN and cls is not Cursor
-        if is_foreign and not cls.__module__.startswith(_STATEFUL_MODULES):
+        elif self._substitute and not issubclass(cls, _RESTORABLE) and not known.is_stateless(value):
+            cell = self._add(
+                name, is_users, lambda: [_pickle(value)], lambda _: _spoiled.update({id(value): value})
+            )
+            cell.is_same, cell.is_restorable = eq, False
+        owner = owner_of_class(cls)
+        if owner is Owner.QUORATE and not issubclass(cls, Cursor | random.Random):
+            return
+        if owner is Owner.PYTHON and cls.__module__.partition(".")[0] in _UNWATCHED:
             return
         is_users = is_users and not cls.__module__.startswith(_TELEMETRY)
         self._follow([cls], cls.__name__, is_users)
         if cls.__dictoffset__ or hasattr(cls, "__slots__"):
-            cell = self._add(
-                name, is_users, lambda: _flatten(value), functools.partial(_set_attributes, value)
-            )
+            cell = self._add_attributes(name, is_users, value)
             is_packages = owner_of_class(cls) is Owner.INSTALLED
             for part in cell.saved:  # what a package keeps for each thread is not meant to be shared
                 self._follow(
                     [part], name, is_users and not (is_packages and isinstance(part, threading.local))
                 )
+
+    def _add_attributes(self, name: str, is_users: bool, value: Any) -> Cell:
+        cell = self._add(name, is_users, lambda: _flatten(value), functools.partial(_set_attributes, value))
+        if issubclass(type(value), Enum):  # there are many, and nothing replaces their dicts
+            cell.views = (vars(value).values(),)
+        return cell
 
     def _add_dict(self, name: str, is_users: bool, table: dict[Any, Any]) -> Cell:
         base: Any = native_base(type(table))
@@ -504,37 +657,58 @@ class Statics:
         return cell
 
 
-def _import_early(code: types.CodeType, scope: dict[str, Any]) -> Iterator[types.ModuleType]:
-    """Yield the modules that a function imports, so that they can be watched before it changes them."""
-    # The modules beside a spec are found only for a caller in that spec's folder.
-    load = types.FunctionType(_call_import.__code__.replace(co_filename=code.co_filename), scope)
-    for module, names, level in _find_imports(code):
-        with suppress(Exception):  # the function will meet the error itself, if it gets there
-            yield load(module, scope, None, names, level)
+def _is_safe(value: Any) -> bool:
+    """True if code may use a value: it is harmless, and a change to it would be seen."""
+    if issubclass(type(value), type):  # the constructors of Python's own classes raise audit events
+        return known.is_harmless(value) or owner_of_class(native_base(value)) is Owner.PYTHON
+    if issubclass(type(value), _RESTORABLE) and not issubclass(type(value), types.BuiltinFunctionType):
+        return True
+    if hasattr(type(value), "__objclass__") and not callable(value):  # a slot
+        return True
+    if not known.is_harmless(value) or id(value) in _spoiled:
+        return False
+    return known.is_stateless(value) or _pickle(value) is not None
 
 
-@memoize
-def _find_imports(code: types.CodeType) -> tuple[tuple[str, Any, int], ...]:
-    """Return the module, the imported names and the level of each import statement."""
-    steps = [each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG"]
-    return tuple(
-        (step.argval, names.argval, level.argval)
-        for level, names, step in zip(steps, steps[1:], steps[2:], strict=False)
-        if step.opname == "IMPORT_NAME"
-    )
+def _pickle(value: Any) -> bytes | None:
+    """Return the state of a native object, or None if it cannot be read or is not in the object."""
+    with suppress(Exception):
+        if type(value).__name__ != "memmap":
+            return value.digest() if hasattr(type(value), "digest") else pickle.dumps(value)
+    return None
 
 
-@memoize
-def _find_stored_attributes(code: types.CodeType) -> frozenset[str]:
-    return frozenset(each.argval for each in dis.get_instructions(code) if each.opname == "STORE_ATTR")
+def _is_value(value: Any) -> bool:
+    """True for an object that hashes by its contents, and so must not change."""
+    cls: Any = type(value)
+    if issubclass(cls, tuple | frozenset):
+        return all(map(_is_value, value))
+    return cls in _ATOMS or issubclass(cls, Sort) or cls.__hash__ not in (None, object.__hash__)
 
 
-def _call_import(*arguments: Any) -> types.ModuleType:
-    return __import__(*arguments)
+def _owner_of_cache(cache: Any) -> Owner:
+    return owner_of(getattr(getattr(cache.__wrapped__, "__code__", None), "co_filename", ""))
 
 
-def _is_boilerplate(function: types.FunctionType) -> bool:
+def _count_holds(lock: Any) -> int:
+    """Only its `repr` shows the depth of a reentrant lock."""
+    if not repr(lock).startswith("<locked"):
+        return 0
+    depth = re.search(r"count=(\d+)", repr(lock))
+    return int(depth[1]) if depth else 1
+
+
+def _set_holds(lock: Any, contents: list[Any]) -> None:
+    missing = contents[0] - _count_holds(lock)
+    for _ in range(abs(missing)):
+        lock.acquire(blocking=False) if missing > 0 else lock.release()
+
+
+def is_boilerplate(function: types.FunctionType) -> bool:
     """True for a generated method such as `__eq__`. A generated `__init__` holds the user's defaults."""
+    inner = vars(function).get("__wrapped__")
+    if function.__name__ == "__repr__" and type(inner) is types.FunctionType:  # it guards against recursion
+        function = inner
     return is_generated(function) and function.__name__ != "__init__"
 
 

@@ -357,7 +357,6 @@ class _Assembly:
             pinned=pinned,
             inlined=frozenset().union(*(writer.builder.inlined for writer in self.writers)),
             notes=tuple(dict.fromkeys(note for writer in self.writers for note in writer.builder.notes)),
-            constants=self.globals.constants,
             failure_invariant=self.failure_invariant,
             at_end=tuple(name for name, (_, role) in self.marked.items() if role.kind == "at_end"),
             all_ended=self.all_ended,

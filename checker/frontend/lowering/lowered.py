@@ -167,8 +167,8 @@ class Lowering:
 
     `steps` is keyed by action name and `awaits` by frame class. `fields` are the fields added to the state.
     The objects at the `pinned` paths must never be replaced, because processes hold on to them. `inlined` is
-    the set of the user's functions that the generated source contains, and `constants` are the user's global
-    values that it reads, by name. `failure_invariant` names the invariant that no process fails, if one can.
+    the set of the user's functions that the generated source contains.
+    `failure_invariant` names the invariant that no process fails, if one can.
     `all_ended` names the `final` predicate that every process has ended.
     `end_guard` names the `sometimes` property without which the properties `at_end` could hold vacuously.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
@@ -188,7 +188,6 @@ class Lowering:
     pinned: Mapping[Path, Location]
     inlined: frozenset[FunctionType]
     notes: tuple[Problem, ...]
-    constants: Mapping[str, Any]
     failure_invariant: str | None
     at_end: tuple[str, ...]
     all_ended: str

@@ -9,8 +9,6 @@ import keyword
 import re
 from collections.abc import Callable, Container
 from enum import Enum
-from logging import Logger
-from types import ModuleType
 from typing import Any
 
 from checker.lang.errors import SpecError
@@ -43,7 +41,6 @@ class Globals:
         self.namespace: dict[str, Any] = {}
         self.locals: set[str] = set(RESERVED)
         self.impure: dict[str, SpecError] = {}
-        self.constants: dict[str, Any] = {}
         self._names: dict[int, str] = {}
         self._types: dict[str, str] = {}
         self._lookups: list[tuple[Callable[[], Any], Any]] = []
@@ -74,8 +71,6 @@ class Globals:
             return own_name
         if id(value) not in self._names:
             self._names[id(value)] = self.reserve(own_name if isinstance(own_name, str) else name, value)
-            if not callable(value) and not isinstance(value, ModuleType | Logger):
-                self.constants[name] = value
         return self._names[id(value)]
 
     def look_up(self, read: Callable[[], Any]) -> Any:

@@ -59,7 +59,7 @@ def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[
     has_source = True
     if declaration.tabulation is not None:
         lines, has_source = declaration.tabulation.explain(prop.name, state)
-    outcome = walk(function, (declaration.model, state)) if has_source else None
+    outcome = declaration.guard.attempt(walk, function, (declaration.model, state)) if has_source else None
     if outcome and outcome.value and declaration.tabulation is not None:
         outcome = None  # it depends on a global, which is as the processes left it only while they run
     lines += (
@@ -86,7 +86,7 @@ def explain_step(declaration: Declaration, prop: Property, behaviour: Sequence[M
     if custom_explain is not None:
         return list(custom_explain(behaviour))
     before, after = behaviour[-2].state, behaviour[-1].state
-    outcome = walk(prop.function, (declaration.model, before, after))
+    outcome = declaration.guard.attempt(walk, prop.function, (declaration.model, before, after))
     lines = format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
     lines.append(f"for step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")
     return lines
@@ -133,7 +133,7 @@ def diagnose_disabled(
             tuple(view.whereabouts(state, [view.instance_of(view.steps[action.name], arguments)]))
         )
     try:
-        outcome = walk(action.function, (declaration.model, state, *arguments))
+        outcome = declaration.guard.attempt(walk, action.function, (declaration.model, state, *arguments))
         if outcome is not None and not outcome.returned and not declaration.plain:
             return Disabled(("not enabled: it ends without returning anything; is a `return` missing?",))
         if outcome is not None and outcome.value is not None:

@@ -10,6 +10,7 @@ from checker.display.show import show
 from checker.explore.reference.faults import place_of
 from checker.explore.system import State
 from checker.frontend.declarations import Declaration, Refinement
+from checker.frontend.misuse import MisuseError
 from checker.lang import source
 from checker.lang.errors import InternalError, SpecError
 from checker.lang.types import Fault
@@ -21,6 +22,8 @@ def _context_notes(state: State) -> tuple[str, ...]:
 
 def raised(declaration: Declaration, refinement: Refinement, error: Exception, state: State) -> Exception:
     """Return the error for an exception in the mapping."""
+    if isinstance(error, MisuseError):
+        error.add(*_context_notes(state))
     if isinstance(error, InternalError | SpecError):
         return error
     return SpecError(

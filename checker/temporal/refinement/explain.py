@@ -149,7 +149,9 @@ def _try_action(
             result = mapping.system.apply(number, before, arguments)
             enabled = result is not None
         if result is None:
-            result = call_without_guards(action.function, (model, before, *arguments))
+            result = mapping.abstract.guard.attempt(
+                call_without_guards, action.function, (model, before, *arguments)
+            )
         if type(result) is type(after):
             yield _NearMiss(action, arguments, result, enabled, empty, len(changes(result, after)))
 

@@ -94,7 +94,8 @@ class Mapping:
 
         if adapter is not None and adapter.plain:
             return adapter.reader(function, [self.declaration.state], finish)
-        return lambda model, state: finish(function(model, state), state)
+        guarded = self.declaration.guard.wrap(function)
+        return lambda model, state: finish(guarded(model, state), state)
 
     def _compute_image(self, state: State) -> State:
         function, model = self._function, self.declaration.model

@@ -9,6 +9,7 @@ from types import ModuleType
 
 import pytest
 
+from checker.frontend.confinement.reach import survey
 from checker.frontend.confinement.statics import Statics
 
 SOURCE = """
@@ -37,6 +38,8 @@ QUEUE, ORDERED, BYTES, HIDING = deque([1, 2]), OrderedDict(a=1, b=1), bytearray(
 holder, increment = Holder(), make_counter()
 
 def step():
+    global UNSET
+    UNSET = 1
     return NUMBER, LEFT, RIGHT, EMPTY, TABLE, MEMBERS, QUEUE, ORDERED, BYTES, HIDING, UNSET, holder, increment, double
 """
 
@@ -68,9 +71,9 @@ CHANGES = [
 def watched():
     scope = {"__name__": __name__, "functools": functools, "deque": deque, "OrderedDict": OrderedDict}
     exec(compile(SOURCE, "/project/watched.py", "exec"), scope)
-    statics = Statics(lambda value: value, fixes_hashes=False)
+    statics = Statics(None, is_for_steps=True)
     statics.watch(scope["step"], "step")
-    statics.watch_reachable()
+    survey(statics)
     assert statics.list_changes() == statics.list_changes() == []
     return statics, scope
 
@@ -80,7 +83,8 @@ def test_a_change_is_reported_until_it_is_undone(watched, change):
     statics, scope = watched
     exec(change, scope)
     assert statics.list_changes()
-    assert statics.is_outdated()
+    assert not statics.install_if_current()
+    statics.install()
     statics.undo_changes()
     assert statics.list_changes() == []
     exec(change, scope)
@@ -99,11 +103,11 @@ def test_unchanged_collections_are_not_read_one_by_one(watched):
     scope["LEFT"].append(3)
     ((_, cell, _),) = statics.list_changes()
     statics.undo_changes()
-    scope["double"](1)  # a filled cache stays a change
+    scope["double"](1)
     statics.watch([], "later")
     statics.list_changes()
     cell.read = pytest.fail
-    assert [cell.is_cache for _, cell, _ in statics.list_changes()] == [True]
+    assert statics.list_changes() == []
 
 
 def test_the_same_code_in_another_scope_watches_the_modules_of_that_scope():
@@ -112,9 +116,9 @@ def test_the_same_code_in_another_scope_watches_the_modules_of_that_scope():
         settings = ModuleType("settings")
         settings.__file__ = "/project/settings.py"
         exec(code, scope := {"__name__": __name__, "settings": settings})
-        statics = Statics(lambda value: value, fixes_hashes=False)
+        statics = Statics(None, is_for_steps=True)
         statics.watch(scope["step"], "step")
-        statics.watch_reachable()
+        survey(statics)
         scope["step"]()
         assert [cell.name for _, cell, _ in statics.list_changes()] == ["added"]
 
