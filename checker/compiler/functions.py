@@ -149,9 +149,9 @@ def call_function(ctx: Context, function: Callable[..., Any], node: ast.expr, sc
     source = ctx.unit.source(function, None, ctx.at(node))
     result = _compile_call(ctx, Callee(source), node, scope)
     if source.function is not function and changeable_classes(result.type):
-        raise aliasing_error(
-            f"the cache of {source.label} gives all callers one mutable object", ctx.at(node)
-        )
+        # A cache gives all callers one object, so the alias analysis must treat it like a global.
+        ctx.borrowing[node] = None
+        ctx.built.pop(node, None)
     return result
 
 

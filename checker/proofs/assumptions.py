@@ -76,7 +76,7 @@ def find_assumptions(declaration: Declaration) -> Iterator[str]:
     for at in lowering.lost_reads:
         yield f"{format_place(at)} may read an attribute of a stored exception. Store it in a field of its own"
     for at in _find_unsafe_values(declaration, lowering, unit):
-        yield f"the unused value at {format_place(at)} may raise an error. Simplify it, or log its operands instead"
+        yield f"the unused value or call at {format_place(at)} may raise an error. Simplify it, or log its operands instead"
 
 
 def _find_unsafe_values(declaration: Declaration, lowering: Lowering, unit: Unit) -> Iterator[Location]:
@@ -84,7 +84,7 @@ def _find_unsafe_values(declaration: Declaration, lowering: Lowering, unit: Unit
 
     The steps test each operand of an unknown class for None, so the compiler has inferred its type.
     """
-    yield from (*lowering.unchecked, *lowering.formatted)
+    yield from (*lowering.unchecked, *lowering.doubtful)
     if not lowering.discarded:
         return
     tested = {

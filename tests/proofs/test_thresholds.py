@@ -23,6 +23,7 @@ IMPORTS = "import abc, attrs, copy, enum, errno, sys\n"
 LOOSE = "@dataclass(frozen=True)\nclass R:\n    a: int\n    b: int = field(compare=False)"
 RECORD = "@dataclass\nclass R:\n    a: int = 0\n    "
 CATCH = "try:\n    raise {}\nexcept {}:\n    s.out = 1\nexcept Exception:\n    s.out = 0"
+CACHED = "@functools.cache\ndef table():\n    return {'a': [0]}"
 GROW = "n = len(s.second)\ns.first.append(1)\ns.out = len(s.second) - n"
 TASKS = "async def grow(s):\n    s.first.append(1)\nasync def same(s, xs, n):\n    if len(xs) != n:\n        await asyncio.sleep(0)\n        s.out = 1"
 
@@ -66,6 +67,12 @@ ACTIONS = {
         "@functools.cache\ndef items():\n    return [0]",
         "items().append(1)\ns.out = len(items()) - 1",
     ),
+    "cached_local": (CACHED, "xs = table()['a']\nxs.append(1)\ns.out = table()['a'][-1]"),
+    "cached_by_helper": (
+        CACHED + "\ndef row():\n    return table()['a']",
+        "row().append(1)\ns.out = row()[-1]",
+    ),
+    "cached_stored": (CACHED, "s.first = table()['a']", "s.first.append(1)\ns.out = table()['a'][-1]"),
     "default_argument": (
         "def grow(xs=[]):\n    xs.append(1)\n    return len(xs)",
         "s.out = grow() - grow() + 5 * grow() - 5",
@@ -95,6 +102,19 @@ PROCESSES = {
     "logged_format": ("", "print(f'{s.out:s}')"),
     "logged_length": ("", "print(len(s.out))"),
     "logged_object": (RECORD + "def __str__(self):\n        return str(1 // self.a)", "r = R()\nprint(r)"),
+    "log_keyword": ("", "logging.critical('a', worker=me)"),
+    "log_level": ("", "logging.log('INFO', 'a')"),
+    "log_extra": ("", "logging.critical('a', extra={'name': 1})"),
+    "log_arity": ("", "logging.critical()"),
+    "print_separator": ("", "print(1, 2, sep=0)"),
+    "exception_constructor": (
+        "class E(Exception):\n    def __init__(self, n):\n        super().__init__('a' + n)",
+        "E(1)",
+    ),
+    "dead_constant": ("", "x = 'a' + 1"),
+    "deferred_constant": ("", "x = 1 // self.claimed\nif s.out == 5:\n    s.out = x"),
+    "constant_power": ("", "await asyncio.sleep(0 ** -1)"),
+    "delay_keyword": ("", "await asyncio.sleep(seconds=1)"),
     "dead_negation": ("", "x = -s.arrived"),
     "delay": ("", "await asyncio.sleep('1')"),
     "borrowed_global": ACTIONS["alias_of_global"],
@@ -122,6 +142,11 @@ EXACT = {
         "s.out = R().a[0]",
     ),
     "post_init": (RECORD + "def __post_init__(self):\n        self.a -= 1", "s.out = R(1).a"),
+    "cached_read": (CACHED, "xs = table()['a']\ns.out = xs[0]"),
+    "process_log_options": (
+        "",
+        "logging.log(logging.INFO, 'a' + str(me), extra={'who': me}, exc_info=True)\nprint(end='', file=sys.stderr)",
+    ),
     "unchanged_alias": ("", "s.second = s.first"),
     "process_errno": ("", CATCH.format("OSError(errno.EACCES, '')", "FileNotFoundError")),
     "process_log": (
@@ -158,6 +183,23 @@ def is_proved(model, *, any_size=True):
 def test_a_hidden_fault_is_not_proved(name, tmp_path):
     text = IMPORTS + hide(*(ACTIONS | PROCESSES)[name], is_process=name in PROCESSES)
     assert run_in_python(load(text, tmp_path), 6) not in (-1, 0)
+    assert not is_proved(load(text, tmp_path).Program())
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "print('a' + len(s.arrived) if len(s.arrived) == 5 else '')",
+        "print(len(s.arrived) == 5 and f'{s.out:s}')",
+        "if len(s.arrived) == 5: print(misspelt)",
+        "show('b')\n        if len(s.arrived) == 5:\n            show(1)",
+    ],
+)
+def test_a_fault_in_a_line_that_has_run_is_not_proved(line, tmp_path):
+    text = hide("def show(x):\n    print('a' + x)", "pass", is_process=True).replace(
+        "await asyncio.sleep(0)", line
+    )
+    assert run_in_python(load(text, tmp_path), 6) is None
     assert not is_proved(load(text, tmp_path).Program())
 
 

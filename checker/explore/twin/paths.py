@@ -127,8 +127,8 @@ def _twin(declaration: Declaration, path: Sequence[Move]) -> Iterator[Twin]:
 
 def _run_silently(function: Callable[[], T]) -> T:
     """Call a function that runs an event loop, and discard what the user's code prints and logs."""
-    level = logging.root.manager.disable
-    logging.disable()
+    logger: Any = logging.Logger
+    handle, logger.handle = logger.handle, lambda *_: None  # disabled logging would hide an invalid call
     try:
         with redirect_stdout(StringIO()), redirect_stderr(StringIO()), _scheduled_locks():
             if not _is_loop_running():
@@ -136,7 +136,7 @@ def _run_silently(function: Callable[[], T]) -> T:
             with ThreadPoolExecutor(1) as pool:  # as in a notebook; a thread can run only one loop
                 return pool.submit(function).result()
     finally:
-        logging.disable(level)
+        logger.handle = handle
 
 
 @contextmanager

@@ -33,7 +33,7 @@ from checker.frontend.lowering.positions import add_methods, available_methods, 
 from checker.frontend.lowering.process import build_process
 from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.lowering.steps import Line, indent, lines
-from checker.frontend.lowering.unused import add_checks
+from checker.frontend.lowering.unused import add_checks, find_doubtful
 from checker.frontend.marks import marked_methods
 from checker.frontend.processes import list_needs_to_run, read_identity
 from checker.lang import source
@@ -368,7 +368,7 @@ class _Assembly:
             discarded=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.discarded)),
             unchecked=tuple(dict.fromkeys(at for writer in self.writers for at in writer.builder.unchecked)),
             task_inputs=tuple(pair for writer in self.writers for pair in writer.builder.task_inputs),
-            formatted=tuple(at for writer in self.writers for at in writer.builder.formatted),
+            doubtful=tuple(find_doubtful([writer.builder for writer in self.writers])),
             lost_reads=tuple(
                 dict.fromkeys(at for writer in self.writers for at in writer.builder.lost_reads)
             ),

@@ -57,6 +57,7 @@ from checker.frontend.lowering.graph import (
     Operation,
     Stop,
     Thread,
+    Unused,
     Use,
     Wait,
     names_in,
@@ -217,7 +218,8 @@ class Builder(ABC):
         self.unchecked: list[Location] = []
         self.discarded: list[Location] = []
         self.task_inputs: list[tuple[str, Location]] = []
-        self.formatted: list[Location] = []
+        self.doubtful: list[Location] = []
+        self.inlinings: set[tuple[Location, Hashable]] = set()
         self.lost_reads: list[Location] = []
         self.inlined: set[FunctionType] = set()
         self.stack: list[Scope] = []
@@ -290,6 +292,7 @@ class Builder(ABC):
                 "this code needs statements, but it is inside a lambda, a comprehension or a condition",
                 "Compute the value first and assign it to a variable, or write a `for` loop.",
             )
+        self.inlinings.add((operation.at, self.scope.key if self.stack else ()))
         if isinstance(operation, Jump):
             operation.target.targeted = True
         if self.enclosed and _runs_later(ast.parse(operation.code)):
@@ -504,6 +507,14 @@ class Builder(ABC):
         # An operator on lists, sets or dicts makes a new one each time, which the process may change.
         return not (isinstance(node, ast.BinOp) and self._may_be_mutable(node))
 
+    def defer_constant(self, value: Value) -> bool:
+        """Like `is_constant`, for code that Python evaluates here. It may raise, even if no step comes to use it."""
+        if not self.is_constant(value):
+            return False
+        if not self.pure and not isinstance(parse(value.code), ast.Constant | ast.Name | ast.Attribute):
+            self.emit(Unused(value.code, "constant"))
+        return True
+
     def _may_be_mutable(self, node: ast.expr) -> bool:
         """True unless an expression of constant syntax is known not to give a list, a set or a dict."""
         match node:
@@ -522,7 +533,7 @@ class Builder(ABC):
     def spill(self, value: Value, name: str = "value") -> Value:
         """Evaluate code now, and return code for the result that can be used later and repeatedly."""
         # Unpacked arguments are refused where they are bound.
-        if self.is_constant(value) or value.code.startswith("*"):
+        if self.defer_constant(value) or value.code.startswith("*"):
             return value
         variable = self.variable(name)
         if self.catchable(value.code):
@@ -568,7 +579,7 @@ class Builder(ABC):
             self.assign_variable(self._variable_of(slot), self.value(binding))
             kept = binding if isinstance(binding, Value) and not varies else Value("")
             binding = evolve(kept, code=slot.variable)
-        elif isinstance(binding, Value) and not self.is_constant(binding):
+        elif isinstance(binding, Value) and not self.defer_constant(binding):
             # In a message, `self.value` reads best as `store.value`.
             fields = [part for part in binding.path or () if part != ITEM and slot.name == "self"]
             self.assign_variable(self._variable_of(slot, "".join(fields[-1:])), binding)

@@ -32,7 +32,7 @@ from checker.frontend.lowering.bindings import (
     is_exception_class,
 )
 from checker.frontend.lowering.builder import Builder, Operands, Region
-from checker.frontend.lowering.discarding import discard, outline
+from checker.frontend.lowering.discarding import discard, is_valid_log, is_valid_print, outline
 from checker.frontend.lowering.dispatch import dispatch, raises_to_handler, raising_classes
 from checker.frontend.lowering.expressions import is_static
 from checker.frontend.lowering.gather import lower_gather
@@ -216,6 +216,8 @@ def _call_known(
         return inline(b, callee, arguments, named)
     # `super().__init__(...)` of a built-in class.
     if name == "__init__" and not isinstance(callee, FunctionType):
+        if named:
+            b.doubtful.append(b.at)
         for operand in operands:
             b.settle(operand)
         return NONE
@@ -273,7 +275,8 @@ def _is_logging(function: ast.expr) -> bool:
 def _call_logger(b: Builder, logger: Binding, node: ast.Call) -> Binding:
     name = getattr(node.func, "attr", "")
     if _is_logging(node.func) or name in ("fatal", "getChild", "warn"):
-        return _ignore_arguments(b, node)
+        assert isinstance(logger, Known)
+        return _ignore_arguments(b, node, is_valid=is_valid_log(b, logger.value, name, node))
     if name == "isEnabledFor":
         match logger, [b.expression(argument) for argument in node.args]:
             case Known(value), [Known(int() as level)] if not is_user_class(type(value)):
@@ -281,7 +284,13 @@ def _call_logger(b: Builder, logger: Binding, node: ast.Call) -> Binding:
     return b.give_up(f"`{name}` of a logger does more than log")
 
 
-def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:
+def _print(b: Builder, node: ast.Call) -> Binding:
+    return _ignore_arguments(b, node, is_valid=is_valid_print(b, node))
+
+
+def _ignore_arguments(b: Builder, node: ast.Call, *, is_valid: bool) -> Binding:
+    if not is_valid and b.reachable:
+        b.doubtful.append(b.at)
     for argument in (*node.args, *(keyword.value for keyword in node.keywords)):
         discard(b, argument)
     return Known(logging.getLogger()) if getattr(node.func, "attr", "") in ("getLogger", "getChild") else NONE
@@ -290,6 +299,8 @@ def _ignore_arguments(b: Builder, node: ast.Call) -> Binding:
 def _sleep(b: Builder, node: ast.Call) -> Binding:
     if len(node.args) + len(node.keywords) > 1:
         return b.give_up("`sleep` with a result is not supported")
+    if not node.args and [keyword.arg for keyword in node.keywords] != ["delay"]:
+        b.doubtful.append(b.at)
     for argument in (*node.args, *(keyword.value for keyword in node.keywords)):
         discard(b, argument, "sleep")
     return pause(b, "sleep")
@@ -334,7 +345,7 @@ def _super(b: Builder, node: ast.Call) -> Binding:
 
 
 _UNEVALUATED: dict[Any, Callable[[Builder, ast.Call], Binding]] = {
-    print: _ignore_arguments,
+    print: _print,
     time.sleep: _block_loop,
     asyncio.sleep: _sleep,
     asyncio.timeout: _timeout,

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import ast
 import copy
+import logging
 import re
+import sys
 from enum import Enum
 from typing import Literal
 
@@ -22,11 +24,15 @@ from checker.frontend.lowering.expressions import (
 from checker.frontend.lowering.graph import CONSTANT, UNKNOWN, Unused
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import mangle, slot_of
+from checker.frontend.owners import is_user_class
 from checker.frontend.references import MISSING, lookup
 
 _HARMLESS = frozenset({"str", "repr", "len", "type", "abs", "round", "float", "int"})
 
 _FIXED = Known(...)
+
+_RESERVED = frozenset({"asctime", "message", *vars(logging.LogRecord("", 0, "", 0, "", (), None))})
+"""The keys that `extra` must not have."""
 
 
 def discard(b: Builder, node: ast.expr, use: Literal["message", "sleep"] = "message") -> None:
@@ -36,6 +42,52 @@ def discard(b: Builder, node: ast.expr, use: Literal["message", "sleep"] = "mess
         b.emit(Unused(code, use))
     elif not isinstance(node, ast.Constant | ast.Name):
         b.unchecked.append(b.at)
+
+
+def is_valid_print(b: Builder, call: ast.Call) -> bool:
+    """True if `print` is known to accept these keywords."""
+    options = {keyword.arg: _static(b, keyword.value) for keyword in call.keywords}
+    file = options.pop("file", None)
+    return any(file is stream for stream in (None, sys.stdout, sys.stderr)) and all(
+        name == "flush" or (name in ("end", "sep") and isinstance(value, str | None))
+        for name, value in options.items()
+    )
+
+
+def is_valid_log(b: Builder, logger: object, method: str, call: ast.Call) -> bool:
+    """True if a call of `logging` is known not to raise. A message need not fit its arguments: handlers catch that."""
+    while type(logger) is logging.LoggerAdapter and _RESERVED.isdisjoint(logger.extra or ()):
+        logger = logger.logger
+    if is_user_class(type(logger)) or isinstance(logger, logging.LoggerAdapter):
+        return False
+    first = _static(b, call.args[0]) if call.args and method in ("getChild", "getLogger", "log") else None
+    if method in ("getChild", "getLogger"):
+        is_root = method == "getLogger" and first is None
+        return not call.keywords and len(call.args) < 2 and (is_root or isinstance(first, str))
+    given = sum(not isinstance(argument, ast.Starred) for argument in call.args)
+    has_message = given > 1 and isinstance(first, int) if method == "log" else given > 0
+    return has_message and all(_is_log_option(b, keyword) for keyword in call.keywords)
+
+
+def _is_log_option(b: Builder, keyword: ast.keyword) -> bool:
+    match keyword.arg, keyword.value:
+        case "extra", ast.Dict(keys):
+            return all(isinstance(key, ast.Constant) and key.value not in _RESERVED for key in keys)
+        case "extra", node:
+            return isinstance(extra := _static(b, node), dict | None) and _RESERVED.isdisjoint(extra or ())
+        case "stacklevel", node:
+            return isinstance(_static(b, node), int)
+    return keyword.arg in ("exc_info", "stack_info")
+
+
+def _static(b: Builder, node: ast.expr) -> object:
+    """Return the value of a literal or a dotted name, or "" for an f-string; MISSING if it is not known."""
+    if isinstance(node, ast.JoinedStr):
+        return ""
+    is_simple = all(
+        isinstance(part, ast.Constant | ast.Name | ast.Attribute | ast.Load) for part in ast.walk(node)
+    )
+    return known.value if is_simple and isinstance(known := _lower(b, node, False), Known) else MISSING
 
 
 def outline(b: Builder, node: ast.expr, *, with_lookups: bool = False) -> str:

@@ -214,7 +214,7 @@ class Unused(Note):
     """Python evaluates an expression here, whose value the model ignores. `flag` is set to whether it is None."""
 
     expression: str
-    use: Literal["message", "sleep", "timeout"]
+    use: Literal["constant", "message", "sleep", "timeout"]
     flag: str = ""
 
 

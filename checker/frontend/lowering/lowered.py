@@ -173,7 +173,7 @@ class Lowering:
     `end_guard` names the `sometimes` property without which the properties `at_end` could hold vacuously.
     `unchecked` are the expressions that may fail for some values only, and that only the replay evaluates.
     `discarded` are those that the steps leave out, and that may fail whenever they run. Only the replay notices.
-    `formatted` are the unused values that may run a `__str__` or `__repr__` that does more than list fields.
+    `doubtful` are left out too, and may fail although their line has run once, as a hand-written `__str__` may.
     `task_inputs` are the variables whose values a task takes over when it is created, each with its `gather`.
     `lost_reads` may read an attribute of an exception that a process has put into the state.
     `positions` is keyed by frame class, and `lemma_methods` are the methods of the state that take their names.
@@ -199,7 +199,7 @@ class Lowering:
     unchecked: tuple[Location, ...] = ()
     discarded: tuple[Location, ...] = ()
     task_inputs: tuple[tuple[str, Location], ...] = ()
-    formatted: tuple[Location, ...] = ()
+    doubtful: tuple[Location, ...] = ()
     lost_reads: tuple[Location, ...] = ()
 
 

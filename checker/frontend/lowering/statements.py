@@ -109,7 +109,7 @@ def _drop(b: Builder, binding: Binding) -> None:
     """Evaluate a result that nothing uses."""
     if isinstance(binding, Coroutine) or (isinstance(binding, Value) and binding.code not in b.variables):
         value = b.value(binding)
-        if not b.is_constant(value):
+        if not b.defer_constant(value):
             b.do(value.code)
 
 

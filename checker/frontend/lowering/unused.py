@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from textwrap import indent
@@ -31,16 +31,17 @@ from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import class_of
 from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.owners import is_user_function
-from checker.lang.errors import SpecError
+from checker.lang.errors import Location, SpecError
 from checker.lang.hints import field_hints_of
 from checker.lang.plain import field_names
-from checker.lang.source import code_node
+from checker.lang.source import code_node, module_tree, nodes_in
 
 _NUMERIC = frozenset({"abs", "float", "int", "max", "min", "round"})
 _CONVERSIONS = frozenset({"float", "repr", "round", "str", "type"})
 
 _NUMERIC_ARITIES = {"abs": 1, "max": 2, "min": 2, "monotonic": 0, "random": 0, "time": 0, "uniform": 2}
 _TOTAL = (ast.Constant, ast.Name, ast.Tuple, ast.List, ast.IfExp, ast.BoolOp, ast.JoinedStr)
+_BRANCHES = (ast.Assert, ast.BoolOp, ast.IfExp, ast.comprehension, ast.pattern)
 
 _MAY_VARY = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.BoolOp)
 """The expressions whose class may depend on the data."""
@@ -49,6 +50,28 @@ _MAY_VARY = (ast.Name, ast.Attribute, ast.Subscript, ast.Call, ast.IfExp, ast.Bo
 def add_checks(b: Builder, analysis: Analysis, exceptions: set[str]) -> list[Operation]:
     """Return the operations of a process with its checks. The variables `exceptions` may hold a stored exception."""
     return _Checks(b, analysis, exceptions).insert()
+
+
+def find_doubtful(builders: list[Builder]) -> Iterator[Location]:
+    """Yield the omitted code that one run of its line does not test: the run may skip it, or be for another caller."""
+    copies = Counter(at for b in builders for at, _ in b.inlinings)
+    for b in builders:
+        yield from b.doubtful
+        yield from (at for at in b.discarded if copies[at] > 1 or _has_branch(at))
+
+
+def _has_branch(at: Location) -> bool:
+    """True unless a line belongs to one statement or header, which evaluates all of its expressions."""
+    tree = module_tree(at.file)
+    nodes = nodes_in(tree, ast.AST) if tree else ()
+    here = [n for n in nodes if getattr(n, "lineno", 0) <= at.line <= getattr(n, "end_lineno", 0)]
+    starts = [n for n in here if isinstance(n, ast.stmt | ast.ExceptHandler) and n.lineno == at.line]
+    parts = (part for n in here if isinstance(n, ast.expr | ast.Assert | ast.pattern) for part in ast.walk(n))
+    return (
+        not here
+        or len(starts) > 1
+        or any(isinstance(p, _BRANCHES) or getattr(p, "ops", ())[1:] for p in parts)
+    )
 
 
 class _Checks:
@@ -68,7 +91,9 @@ class _Checks:
     def insert(self) -> list[Operation]:
         for self.index in self.analysis.graph.reachable:  # noqa: B020 - only an attribute is assigned
             operation = self.operations[self.index]
-            if isinstance(operation, Unused):
+            if isinstance(operation, Unused) and operation.use == "constant":
+                self._check_constant(operation.expression)
+            elif isinstance(operation, Unused):
                 self._check_unused(operation)
                 self._record_omission(parse(operation.expression), is_delay=operation.use != "message")
             elif self.analysis.is_dead(self.index) and operation.code not in self.b.variables:
@@ -85,7 +110,7 @@ class _Checks:
         )
         may_format = is_message and not is_delay and self._varies(node) and not self._is_number(node)
         if may_format and not all(map(_formats_safely, self.b.setting.reachable.classes)):
-            self.b.formatted.append(self.operations[self.index].at)
+            self.b.doubtful.append(self.operations[self.index].at)
 
     def _is_total(self, node: ast.AST) -> bool:
         """True if an operation is known to raise nothing but the errors that `_own_errors` tests for."""
@@ -102,9 +127,21 @@ class _Checks:
                 return self._class(items) in (list, set, dict, tuple, frozenset, str)
             case ast.Call(ast.Name("repr" | "str" | "type"), [_], []) | ast.Call(ast.Name(self.assigned)):
                 return True
-            case ast.FormattedValue(format_spec=None) | ast.Dict([]):
+            case ast.FormattedValue(format_spec=None):
+                return True
+            case ast.Dict(keys):
+                return all(isinstance(key, ast.Constant) for key in keys)
+            case ast.BinOp() if self._is_text(node):
                 return True
         return not isinstance(node, ast.expr) or isinstance(node, _TOTAL) or self._is_number(node)
+
+    def _is_text(self, node: ast.expr) -> bool:
+        match node:
+            case ast.BinOp(left, ast.Add(), right):
+                return self._is_text(left) and self._is_text(right)
+            case ast.JoinedStr() | ast.Call(ast.Name("repr" | "str")):
+                return True
+        return self._hint(node) is str
 
     def _is_number(self, node: ast.expr, seen: frozenset[str] = frozenset()) -> bool:
         match node:
@@ -127,6 +164,15 @@ class _Checks:
             case _:
                 return self._class(node) in (int, float)
         return all(self._is_number(part, seen) for part in parts)
+
+    def _check_constant(self, code: str) -> None:
+        """The compiler checks the classes in a constant that a step uses, but that step may never run."""
+        node = parse(code)
+        is_used = any(code in self.operations[index].code for index in self.analysis.graph.reachable)
+        if not is_used:
+            self._record_omission(node, is_delay=False)
+        if not is_used or any(map(_is_partial, ast.walk(node))):
+            self._add_check(self._errors(node))
 
     def _check_unused(self, operation: Unused) -> None:
         node = parse(operation.expression)
@@ -218,9 +264,9 @@ class _Checks:
         """Yield statements that raise if an operator is undefined for these numbers."""
         division = ["raise ZeroDivisionError('division by zero')"]
         match operator:
-            case ast.Div() | ast.FloorDiv() if self._varies(right):
+            case ast.Div() | ast.FloorDiv() if self._varies(right) or getattr(right, "value", None) == 0:
                 yield from self._under("if {} == 0", right, division)
-            case ast.Pow() if self._may_shrink(right) and self._varies(ast.BinOp(left, operator, right)):
+            case ast.Pow() if self._may_shrink(right):
                 if not (isinstance(left, ast.Constant) and left.value):
                     yield from self._under("if {} == 0", left, self._under("if {} < 0", right, division))
             case ast.LShift() | ast.RShift() if self._varies(right) and self._may_shrink(right):
@@ -458,6 +504,15 @@ def _formats_safely(cls: type[Any]) -> bool:
                     case ast.stmt() | ast.expr() if not isinstance(node, _TOTAL):
                         return False
     return True
+
+
+def _is_partial(node: ast.AST) -> bool:
+    """True for an operation that is undefined for some operands of the right classes."""
+    if isinstance(node, ast.BinOp) and not isinstance(
+        node.op, ast.Add | ast.Sub | ast.Mult | ast.BitAnd | ast.BitOr
+    ):
+        return not isinstance(node.right, ast.Constant) or not node.right.value
+    return isinstance(node, ast.Subscript)
 
 
 def _is_float(node: ast.AST) -> bool:
