@@ -116,21 +116,23 @@ def call_method(
             ctx, Callee(source, receiver, isolated=is_handler and ctx.unit.plain), node, scope
         )
         is_step = is_handler and name not in ("recover", "remember")
+        shows_order = ctx.unit.checks_order and getattr(ctx.unit.model, "fifo", False)
         if is_step and not ctx.unit.plain and not is_user_function(ctx.source.function):
-            return evolve(result, type=_with_tuple_of_effects(result.type))
+            return evolve(result, type=_with_tuple_of_effects(result.type, shows_order))
         return result
     candidates = [n for n in dir(type(ctx.unit.model)) if not n.startswith("_")]
     raise unknown_field(name, type(ctx.unit.model).__name__, candidates, ctx.at(node))
 
 
-def _with_tuple_of_effects(step: FiniteType) -> FiniteType:
+def _with_tuple_of_effects(step: FiniteType, shows_order: bool) -> FiniteType:
     """Return the type of a handler's result as the cluster sees it, which only iterates over a list of effects."""
     match step:
         case UnionType(parts):
-            return evolve(step, options=tuple(map(_with_tuple_of_effects, parts)))
+            return evolve(step, options=tuple(_with_tuple_of_effects(part, shows_order) for part in parts))
         case TupleType([state, SeqType() as effects]) if flavour(effects) == MUTABLE:
             # A loop over a set gets the same latitude as a comprehension over it.
-            return TupleType((state, with_flavour(effects, PLAIN, UNCHECKED if disorder(effects) else "")))
+            mark = UNCHECKED if disorder(effects) and not shows_order else disorder(effects)
+            return TupleType((state, with_flavour(effects, PLAIN, mark)))
     return step
 
 

@@ -44,10 +44,13 @@ from checker.compiler.ir.nodes import (
     With,
 )
 from checker.compiler.ir.scopes import item_type_of
+from checker.compiler.ir.typing import options
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple, destructure
+from checker.lang.cluster import Cluster
 from checker.lang.plain import is_partial
+from checker.lang.protocol import Reply, Send
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -62,6 +65,8 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map
+
+_MIN_SET_SLOTS = 8
 
 
 @frozen
@@ -182,18 +187,34 @@ def has_no_order(iteration: Domain) -> bool:
     return any(isinstance(q, For) and is_unordered(q.domain.type) for q in iteration.qualifiers)
 
 
-def disorder_mark(ctx: Context, iteration: Domain | None = None) -> str:
-    """Return the mark for a sequence that is collected from a domain; by default, from one without an order."""
-    if iteration is not None and not has_no_order(iteration):
+def disorder_mark(ctx: Context, iteration: Domain) -> str:
+    """Return the mark for a sequence that is collected from a domain."""
+    if not has_no_order(iteration):
         return ""
-    domains = [q.domain for q in iteration.qualifiers if isinstance(q, For)] if iteration else []
+    domains = [q.domain for q in iteration.qualifiers if isinstance(q, For)]
+    if _are_commuting_effects(ctx, iteration.item.type):
+        domains = [domain for domain in domains if not isinstance(domain.type, SetType)]
     return UNORDERED if must_hide_order(ctx, domains) else UNCHECKED
 
 
+def _are_commuting_effects(ctx: Context, type_: FiniteType) -> bool:
+    """True for replies, and for messages on a network that may reorder them anyway."""
+    model = ctx.unit.model
+    return isinstance(model, Cluster) and all(
+        getattr(option, "cls", None) in ((Reply,) if model.fifo else (Reply, Send))
+        for option in options(type_)
+    )
+
+
 def must_hide_order(ctx: Context, domains: list[Expr]) -> bool:
-    """False if code may use these collections in canonical order. The language gives it to frozensets of a sort."""
+    """False if code may use these collections in canonical order.
+
+    CPython has that order for a frozenset of a small sort: a member's hash is its number, and so is its slot.
+    """
     sets = [domain.type for domain in domains if isinstance(domain.type, SetType)]
-    is_hashed = ctx.unit.checks_order and any(not isinstance(type_.item, SortType) for type_ in sets)
+    is_hashed = ctx.unit.checks_order and any(
+        not isinstance(type_.item, SortType) or type_.item.size >= _MIN_SET_SLOTS for type_ in sets
+    )
     return ctx.unit.plain or is_hashed or any(disorder(domain.type) == UNORDERED for domain in domains)
 
 

@@ -15,9 +15,18 @@ from attrs import evolve
 from checker.compiler import build
 from checker.compiler.context import Context, Handler
 from checker.compiler.errors import order_error, subset_error
-from checker.compiler.flavours import ITERATOR, MUTABLE, is_unordered, join_flavoured, with_flavour
+from checker.compiler.flavours import (
+    ITERATOR,
+    MUTABLE,
+    UNCHECKED,
+    UNORDERED,
+    disorder,
+    is_unordered,
+    join_flavoured,
+    with_flavour,
+)
 from checker.compiler.ir.nodes import Expr, Fold, Item, Literal, Local
-from checker.compiler.iteration import compile_collection, disorder_mark
+from checker.compiler.iteration import compile_collection, must_hide_order
 from checker.compiler.ordering import as_list
 from checker.compiler.scope import Function, Scope
 from checker.compiler.sequences import check_arguments
@@ -42,7 +51,8 @@ class _Call:
         if is_unordered(value.type):
             if ordered:
                 raise order_error(self.ctx.at(node))
-            self.mark = disorder_mark(self.ctx)
+            is_hidden = self.mark == UNORDERED or must_hide_order(self.ctx, [value])
+            self.mark = UNORDERED if is_hidden else UNCHECKED
         return self._name(as_list(self.ctx, value, node))
 
     def value(self, node: ast.expr | None) -> str:
@@ -153,7 +163,7 @@ def _chain(call: _Call) -> str:
 @_handler(1, 1)
 def _flatten(call: _Call) -> Expr:
     result = call.expand(f"[x for xs in {call.items(call.node.args[0])} for x in xs]")
-    call.mark = call.mark or (disorder_mark(call.ctx) if is_unordered(result.type) else "")
+    call.mark = UNORDERED if disorder(result.type) == UNORDERED else call.mark or disorder(result.type)
     return result
 
 

@@ -23,7 +23,6 @@ from checker.explore.options import CheckOptions
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property
 from checker.lang import source
-from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
@@ -155,9 +154,7 @@ def program_of(request: ProofRequest) -> Program:
     refined = request.refined
     own = request.declaration if refined is None else evolve(request.declaration, properties=refined.own)
     compiler = ModelCompiler(own)
-    compiler.unit.checks_order = not isinstance(
-        own.model, Cluster
-    )  # whose handlers list effects in any order
+    compiler.unit.checks_order = True
     program = compiler.program(None)
     if refined is not None:
         program = with_refinements(program, own)

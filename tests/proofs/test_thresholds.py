@@ -226,6 +226,7 @@ FROZEN = """
 @frozen
 class State:
     out: bool
+    has_run: bool = False
 
 @frozen
 class Program(Model[State]):
@@ -241,6 +242,38 @@ class Program(Model[State]):
     def claim(self, s: State) -> bool:
         return not s.out
 """
+EIGHT = "class Node(Sort): ..." + FROZEN.replace("    @initial", "    nodes: Size[Node] = 8\n\n    @initial")
+PAIRS = """nodes = self.every(Node)
+        return State(any(
+            tuple(n for n in frozenset({a, a if s.out else b})) != tuple(n for n in nodes if n in (a, b))
+            for a in nodes for b in nodes), True)"""
+CLUSTER = """
+from typing import Annotated, Never
+from quorate import Between, Cluster, Send, Step
+
+class Node(Sort): ...
+
+Message = Annotated[int, Between(1, 8)]
+Next = Step[bool, Node, Message, Never, Never]
+
+@frozen
+class Program(Cluster[Node, bool, Message, Never, Never, Never, None]):
+    nodes: Size[Node] = 1
+
+    def boot(self, me: Node) -> bool:
+        return False
+
+    def start(self, me: Node, node: bool) -> Next:
+        return node, (Send(me, 2),)
+
+    def receive(self, me: Node, node: bool, sender: Node, message: Message):
+        items = frozenset(x for x in (1, 8) if message == 2)
+        {}
+
+    @always
+    def claim(self, w) -> bool:
+        return not any(w.nodes.values()) and all(link in ((), (2,), (1, 8), (8,)) for link in w.links.values())
+"""
 
 
 @pytest.mark.parametrize(
@@ -249,11 +282,21 @@ class Program(Model[State]):
         hide("", FIRST_MATCH, threshold=2),
         FROZEN.format("for x in frozenset({1, 8}):\n            return State(x == 8)"),
         FROZEN.format("return State(tuple(x for x in frozenset({1, 8})) == (8, 1))"),
+        FROZEN.format("return State(tuple(map(abs, frozenset({1, 8 + int(s.out)}))) == (8, 1))"),
+        EIGHT.format(PAIRS),
+        CLUSTER.format("return tuple(x for x in items) == (8, 1), ()"),
     ],
-    ids=["plain", "frozen_loop", "frozen_tuple"],
+    ids=["plain", "frozen_loop", "frozen_tuple", "frozen_map", "large_sort", "cluster"],
 )
 def test_a_proof_for_one_size_covers_every_order_of_a_set(text, tmp_path):
     assert not is_proved(load("from quorate import initial\n" + text, tmp_path).Program(), any_size=False)
+
+
+@pytest.mark.parametrize("fifo", [False, True])
+@pytest.mark.parametrize("effects", ["tuple({})", "[{}]"])
+def test_the_order_of_sends_matters_only_on_a_fifo_link(effects, fifo, tmp_path):
+    text = CLUSTER.format("return node, " + effects.format("Send(me, x) for x in items"))
+    assert is_proved(load(text, tmp_path).Program(fifo=fifo, crashes=0), any_size=False) != fifo
 
 
 @pytest.mark.parametrize(
