@@ -245,7 +245,7 @@ class Program(Model[State]):
 EIGHT = "class Node(Sort): ..." + FROZEN.replace("    @initial", "    nodes: Size[Node] = 8\n\n    @initial")
 PAIRS = """nodes = self.every(Node)
         return State(any(
-            tuple(n for n in frozenset({a, a if s.out else b})) != tuple(n for n in nodes if n in (a, b))
+            tuple(n for n in frozenset({a, b})) != tuple(n for n in nodes if n in (a, b))
             for a in nodes for b in nodes), True)"""
 CLUSTER = """
 from typing import Annotated, Never
@@ -284,9 +284,12 @@ class Program(Cluster[Node, bool, Message, Never, Never, Never, None]):
         FROZEN.format("return State(tuple(x for x in frozenset({1, 8})) == (8, 1))"),
         FROZEN.format("return State(tuple(map(abs, frozenset({1, 8 + int(s.out)}))) == (8, 1))"),
         EIGHT.format(PAIRS),
+        EIGHT.replace("= 8", "= 2").format(
+            PAIRS.replace("tuple(n for n in nodes if n in (a, b))", "(a, b) and a != b")
+        ),
         CLUSTER.format("return tuple(x for x in items) == (8, 1), ()"),
     ],
-    ids=["plain", "frozen_loop", "frozen_tuple", "frozen_map", "large_sort", "cluster"],
+    ids=["plain", "frozen_loop", "frozen_tuple", "frozen_map", "large_sort", "built_set", "cluster"],
 )
 def test_a_proof_for_one_size_covers_every_order_of_a_set(text, tmp_path):
     assert not is_proved(load("from quorate import initial\n" + text, tmp_path).Program(), any_size=False)

@@ -15,13 +15,13 @@ from attrs import evolve
 from checker.compiler.ir import nodes
 from checker.compiler.ir.nodes import BOOL, For, Qualifier, Where, With
 from checker.compiler.ir.scopes import free_variables
-from checker.lang.types import BagType, FiniteType, MapType, SeqType
+from checker.lang.types import BagType, FiniteType, MapType, SeqType, SortType
 from checker.proofs.symbolic import bags, integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
 from checker.proofs.symbolic.collections import item_type_of
-from checker.proofs.symbolic.comparisons import distinct_members, entries_of, key_indices, less
+from checker.proofs.symbolic.comparisons import distinct_members, entries_of, key_indices, less, member
 from checker.proofs.symbolic.evaluator import Environment, Evaluator, Handler
-from checker.proofs.symbolic.lifting import members
+from checker.proofs.symbolic.lifting import lift, members
 from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.sequences import sequence
 from checker.proofs.symbolic.sets import build_set
@@ -55,6 +55,15 @@ def items(c: Circuit, type_: FiniteType, collection: Value) -> list[tuple[Lit, V
             return []
 
 
+def _ordered_items(c: Circuit, type_: FiniteType, collection: Value) -> list[tuple[Lit, Value]]:
+    """Like `items`, where the order can show. A set of sort members has canonical order, however it was built."""
+    if isinstance(collection, SetOf) and isinstance(sort := item_type_of(type_), SortType):
+        values = (lift(sort, known) for known in members(sort))
+        entries = [(member(c, sort, value, collection), value) for value in values]
+        return [entry for entry in entries if entry[0] != FALSE]
+    return items(c, type_, collection)
+
+
 def distinct_entries(c: Circuit, item: FiniteType, collection: SetOf) -> list[tuple[Lit, Value]]:
     """Return the members of a set, with conditions that make each distinct value present at most once."""
     entries = entries_of(item, collection)
@@ -71,14 +80,19 @@ def distinct_entries(c: Circuit, item: FiniteType, collection: SetOf) -> list[tu
 
 
 def bindings(
-    m: Evaluator, qualifiers: tuple[Qualifier, ...], env: Environment
+    m: Evaluator, qualifiers: tuple[Qualifier, ...], env: Environment, *, ordered: bool = False
 ) -> closing[Generator[Lit, None, None]]:
     """Wrap `bind_qualifiers` in a context manager that restores the path condition even if the caller exits early."""
-    return closing(bind_qualifiers(m, qualifiers, env))
+    return closing(bind_qualifiers(m, qualifiers, env, ordered=ordered))
 
 
 def bind_qualifiers(
-    m: Evaluator, qualifiers: tuple[Qualifier, ...], env: Environment, condition: Lit = TRUE
+    m: Evaluator,
+    qualifiers: tuple[Qualifier, ...],
+    env: Environment,
+    condition: Lit = TRUE,
+    *,
+    ordered: bool = False,
 ) -> Generator[Lit, None, None]:
     """Unroll comprehension clauses: store each binding of their variables in `env`, then yield its condition.
 
@@ -92,21 +106,21 @@ def bind_qualifiers(
         domain = m.value(first.domain, env)
         if isinstance(domain, Undefined):
             return
-        for lit, item in items(m.circuit, first.domain.type, domain):
+        for lit, item in (_ordered_items if ordered else items)(m.circuit, first.domain.type, domain):
             if m.circuit.both(m.path, lit) == FALSE:
                 continue
             env[first.name] = item
             with m.where(lit):
-                yield from bind_qualifiers(m, rest, env, m.circuit.both(condition, lit))
+                yield from bind_qualifiers(m, rest, env, m.circuit.both(condition, lit), ordered=ordered)
         return
     if isinstance(first, Where):
         test = m.truth(first.test, env)
         if test != FALSE:
             with m.where(test):
-                yield from bind_qualifiers(m, rest, env, m.circuit.both(condition, test))
+                yield from bind_qualifiers(m, rest, env, m.circuit.both(condition, test), ordered=ordered)
         return
     env[first.name] = m.value(first.value, env)
-    yield from bind_qualifiers(m, rest, env, condition)
+    yield from bind_qualifiers(m, rest, env, condition, ordered=ordered)
 
 
 def _quantifier(m: Evaluator, node: nodes.Quantifier, env: Environment) -> Value:
@@ -133,7 +147,7 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
     if isinstance(node.type, BagType):
         return _bag_comprehension(m, node, env)
     c, elements = m.circuit, []
-    with bindings(m, node.qualifiers, env) as conditions:
+    with bindings(m, node.qualifiers, env, ordered=isinstance(node.type, SeqType)) as conditions:
         for condition in conditions:
             element = m.value(node.element, env)
             if not isinstance(element, Undefined):
@@ -255,7 +269,7 @@ def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
     if isinstance(domain, Undefined):
         return UNDEFINED
     running = TRUE
-    for lit, item in items(c, node.domain.type, domain):
+    for lit, item in _ordered_items(c, node.domain.type, domain):
         iteration = c.both(running, lit)
         env.update(zip(node.accumulators, accumulators, strict=True))
         if node.until is not None:
