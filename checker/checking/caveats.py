@@ -63,7 +63,7 @@ def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
         "Make it a field of the state, or use functools.cache for a memo table."
         for place in declaration.guard.list_changed()
     )
-    hidden = all_with_code(WarningCode.MODEL_LIMIT, texts)
+    hidden = all_with_code(WarningCode.MODEL_LIMIT, (*texts, *declaration.guard.statics.limits))
     return *warnings, *hidden, *list_uninjected_faults(declaration)
 
 

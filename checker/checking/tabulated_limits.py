@@ -71,6 +71,7 @@ def list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnost
     """Yield the limits that can hide a bug."""
     context, mover = tables.context, tables.mover
     yield from context.warnings.values()
+    yield from (Diagnostic(WarningCode.MODEL_LIMIT, text) for text in context.statics.limits)
     if (
         context.facts.sharing
         and len(tables.instances) > 1

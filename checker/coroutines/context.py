@@ -13,6 +13,7 @@ from checker.coroutines.snapshots import Path
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.display.process_view import format_place
 from checker.frontend.confinement import sandbox
+from checker.frontend.confinement.reach import find_objects_of_threads
 from checker.frontend.confinement.statics import Statics
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
@@ -50,7 +51,7 @@ class Context:
     pauses: tuple[int, float]
     """How many pauses a clock may have, and their length in seconds."""
     poll: Callable[[], None] = lambda: None
-    statics: Statics = field(factory=lambda: Statics(sandbox.substitute))
+    statics: Statics = field(factory=lambda: Statics(sandbox.substitute, forbidden=find_objects_of_threads()))
     replaced: dict[str, str] = field(factory=dict)
     """How each replaced function was treated: "clock", "unused", "fresh", "sampled" or "exhausted"."""
     warnings: dict[str, Diagnostic] = field(factory=dict)

@@ -7,7 +7,10 @@ inspect a value or to follow fewer edges.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+import gc
+import weakref
+from collections import deque
+from collections.abc import Collection, Iterable
 from contextlib import suppress
 from functools import cached_property, partial
 from types import BuiltinFunctionType, FunctionType, MemberDescriptorType, MethodType, ModuleType
@@ -18,6 +21,7 @@ from attrs import frozen
 
 from checker.frontend.bytecode import Reference, scan
 from checker.frontend.classes import user_classes
+from checker.frontend.confinement.objects import attributes_of, native_base
 from checker.frontend.owners import is_quorate_module, is_trusted_module, is_user_class, is_user_function
 from checker.frontend.references import MISSING, resolve
 from checker.lang.errors import Location
@@ -131,6 +135,8 @@ class Walker:
 
     def visit(self, value: Any, origin: Origin) -> None:
         """Dispatch on the type of a value."""
+        if type(value) in weakref.ProxyTypes and not _is_alive(value):
+            return
         if as_written(value) is not value:
             self.follow([as_written(value)], origin)
         elif isinstance(value, FunctionType):
@@ -188,6 +194,13 @@ class Walker:
             self.follow(contents(value), origin)
 
 
+def _is_alive(proxy: Any) -> bool:
+    try:
+        return proxy.__class__ is not None
+    except ReferenceError:
+        return False
+
+
 def attributes_read(function: FunctionType) -> list[tuple[str, int]]:
     """Return the attributes that a function may read from local values, with their line numbers.
 
@@ -202,25 +215,20 @@ def attributes_read(function: FunctionType) -> list[tuple[str, int]]:
 def contents(value: Any) -> list[Any]:
     """Return the values that an object holds: items, attributes and type arguments."""
     parts = [getattr(value, name) for name in _WRAPPERS.get(type(value), ())]
-    if isinstance(value, dict):  # a subclass may have attributes called `keys` or `values`
+    cls = type(value)
+    if issubclass(cls, dict):  # a subclass may have attributes called `keys` or `values`
         parts += [*dict.keys(value), *dict.values(value)]
-    elif isinstance(value, Mapping | Map):
+    elif issubclass(cls, Map):
         parts += [*value, *(value[key] for key in value)]
-    elif isinstance(value, Collection | Bag):
+    elif issubclass(cls, Bag | range):
         parts += value
-    parts += [getattr(value, name) for name in _slots(type(value)) if hasattr(value, name)]
-    attributes = None
-    with suppress(Exception):  # a proxy may raise anything
-        attributes = value.__dict__
-    parts += dict.values(attributes) if isinstance(attributes, dict) else ()
+    elif issubclass(cls, list | tuple | set | frozenset | deque):
+        parts += native_base(cls).__iter__(value)
+    elif issubclass(cls, Collection):  # iterating could query a database
+        parts += [part for part in gc.get_referents(value) if part is not cls]
+    parts += attributes_of(value).values()
     parts += get_args(value)  # some versions of Python do not expose the members of a union as attributes
     if is_alias(value):
         with suppress(NameError):  # code that evaluated the alias would fail too
             parts.append(value.__value__)
     return parts
-
-
-def _slots(cls: type[Any]) -> Iterator[str]:
-    for owner in cls.__mro__:
-        slots = vars(owner).get("__slots__", ())
-        yield from (slots,) if isinstance(slots, str) else slots

@@ -17,6 +17,7 @@ from functools import partial
 from typing import (
     Annotated,
     Any,
+    ClassVar,
     Literal,
     Never,
     Protocol,
@@ -112,6 +113,9 @@ class Resolver:
 
     Without `guesses`, every type needs explicit bounds. `infers` tells whether any type came from `Any`.
     """
+
+    read_default: ClassVar[Callable[[type[Any], str], Any]] = default_of
+    """The front end, which this package cannot import, replaces it by one that confines default factories."""
 
     def __init__(
         self,
@@ -495,7 +499,9 @@ class Resolver:
             substitutions = {**self._meanings.for_record(owner), **type_arguments_of(record, owner)}
             hint = substitute(field_hint(owner, name), substitutions)
         seen = None if use.enumerated or self.guesses is None else self.guesses.at(cls, name)
-        return self._resolve(hint, _Use(place, seen, bounded=True, default=partial(default_of, cls, name)))
+        return self._resolve(
+            hint, _Use(place, seen, bounded=True, default=partial(Resolver.read_default, cls, name))
+        )
 
     def _limit(self, kind: type[Any], marks: tuple[Any, ...], place: Place) -> tuple[int | None, str]:
         limits: dict[int | str, int] = {}

@@ -2,6 +2,7 @@
 
 import sqlite3
 import sys
+import threading
 from contextlib import closing
 from textwrap import indent
 
@@ -33,7 +34,6 @@ HELPER = Helper()
 PLAIN = """
 class State(Shared):
     n: int = 0
-    {field}
 
 @frozen
 class Spec(Model[State]):
@@ -94,6 +94,10 @@ RECORD = """
 class Item:
     on: bool = dataclasses.field(default_factory=lambda: {default})
 
+@dataclasses.dataclass
+class Index:
+    keys: dict[bool, bool] = dataclasses.field(default_factory=lambda: dict.fromkeys([{table}], True))
+
 @frozen
 class Key:
     on: bool
@@ -103,6 +107,7 @@ class Key:
 
 class State(Shared):
     item: Item
+    index: Index
 
 @frozen
 class Spec(Model[State]):
@@ -174,7 +179,7 @@ SPECS = {"plain": PLAIN, "frozen": FROZEN, "record": RECORD, "process": PROCESS,
 
 class Places(dict):
     def __missing__(self, key):
-        return "" if key == "field" else "True"
+        return "True"
 
 
 @pytest.fixture
@@ -213,6 +218,8 @@ DB = "DB = connect()"
 FD = "FD = os.open('data/real.txt', os.O_RDWR)"
 FILE = "FILE = open('data/real.txt', 'a', buffering=1)"
 EFFECTS = [
+    ("ROWS = map(connect().execute, [DELETE])", "next(ROWS)"),
+    ("HANDLER = logging.FileHandler('data/real.txt')", "print('x', file=HANDLER.stream, flush=True)"),
     (DB, "DB.execute(DELETE)"),
     (DB, "list(map(DB.execute, [DELETE]))"),
     ("", "connect_now = sqlite3.Connection('data/other.db')"),
@@ -253,6 +260,65 @@ def test_a_handler_of_the_refusal_is_confined_too(run, place):
     assert_refused(run(place, "REF = logging.Filter(); REF.db = connect()", body), offset=2)
 
 
+WRITER = """
+import json, operator, typing
+class Writer(typing.Generic[typing.TypeVar("T")]):
+    def write(self, *_):
+        os.unlink("data/real.txt")
+    close = write
+"""
+
+
+@pytest.mark.parametrize(
+    ("setup", "body"),
+    [
+        ("", "print('x', file=Writer())"),
+        ("", "json.dump(1, Writer())"),
+        ("", "with contextlib.closing(Writer()): pass"),
+        ("ALIAS = Writer[int]", "ALIAS().write()"),
+        ("KEY = functools.cmp_to_key(Writer().write)", "sorted([1, 2], key=KEY)"),
+        ("VIEW = {1: Writer().write}.values()", "for call in VIEW: call()"),
+        ("Writer.__del__ = Writer.write", "cycle = Writer(); cycle.me = cycle"),
+    ],
+)
+def test_code_that_no_line_names_is_confined(run, setup, body):
+    result = run("plain action", WRITER + setup, body)
+    assert result.exit_code == 2
+    assert "os.unlink" in result.output
+
+
+@pytest.mark.parametrize("place", ["plain action", "process process"])
+def test_a_background_thread_gets_no_work(run, place):
+    setup = """
+import threading
+JOBS, thread = [], threading.Thread(target=lambda: work(), name="poller", daemon=True)
+def work(jobs=JOBS):
+    while threading.current_thread().name == "poller":
+        time.sleep(0.01)
+thread.start()"""
+    try:
+        result = run(place, setup, "JOBS.append(1)")
+    finally:
+        for thread in [each for each in threading.enumerate() if each.name == "poller"]:
+            thread.name = "stopped"
+            thread.join()
+    assert_refused(result)
+    assert "another thread" in result.output
+
+
+@pytest.mark.parametrize(("condition", "exit_code"), [("self is None", 0), ("True", 2)])
+def test_a_step_imports_only_what_it_reaches(run, tmp_path, condition, exit_code):
+    name = f"lazy_{exit_code}"
+    (tmp_path / f"{name}.py").write_text(
+        "import sqlite3\nDB = sqlite3.connect('data/real.db', isolation_level=None)"
+    )
+    result = run("plain action", "", f"if {condition}:\n    import {name}\n    {name}.DB.execute(DELETE)")
+    assert (result.exit_code, "sqlite3.Connection" in result.output) == (exit_code, bool(exit_code)), (
+        result.output
+    )
+    assert exit_code or name not in sys.modules
+
+
 def test_a_callback_is_confined(run):
     body = "asyncio.get_running_loop().call_soon(pathlib.Path('data/real.txt').unlink)"
     assert run("process process", "", body, "check {} --engine tables").exit_code == 2
@@ -263,7 +329,7 @@ PLACES = [
     for spec, names in {
         "plain": "action property",
         "frozen": "initial domain action property formula predicate mapping",
-        "record": "default constructor",
+        "record": "default table constructor",
         "process": "service logged process property",
         "cluster": "boot handler property",
     }.items()
@@ -338,6 +404,9 @@ def test_a_process_gets_rare_random_numbers(run, generator):
 
 
 HARMLESS = [
+    ("@functools.singledispatch\ndef show(x): return x", "show(1)"),
+    ("import itertools, decimal; IDS = itertools.count(decimal.Decimal(1))", "assert IDS"),
+    ("GONE = [weakref.proxy(set())]", "assert self or GONE"),
     ("import json, re", "assert re.match('.1', json.dumps(json.loads('[1]')))"),
     ("import decimal, hashlib", "hashlib.sha256(str(decimal.Decimal(1) / 3).encode()).hexdigest()"),
     ("import msgpack", "assert msgpack.unpackb(msgpack.packb(1)) == 1"),
@@ -366,6 +435,17 @@ def test_pure_code_passes(run, place, setup, body):
     assert "not in the state" not in result.output
 
 
+@pytest.mark.parametrize("place", ["plain action", "process process"])
+def test_a_global_mock_is_a_warning(run, place):
+    result = run(place, "from unittest.mock import Mock; MAIL = Mock()", "MAIL.send(1)")
+    assert result.exit_code == 0
+    assert "the mock `MAIL` is not reset" in result.output
+
+
+def test_a_mistake_in_a_log_call_is_found(run):
+    assert "TypeError" in run("plain action", "", "logging.getLogger('x').error('x', worker=1)").output
+
+
 def test_an_unknown_extension_needs_the_users_word(run, monkeypatch):
     arguments = (
         "plain action",
@@ -378,6 +458,13 @@ def test_an_unknown_extension_needs_the_users_word(run, monkeypatch):
 
 
 FIRST_CALLS = [
+    ("class Mode(Enum):\n    ON = 1\nMode.done = False", "was, Mode.done = Mode.done, True"),
+    ("class Name(str):\n    done = False\nNAME = Name()", "was, NAME.done = NAME.done, True"),
+    ("from decimal import getcontext", "was, getcontext().prec = getcontext().prec == 3, 3"),
+    (
+        "@dataclasses.dataclass(frozen=True)\nclass Box:\n    items: list\nbox = functools.cache(lambda: Box([]))",
+        "was = len(box().items); box().items.append(1)",
+    ),
     ("DONE = False", "global DONE; was, DONE = DONE, True"),
     ("", "was, type(self).done = hasattr(self, 'done'), True"),
     ("import argparse; ARGS = argparse.Namespace(done=False)", "was, ARGS.done = ARGS.done, True"),

@@ -32,6 +32,12 @@ SLOW = '''
 import signal
 from typing import Annotated
 
+from checker.frontend.confinement.barrier import paused
+
+def send(number):
+    with paused():
+        signal.raise_signal(number)
+
 from checker.lang import Between, Formula, Model, action, always, eventually, frozen, initial, temporal
 
 
@@ -65,10 +71,10 @@ class Slow(Model[Count]):
     def has_arrived(self, s: Count) -> bool:
         if s.n == self.slow_at:
             if self.pressed:
-                signal.raise_signal(signal.SIGINT)
-                signal.raise_signal(signal.SIGUSR2)
+                send(signal.SIGINT)
+                send(signal.SIGUSR2)
             if self.late:
-                signal.raise_signal(signal.SIGUSR1)
+                send(signal.SIGUSR1)
         return s.n == 5
 '''
 """The predicate is asked once of each state, after the search: of the last one before lassos are looked for."""

@@ -25,6 +25,8 @@ from functools import cache, partial
 from types import FrameType
 from typing import Any
 
+from checker.frontend.confinement.barrier import paused
+
 _pending: list[Interrupter] = []
 
 
@@ -86,7 +88,7 @@ def _dispatch(*_: object) -> None:
     for request in requests:
         request.cancel()
     for request in requests:
-        with suppress(RecursionError):  # the interrupted code may be close to the limit
+        with suppress(RecursionError), paused():  # the interrupted code may be close to the limit
             request._callback(sys._getframe(1))
 
 

@@ -17,7 +17,9 @@ import io
 import os
 import sys
 import threading
-from collections.abc import Callable, Sequence
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
 from types import CodeType, FrameType
 from typing import Any, NoReturn, Protocol, TypeVar, cast
 
@@ -79,6 +81,16 @@ lock = threading.RLock()
 """The replacements and the watched globals belong to the whole interpreter."""
 
 
+@contextmanager
+def paused() -> Iterator[None]:
+    """Exempt a block that interrupts a step and is no part of it, such as the caller's `stopped` callback."""
+    host, active.host = active.host, None
+    try:
+        yield
+    finally:
+        active.host = host
+
+
 def find_user_frame(frame: FrameType | None, *, or_package: bool = False) -> FrameType | None:
     """Return the innermost frame of the user's code on the stack of a step."""
     owners = (Owner.USER, Owner.INSTALLED) if or_package else (Owner.USER,)
@@ -133,7 +145,7 @@ def refuse_thread() -> SpecError:
 _LOADERS = ("importlib", "inspect", "linecache", "sysconfig", "zoneinfo")
 """The parts of Python that read only the program and its installation."""
 
-_RELAYS = ("PureStep._call_confined", "Run._invoke", "Run._close", "default_of")
+_RELAYS = ("PureStep._call_confined", "Run._invoke", "Run._close", "default_of", "_print")
 """Quorate's functions that call what the spec has given them, as in `call_soon(os.remove, path)`."""
 
 _UNTRUSTED = ("impl.", "quorate.impl.", "checker.library.interception")
@@ -162,8 +174,18 @@ def find_host(frame: FrameType | None) -> Host | None:
     return frame and host
 
 
+MAILBOXES = (list, dict, set, deque, threading.Condition)
+"""Classes that are safe, unless another thread uses the object."""
+
+
 def refuse_native(value: Any) -> SpecError:
     """Return the error for a use of a native function, class or object that is not known to be safe."""
+    if isinstance(getattr(value, "__self__", value), MAILBOXES):
+        return refuse(
+            "this uses an object that another thread can see",
+            "That thread is not confined, and would act on each change that the checker tries.",
+            "Do not start the thread on import, and model its work as a process.",
+        )
     module, name = known.identify(value)
     package = known.package_of(module)
     title = f"`{'os' if package == 'posix' else module.lstrip('_')}.{name}`"
@@ -183,7 +205,8 @@ def refuse_native(value: Any) -> SpecError:
     if module.partition(".")[0] in sys.stdlib_module_names:
         return refuse_io(f"uses {title}, which can reach the world outside the check")
     error = refuse_io(f"uses {title}, which is native code and may do real I/O")
-    error.add(f"If `{package}` only computes, set {known.PURE_EXTENSIONS}={package}.")
+    if not hasattr(sys.modules.get(package), "paramstyle"):  # the mark of a database driver
+        error.add(f"If `{package}` is no driver and only computes, set {known.PURE_EXTENSIONS}={package}.")
     return error
 
 

@@ -18,22 +18,28 @@ from __future__ import annotations
 
 import copy
 import inspect
+import re
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import cached_property, lru_cache, partial, wraps
 from types import FunctionType
 from typing import Any, TypeVar, cast
 
+import attrs
+
 from checker.frontend import misuse
 from checker.frontend.classes import user_classes
 from checker.frontend.confinement.barrier import active, is_quorates, lock
-from checker.frontend.confinement.reach import locate_use, survey
+from checker.frontend.confinement.reach import find_objects_of_threads, locate_use, survey
 from checker.frontend.confinement.statics import Cell, Statics
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import Owner, is_spec_file, is_user_class, owner_of
 from checker.lang.hints import memoize
-from checker.lang.model import ROLE
-from checker.lang.wrappers import mark_adapted, strip_wrappers
+from checker.lang.model import ROLE, Universe
+from checker.lang.resolve import Resolver
+from checker.lang.shared import default_of
+from checker.lang.wrappers import as_written, mark_adapted, strip_wrappers
 
 T = TypeVar("T")
 Function = Callable[..., Any]
@@ -41,19 +47,7 @@ Function = Callable[..., Any]
 MAX_KEPT = 200
 """Maximum number of objects in a changed place that are kept for the second run, which must copy them."""
 
-_SPECIAL = (
-    "init",
-    "post_init",
-    "attrs_post_init",
-    "eq",
-    "lt",
-    "hash",
-    "repr",
-    "str",
-    "setattr",
-    "getattr",
-    "deepcopy",
-)
+_SPECIAL = re.compile("__(init|(attrs_)?post_init|del|eq|lt|hash|repr|str|[gs]etattr|deepcopy)__")
 _DRAWING = ("lanes", "lane_event", "lane_state")
 
 
@@ -74,17 +68,31 @@ class Guard:
         with lock:
             self._changes: dict[Cell, list[Any]] = {}
             self._culprit: tuple[Function, Cell] | None = None
-            self.statics = self._watch(Statics(None, is_for_steps=True))
+            forbidden = find_objects_of_threads() if self._roots else {}
+            self.statics = self._watch(Statics(None, is_for_steps=True, forbidden=forbidden))
             is_inert, assigns = survey(self.statics)
             self.statics.uninstall()
             self.needs_sandbox = not is_inert
-            self.is_needed = assigns or self.needs_sandbox or self.statics.has_containers
+            self._cached_properties = [
+                (name, item.func)
+                for root in self._roots[:1]
+                if issubclass(root, Universe)
+                for base in user_classes(root)
+                for name, item in vars(base).items()
+                if type(item) is cached_property
+                and any(name in code.co_names for code in self.statics.codes.values())
+            ]
+            self.is_needed = (
+                bool(self._cached_properties) or assigns or self.needs_sandbox or self.statics.has_containers
+            )
             if self.needs_sandbox:
                 from checker.frontend.confinement import (
                     sandbox,  # loads asyncio, which most specs do not need
                 )
 
-                self.statics = self._watch(Statics(sandbox.substitute, is_for_steps=True))
+                self.statics = self._watch(
+                    Statics(sandbox.substitute, is_for_steps=True, forbidden=forbidden)
+                )
                 survey(self.statics)
                 self.statics.uninstall()
 
@@ -158,14 +166,29 @@ class Guard:
                 self._is_inside = True
                 for cell, contents in self._changes.items() if self._keeps_changes else ():
                     cell.write(contents)
+                run = partial(self._fill_and_call, function) if self._cached_properties else function
                 if not self.needs_sandbox:
-                    return function(*arguments)
+                    return run(*arguments)
                 from checker.frontend.confinement.pure_step import PureStep
 
-                return PureStep(function, self.statics, is_replay=is_replay).run(arguments)
+                clock = None if self._is_lowered else self._read_clock
+                return PureStep(function, self.statics, is_replay=is_replay, clock=clock).run(run, arguments)
             finally:
                 self._is_inside = False
                 self._restore(function)  # its error replaces any other, which the change may have caused
+
+    def _fill_and_call(self, function: Callable[..., T], *arguments: Any) -> T:
+        """Watch the cached properties of the model before the code can change them."""
+        for model in (getattr(function, "__self__", None), *arguments[:1]):
+            for name, method in self._cached_properties if isinstance(model, self._roots[0]) else ():
+                with suppress(Exception):  # the code will meet the error itself, if it gets there
+                    self.statics.watch_result(method, getattr(model, name))
+        return function(*arguments)
+
+    def _read_clock(self, package: str) -> float:
+        text = f"`{package}` reads the clock, which stood still. In a process, time passes."
+        self.statics.limits[text] = None
+        return 0.0
 
     def list_changed(self) -> list[str]:
         """Name the places of the user's that a call has changed."""
@@ -223,6 +246,17 @@ def confine_methods(protocol: T) -> T:
     return confined
 
 
+def read_default(cls: type[Any], name: str) -> Any:
+    """Return the default of a field; None if its factory is refused, as it will be in the step that needs it."""
+    default = default_of(cls, name, calls=False)
+    if default is dict or not callable(default):
+        return default_of(cls, name)
+    return guard_for([cls]).attempt(default_of, cls, name)
+
+
+Resolver.read_default = read_default
+
+
 def guard_for(classes: Sequence[type[Any]], *, plain: bool = False) -> Guard:
     """Return the guard of a model's class, which comes first, and of the classes of its values."""
     guard = _make_guard(cast(Any, classes[0]), plain)
@@ -256,11 +290,16 @@ def _confine_special_methods(cls: type[Any]) -> None:
 
         return mark_adapted(confined, method, tuple)
 
+    has_hooks = attrs.has(cls) and any(f.validator or f.converter or f.eq_key for f in attrs.fields(cls))
     for owner in user_classes(cls) if guard.needs_sandbox else ():
-        for name in _SPECIAL:
-            method = vars(owner).get(f"__{name}__")
-            if type(method) is FunctionType and is_spec_file(method.__code__.co_filename):
-                setattr(owner, f"__{name}__", confine(method))
+        for name in filter(_SPECIAL.fullmatch, list(vars(owner))):
+            method = vars(owner)[name]
+            if (
+                type(method) is FunctionType
+                and as_written(method) is method
+                and (is_spec_file(method.__code__.co_filename) or has_hooks)
+            ):
+                setattr(owner, name, confine(method))
 
 
 def _list_entry_points(cls: type[Any]) -> Iterator[str]:

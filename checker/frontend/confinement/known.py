@@ -58,12 +58,16 @@ _PARTLY_COMPUTING = {
 }
 
 _OPEN_ENDED = _names("""
-    __import__ breakpoint chdir compile delattr eval exec getattr globals input open setattr vars
+    __import__ attrgetter methodcaller breakpoint chdir compile delattr eval exec getattr globals input open setattr vars
 """)
 """The members of inert packages that reach beyond their arguments, or follow a name that is computed."""
 
 _SCHEDULED = _names("Lock gather sleep timeout wait_for")
 """The parts of asyncio that the lowering translates."""
+
+
+TELEMETRY = ("prometheus_client", "opentelemetry", "statsd", "datadog", "structlog", "loguru", "sentry_sdk")
+"""Packages whose objects only record. Each process gets its own copy, even of one in the user's globals."""
 
 
 def is_native_function(value: Any) -> bool:

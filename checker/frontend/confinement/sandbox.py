@@ -36,6 +36,7 @@ from checker.frontend.confinement.barrier import (
     install_audit_hook,
     is_installed_file,
     is_quorates,
+    is_real_file,
     lock,
     refuse_io,
     refuse_thread,
@@ -57,7 +58,7 @@ def _host_of_caller() -> Host | None:
     if host is None:
         return None
     frame = sys._getframe(2)
-    return None if is_quorates(frame) else host
+    return None if is_quorates(frame) or frame.f_globals is vars(logging) else host
 
 
 # -- the replacements --
@@ -294,6 +295,19 @@ def _start_thread(thread: threading.Thread, start: Callable[..., None] = threadi
     start(thread)
 
 
+def _handle(logger: logging.Logger, record: Any, handle: Callable[..., None] = logging.Logger.handle) -> None:
+    """Drop a log record. The call has run until here, so a mistake in it has raised its error."""
+    if active.host is None:
+        handle(logger, record)
+
+
+def _print(*values: Any, original: Callable[..., None] = print, **options: Any) -> None:
+    """No hook sees `print` write, and the file may come from an object that is not watched."""
+    if is_real_file(options.get("file")) and (host := find_host(sys._getframe(1))):
+        host.abort(refuse_io("prints to a file"))
+    original(*values, **options)
+
+
 def _seed(generator: Any, a: Any = None, version: int = 2, seed: Any = random.Random.seed) -> None:
     """Without a seed, a generator would take one from the operating system."""
     if type(generator) is _Generator:
@@ -351,6 +365,8 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield asyncio, "as_completed", _as_completed
     yield threading.Thread, "start", _start_thread
     yield sys, "unraisablehook", lambda _: None
+    yield logging.Logger, "handle", _handle
+    yield builtins, "print", _print
     yield random.Random, "seed", _seed
     yield patch(atexit, "register", lambda host, function, /, *_, **__: function)
     yield from ((os, name, _for_installed_files(getattr(os, name))) for name in ("access", "lstat", "stat"))
@@ -372,7 +388,7 @@ _PATCHES = list(_list_patches())
 _FAKES = {
     id(getattr(module, name)): fake
     for module, name, fake in _PATCHES
-    if module not in (sys, builtins, threading.Thread, random.Random)
+    if module not in (sys, builtins, threading.Thread, random.Random, logging.Logger)
 }
 _FAKES[id(id)] = _replacing(id, lambda host, value: host.identify(value))
 _ORIGINALS = [getattr(module, name) for module, name, _ in _PATCHES]  # their ids must stay unique
@@ -390,26 +406,44 @@ def substitute(value: Any) -> Any:
 
 
 @contextmanager
-def confine(host: Host) -> Iterator[None]:
-    """Let `host` answer for the outside world in this block. The collector is off, so no finaliser runs at random."""
+def confine(host: Host) -> Iterator[list[tuple[Any, str, Any]]]:
+    """Let `host` answer for the outside world in this block. The collector is off, so no finaliser runs at random.
+
+    Yields the attributes that were replaced, with their values.
+    """
     install_audit_hook()
     with lock:
         saved = [(module, name, getattr(module, name)) for module, name, _ in _PATCHES]
-        before, level, collects = active.host, logging.root.manager.disable, gc.isenabled()
+        before, collects = active.host, gc.isenabled()
         callbacks = gc.callbacks.copy()  # other tools' hooks would count as the spec's code
         try:
             gc.disable()
             gc.callbacks.clear()
-            logging.disable(sys.maxsize)
             for module, name, fake in _PATCHES:
                 setattr(module, name, fake)
             active.host = host
-            yield
+            yield saved
         finally:
             active.host = before
             for module, name, value in saved:
                 setattr(module, name, value)
-            logging.disable(level)
             gc.callbacks[:] = callbacks
             if collects:
                 gc.enable()
+
+
+@contextmanager
+def lifted(saved: list[tuple[Any, str, Any]]) -> Iterator[None]:
+    """Leave the sandbox for this block. `saved` is what `confine` has yielded."""
+    fakes = [(module, name, getattr(module, name)) for module, name, _ in saved]
+    host, profile, active.host = active.host, sys.getprofile(), None
+    sys.setprofile(None)
+    try:
+        for module, name, value in saved:
+            setattr(module, name, value)
+        yield
+    finally:
+        for module, name, value in fakes:
+            setattr(module, name, value)
+        active.host = host
+        sys.setprofile(profile)

@@ -6,6 +6,7 @@ instruction, everything that its names lead to is put under watch.
 
 from __future__ import annotations
 
+import decimal
 import dis
 import functools
 import gc
@@ -19,29 +20,33 @@ import types
 import weakref
 from ast import literal_eval
 from collections import defaultdict, deque
-from collections.abc import Callable, Collection, Iterable, Iterator
-from contextlib import suppress
+from collections.abc import Callable, Collection, Container, Iterable, Iterator
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from enum import Enum
 from operator import eq, is_
-from typing import Any
+from typing import Any, get_args, get_origin
 
+import attrs
 from attrs import define
 
 from checker.frontend.confinement import known
-from checker.frontend.confinement.barrier import Proxy, check_call, make_proxy
+from checker.frontend.confinement.barrier import Proxy, active, check_call, make_proxy
 from checker.frontend.confinement.objects import (
     IMMUTABLE,
     attributes_of,
     inherits,
     is_immutable_type,
     native_base,
+    slots_of,
 )
 from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang.errors import SpecError
+from checker.lang.hints import memoize
 from checker.lang.introspection import is_named_tuple
-from checker.lang.model import Choice, Model, constants_of
+from checker.lang.model import Choice, Model, Universe, constants_of
 from checker.lang.plain import is_mutable_value
+from checker.lang.records import is_frozen
 from checker.lang.values import Bag, Map, Sort
 
 _MISSING: Any = object()
@@ -70,13 +75,11 @@ _UNWATCHED = ("attr", "dataclasses", "inspect", "ipaddress", "logging", "os", "t
 
 _LOCK, _RLOCK = type(threading.Lock()), type(threading.RLock())
 _RESTORABLE = (_LOCK, _RLOCK, threading.local, io.StringIO, io.BytesIO, random.Random, tuple, *IMMUTABLE)
+_FRAMES = (types.FrameType, types.TracebackType, types.GeneratorType, types.CoroutineType)
 _METHODS = (types.MethodType, types.MethodWrapperType, types.BuiltinFunctionType)
 
 MAX_CACHED = 500
 """Maximum number of cells that the results of cached functions may add before the watch starts afresh."""
-
-_TELEMETRY = ("prometheus_client", "opentelemetry", "statsd", "datadog", "structlog", "loguru", "sentry_sdk")
-"""Packages whose objects only record. Each process gets its own copy, even of one in the user's globals."""
 
 
 @define(eq=False)
@@ -160,8 +163,9 @@ _fetched: dict[int, tuple[Iterator[Any], list[Any]]] = {}
 
 def _make_cursor(iterator: Iterator[Any]) -> Cursor:
     if type(iterator) is itertools.count:  # it can stay as it is
-        start, step, *_ = literal_eval(f"[{repr(iterator)[len('count(') : -1]}, 1]")
-        return Cursor(lambda position: start + position * step)
+        with suppress(ValueError):  # its numbers are no literals
+            start, step, *_ = literal_eval(f"[{repr(iterator)[len('count(') : -1]}, 1]")
+            return Cursor(lambda position: start + position * step)
     items = _fetched.setdefault(id(iterator), (iterator, []))[1]
 
     def fetch(position: int) -> Any:
@@ -196,23 +200,38 @@ class Statics:
     """The watched objects of one model. `substitute` returns the fake for a value, or the value itself.
 
     Without `substitute`, nothing is replaced or refused, and `is_inert` says whether that is safe. `is_for_steps` means
-    that no object outlives a call. Otherwise caches start empty, and new instances do not hash by address.
+    that no object outlives a call. Otherwise caches start empty, and new instances do not hash by address. `forbidden` has
+    the ids of the objects that other threads use.
     """
 
-    def __init__(self, substitute: Callable[[Any], Any] | None, *, is_for_steps: bool = False) -> None:
+    def __init__(
+        self,
+        substitute: Callable[[Any], Any] | None,
+        *,
+        is_for_steps: bool = False,
+        forbidden: Container[int] = (),
+    ) -> None:
+        self._forbidden, self.has_finalisers = forbidden, False
         self.objects: dict[int, Any] = {}
         self.codes: dict[int, types.CodeType] = {}  # by id, since code from two files can be equal
         self.is_inert, self.has_containers = True, False
+        self.limits: dict[str, None] = {}
+        """The texts of warnings about what could not be watched."""
         self._substitute, self._is_for_steps, self._cached = substitute, is_for_steps, 0
         self._cells: list[Cell] = []
         self._baseline: _Baseline | None = None  # of a moment at which no covered cell had changed
         self._faked: list[Cell] = []
         self._names: set[str] = set()
         self._slots: set[tuple[int, str]] = set()
-        self._deferred: dict[str, list[Callable[[], None]]] = {}
+        self._deferred: dict[str, list[Callable[[], object]]] = {}
         self._replacements: dict[int, tuple[Any, Any]] = {}
         self._pending: list[tuple[Any, str, bool]] = []
-        if not is_for_steps:
+        if is_for_steps:  # a process has its own context
+            self._defer(
+                "getcontext",
+                lambda: self._add("the context of `decimal`", True, _read_precision, _set_precision),
+            )
+        else:
             import asyncio  # only processes need it
 
             for cls in (asyncio.Queue, asyncio.Event, asyncio.Lock, asyncio.Condition, asyncio.Semaphore):
@@ -248,6 +267,23 @@ class Statics:
             self.uninstall()
         return not is_outdated
 
+    @contextmanager
+    def suspended(self) -> Iterator[None]:
+        """Show the original objects to a block in the middle of a run, and keep what it changes."""
+        changes = self.undo_changes()
+        self.uninstall()
+        try:
+            yield
+        finally:
+            self.install()
+            for _, cell, contents in self.list_changes():
+                cell.original = cell.saved = contents
+                self._follow(contents, cell.name, cell.is_users)
+                self._baseline = None
+            self._drain()
+            for _, cell, contents in changes:
+                cell.write(contents)
+
     def undo_changes(self) -> list[tuple[int, Cell, list[Any]]]:
         """Restore every cell, as at the start of a run, and return the changes. Raises SpecError if one cannot be."""
         changes = self.list_changes()
@@ -273,7 +309,7 @@ class Statics:
         """A profile function that watches what each new function can name, and refuses unsafe native calls."""
         if event == "c_call":
             check_call(frame, function)
-        elif event == "call" and id(frame.f_code) not in self.codes:
+        elif event == "call" and id(frame.f_code) not in self.codes and active.host is not None:
             self.watch_code(frame.f_code, frame.f_globals, owner_of(file_of(frame)))
 
     def watch_code(self, code: types.CodeType, scope: dict[str, Any], owner: Owner) -> None:
@@ -317,12 +353,12 @@ class Statics:
             if cls in _ATOMS or id(value) in self.objects:
                 continue
             if self.is_inert and not (issubclass(cls, types.ModuleType) and value.__name__ in PARTLY_INERT):
-                self.is_inert = known.is_inert(value)
+                self.is_inert = known.is_inert(value) and id(value) not in self._forbidden
             if issubclass(cls, types.BuiltinFunctionType):
                 self._follow(
                     [value.__self__] * (type(value.__self__) is not types.ModuleType), name, is_users
                 )
-            elif issubclass(cls, (*IMMUTABLE, Sort)) and not issubclass(cls, type | types.ModuleType):
+            elif _is_atom(cls):
                 self._follow([cls], name, is_users)
             else:
                 if cls is not tuple:  # equal tuples need not be identical
@@ -332,7 +368,7 @@ class Statics:
     def _follow(self, values: Iterable[Any], name: str, is_users: bool) -> None:
         self._pending += [(value, name, is_users) for value in values]
 
-    def _defer(self, name: str, resume: Callable[[], None]) -> None:
+    def _defer(self, name: str, resume: Callable[[], object]) -> None:
         if name in self._names or name.startswith("__"):
             resume()
         else:
@@ -376,8 +412,8 @@ class Statics:
 
     def _make_replacement(self, value: Any) -> Any:
         cls = type(value)
-        if cls is _CACHE and self._is_for_steps and _owner_of_cache(value) not in _FOREIGN:
-            return _WatchedCache(value, functools.partial(self._watch_result, value))
+        if cls is _CACHE and self._is_for_steps and _owner_of_function(value.__wrapped__) not in _FOREIGN:
+            return _WatchedCache(value, functools.partial(self.watch_result, value.__wrapped__))
         if self._substitute and (fake := self._substitute(value)) is not value:
             return fake
         # An object that cannot be changed is rebuilt around the replacements of its parts.
@@ -400,14 +436,22 @@ class Statics:
             and hasattr(cls, "__next__")
             and known.is_harmless(value)
         ):
-            return _make_cursor(value)
-        return value if _is_safe(value) else make_proxy(value)
+            sources = (self._replace(part) for part in gc.get_referents(value) if callable(part))
+            return (
+                make_proxy(value)
+                if any(issubclass(type(each), Proxy) for each in sources)
+                else _make_cursor(value)
+            )
+        return value if _is_safe(value) and id(value) not in self._forbidden else make_proxy(value)
 
-    def _watch_result(self, cache: Any, result: Any) -> Any:
+    def watch_result(self, function: Any, result: Any) -> Any:
+        """Watch a cached result of a function, and return what the code is to see in its place."""
         if not _is_value(result):
             count, result = len(self._cells), self._replace(result)
-            is_users = _owner_of_cache(cache) is not Owner.INSTALLED
-            self._follow([result], f"a cached result of {cache.__name__}", is_users)
+            is_users = _owner_of_function(function) is not Owner.INSTALLED
+            self._follow(
+                [result], f"a cached result of {getattr(function, '__name__', 'a function')}", is_users
+            )
             self._drain()
             self._cached += len(self._cells) - count
         return result
@@ -447,16 +491,8 @@ class Statics:
                 if not attribute.startswith("__"):
                     self._defer(attribute, functools.partial(self._watch_attribute, value, attribute, owner))
         elif issubclass(cls, type):
-            if is_immutable_type(value):
-                return
-            if owner_of_class(value) not in _FOREIGN and not issubclass(value, Enum | Sort):
+            if owner_of_class(value) not in _FOREIGN and not is_immutable_type(value):
                 self._visit_class(value)
-            elif owner_of_class(value) not in _FOREIGN:
-                is_users = owner_of_class(value) is not Owner.INSTALLED
-                self._follow_methods(value, is_users, with_data=False)
-                for member in value if issubclass(value, Enum) else ():
-                    title = f"a member of {value.__name__}"
-                    self._follow(self._add_attributes(title, is_users, member).saved, title, is_users)
         elif cls is types.FunctionType:
             self._visit_function(value, name, is_users)
         elif issubclass(cls, Model):
@@ -466,9 +502,11 @@ class Statics:
             self.has_containers = True
             self._follow([value.cache.__wrapped__], name, is_users)
         elif cls is _CACHE:
-            if _owner_of_cache(value) not in _FOREIGN:
+            if _owner_of_function(value.__wrapped__) not in _FOREIGN:
                 self._visit_cache(value, name, is_users)
-        elif cls in (*_METHODS, staticmethod, classmethod, property, ContextVar, Choice):
+        elif cls is ContextVar:
+            self._follow([*gc.get_referents(value), self._is_for_steps and value.get(None)], name, is_users)
+        elif cls in (*_METHODS, staticmethod, classmethod, property, Choice):
             self._follow([part for part in gc.get_referents(value) if type(part) is not dict], name, is_users)
         elif cls is Map or cls is Bag:
             self._follow(value.items(), name, is_users)
@@ -498,10 +536,20 @@ class Statics:
                     type.__setattr__(cls, name, item)
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write).views = (vars(cls).values(),)
-        if not self._is_for_steps and inherits(cls, "__hash__") and not issubclass(cls, type):
+        if not self._is_for_steps and inherits(cls, "__hash__") and not issubclass(cls, type | Enum | Sort):
             cell = self._replace_hash(cls)
             cell.write(cell.saved)
-        self._follow_methods(cls, is_users, with_data=True)
+        self.has_finalisers |= "__del__" in vars(cls)
+        self._follow_attributes(cls, is_users)
+        for member in cls if issubclass(cls, Enum) else ():
+            title = f"a member of {cls.__name__}"
+            self._follow(self._add_attributes(title, is_users, member).saved, title, is_users)
+        for field in attrs.fields(cls) if "__attrs_attrs__" in vars(cls) else ():
+            hooks = (
+                getattr(field, name, None)
+                for name in ("eq_key", "order_key", "on_setattr", "repr", "validator")
+            )
+            self._follow(hooks, cls.__name__, is_users)
         defaults = list(vars(cls).get("__quorate_defaults__", {}).values())
         for default in defaults:  # each instance gets a copy, so only the code that they lead to matters
             if type(default) is tuple or is_mutable_value(default):
@@ -510,14 +558,19 @@ class Statics:
             else:
                 self._follow([default], f"a default of {cls.__name__}", is_users)
 
-    def _follow_methods(self, cls: type[Any], is_users: bool, *, with_data: bool) -> None:
+    def _follow_attributes(self, cls: type[Any], is_users: bool) -> None:
         self._follow([*cls.__bases__, type(cls)], cls.__name__, is_users)
+        # Unobserved, Python may call a method that no code names: `print(file=x)` calls `x.write`.
+        needs_name = self._substitute is not None or not is_users or issubclass(cls, Universe)
         for name, item in list(vars(cls).items()):
             parts = item.values() if name == "_field_defaults" else [item]  # of a `NamedTuple`
             follow = functools.partial(self._follow, parts, f"{cls.__name__}.{name}", is_users)
-            if type(item) is types.FunctionType and name != "_missing_":
+            is_internal = name.endswith("__") or (
+                issubclass(cls, Enum | Sort) and (name[-1] == "_" or name == "_members")
+            )
+            if type(item) is types.FunctionType and needs_name:
                 self._defer(name, follow)
-            elif issubclass(type(item), _DESCRIPTORS) or (with_data and not name.endswith("__")):
+            elif issubclass(type(item), _DESCRIPTORS) or not is_internal:
                 follow()
 
     def _replace_hash(self, cls: type[Any]) -> Cell:
@@ -538,15 +591,16 @@ class Statics:
         owner = owner_of(function.__code__.co_filename)
         if owner in _FOREIGN and not hasattr(function, "__wrapped__"):
             parts = (part for cell in function.__closure__ or () for part in _read_closure(cell))
-            code = (
-                types.FunctionType,
-                types.MethodType,
-                type,
-                Model,
-            )  # as in a model that Quorate has derived
+            # Such a function may wrap the spec's code, as in a model that Quorate has derived.
+            code = types.FunctionType, types.MethodType, type, Model
             self._follow([part for part in parts if issubclass(type(part), code)], name, is_users)
             return
         if is_boilerplate(function):
+            return
+        if function.__globals__ is vars(functools):  # `singledispatch` has a cache, which changes no result
+            self._follow(
+                [vars(function)["__wrapped__"], *vars(function).get("registry", {}).values()], name, is_users
+            )
             return
         if owner is Owner.USER or vars(function):  # a package's decorator keeps statistics there
             attributes = vars(function)
@@ -576,9 +630,14 @@ class Statics:
 
     def _visit_instance(self, value: Any, name: str, is_users: bool) -> None:
         cls = type(value)
-        if (
-            issubclass(cls, Proxy) or type(cls.__module__) is not str
-        ):  # a native function, or a package's proxy
+        if issubclass(cls, Proxy) or known.is_native_function(value):
+            return
+        if cls.__module__ == "unittest.mock" and hasattr(
+            cls, "reset_mock"
+        ):  # it creates classes as it is used
+            self.limits[
+                f"the mock `{name}` is not reset between steps. Create it in the step, or use a `Service`."
+            ] = None
             return
         self.has_containers |= issubclass(cls, dict | list | deque | set | bytearray)
         if cls is types.CellType:
@@ -590,7 +649,7 @@ class Statics:
             return
         elif issubclass(cls, dict):
             cell = self._add_dict(name, is_users, value)
-            cell.is_container = True
+            cell.is_container = cls is dict
             self._follow(cell.saved, name, is_users)
             if issubclass(cls, defaultdict):
                 self._follow([value.default_factory], name, is_users)
@@ -601,12 +660,14 @@ class Statics:
             cell = self._add_and_follow(
                 name, is_users, lambda: list(read()), lambda c: (base.clear(value), fill(value, c))
             )
-            cell.is_container = True
+            cell.is_container = cls in (list, set)
             cell.views = (value,) if cls is base else ()  # a subclass may hide its items
         elif issubclass(cls, tuple | frozenset):
             self._follow(value, name, is_users)
-        elif cls is types.MappingProxyType:  # such as the registry of `singledispatch`
-            self._follow(gc.get_referents(value), name, is_users)
+        elif get_origin(value) if cls.__module__ in ("typing", "types") else False:
+            self._follow([get_origin(value), *get_args(value)], name, is_users)
+        elif native_base(cls) is cls and cls.__module__ in ("builtins", "functools") and cls not in _FRAMES:
+            self._follow(gc.get_referents(value), name, is_users)  # such as the view of a dict
         elif issubclass(cls, weakref.ref):
             self._follow([weakref.ref.__call__(value)], name, is_users)
         elif cls in (_LOCK, _RLOCK):
@@ -627,9 +688,13 @@ class Statics:
             return
         if owner is Owner.PYTHON and cls.__module__.partition(".")[0] in _UNWATCHED:
             return
-        is_users = is_users and not cls.__module__.startswith(_TELEMETRY)
+        is_users = is_users and not str(cls.__module__).startswith(known.TELEMETRY)
         self._follow([cls], cls.__name__, is_users)
-        if cls.__dictoffset__ or hasattr(cls, "__slots__"):
+        if (
+            not self._substitute and is_frozen(cls) and not cls.__dictoffset__
+        ):  # inert code cannot assign to it
+            self._follow(_flatten(value), name, is_users)
+        elif cls.__dictoffset__ or slots_of(cls):
             cell = self._add_attributes(name, is_users, value)
             is_packages = owner_of_class(cls) is Owner.INSTALLED
             for part in cell.saved:  # what a package keeps for each thread is not meant to be shared
@@ -663,6 +728,10 @@ def _is_safe(value: Any) -> bool:
         return known.is_harmless(value) or owner_of_class(native_base(value)) is Owner.PYTHON
     if issubclass(type(value), _RESTORABLE) and not issubclass(type(value), types.BuiltinFunctionType):
         return True
+    if issubclass(
+        type(value), threading.Condition
+    ):  # as in a queue. A thread that waits would act on the change
+        return repr(value).endswith(", 0)>")
     if hasattr(type(value), "__objclass__") and not callable(value):  # a slot
         return True
     if not known.is_harmless(value) or id(value) in _spoiled:
@@ -678,16 +747,36 @@ def _pickle(value: Any) -> bytes | None:
     return None
 
 
+@memoize
+def _is_atom(cls: type[Any]) -> bool:
+    """True if the instances of a class need no cells. Those of an Enum get them with their class."""
+    if issubclass(cls, type | types.ModuleType) or not issubclass(cls, (*IMMUTABLE, Sort)):
+        return False
+    return issubclass(cls, Enum | Sort) or not cls.__dictoffset__ or owner_of_class(cls) is not Owner.USER
+
+
 def _is_value(value: Any) -> bool:
-    """True for an object that hashes by its contents, and so must not change."""
-    cls: Any = type(value)
+    """True if nothing in an object can change."""
+    cls = type(value)
     if issubclass(cls, tuple | frozenset):
         return all(map(_is_value, value))
-    return cls in _ATOMS or issubclass(cls, Sort) or cls.__hash__ not in (None, object.__hash__)
+    return (
+        cls in _ATOMS
+        or issubclass(cls, Enum | Sort)
+        or (is_frozen(cls) and all(map(_is_value, _flatten(value))))
+    )
 
 
-def _owner_of_cache(cache: Any) -> Owner:
-    return owner_of(getattr(getattr(cache.__wrapped__, "__code__", None), "co_filename", ""))
+def _read_precision() -> list[Any]:
+    return [decimal.getcontext().prec, decimal.getcontext().rounding]
+
+
+def _set_precision(contents: list[Any]) -> None:
+    decimal.getcontext().prec, decimal.getcontext().rounding = contents
+
+
+def _owner_of_function(function: Any) -> Owner:
+    return owner_of(getattr(getattr(function, "__code__", None), "co_filename", ""))
 
 
 def _count_holds(lock: Any) -> int:
@@ -705,11 +794,11 @@ def _set_holds(lock: Any, contents: list[Any]) -> None:
 
 
 def is_boilerplate(function: types.FunctionType) -> bool:
-    """True for a generated method such as `__eq__`. A generated `__init__` holds the user's defaults."""
+    """True for a generated method such as `__eq__`. Two others hold the user's defaults and cached properties."""
     inner = vars(function).get("__wrapped__")
     if function.__name__ == "__repr__" and type(inner) is types.FunctionType:  # it guards against recursion
         function = inner
-    return is_generated(function) and function.__name__ != "__init__"
+    return is_generated(function) and function.__name__ not in ("__init__", "__getattr__")
 
 
 def _pair_up(contents: list[Any]) -> dict[Any, Any]:
