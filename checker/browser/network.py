@@ -57,7 +57,7 @@ def lose_message(
     game: Simulator, moments: Sequence[TraceState], packet: Packet[Any, Any]
 ) -> tuple[NamedStep, ...]:
     """Return the steps of the trace in which `packet` is lost; raise CallError if the network is reliable."""
-    model = game.model
+    model = game.drawing
     actions = {action.name: action for action in game.system.declaration.actions}
     if not isinstance(model, Cluster) or "network_loses" not in actions:
         raise CallError(

@@ -97,7 +97,7 @@ def is_blocked(simulator: Simulator, state: Any) -> bool:
     follow, until one changes a node. It is false if that cannot be decided, and for a cluster that has nothing
     to wait for: no node is down, and no state is final.
     """
-    model, declaration = simulator.model, simulator.system.declaration
+    model, declaration = simulator.drawing, simulator.system.declaration
     if not isinstance(model, Cluster) or declaration.plain or not (state.down or declaration.final):
         return False
     if any(not hasattr(Cluster, action.name) and not action.fault for action in declaration.actions):

@@ -12,7 +12,7 @@ import attrs
 from attrs import frozen
 
 from checker.frontend.adapter import Adapter
-from checker.frontend.confinement.guard import Guard
+from checker.frontend.confinement.guard import Guard, confine_methods
 from checker.frontend.parameters import Parameter
 from checker.lang.errors import Problem
 from checker.lang.freezing import thaw
@@ -188,9 +188,10 @@ class Declaration:
     @property
     def drawing(self) -> Model[Any]:
         """The model, with drawing hooks that take frozen values."""
-        if self.adapter is None or not self.plain:
-            return self.model
-        return self.adapter.drawing({action.name: action.parameters for action in self.actions})
+        model = self.model
+        if self.adapter is not None and self.plain:
+            model = self.adapter.drawing({action.name: action.parameters for action in self.actions})
+        return confine_methods(model) if self.guard.needs_sandbox else model
 
     def thaw(self, state: Any) -> Any:
         """Return the Python value of a frozen state."""

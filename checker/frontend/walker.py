@@ -89,7 +89,7 @@ class Walker:
         """Visit the scheduled values and everything that they reach."""
         while self._pending:
             value, origin = self._pending.pop()
-            if id(value) not in self._seen:
+            if id(value) not in self._seen and (type(value) not in weakref.ProxyTypes or _is_alive(value)):
                 self._seen[id(value)] = value
                 self.visit(value, origin)
 
@@ -135,8 +135,6 @@ class Walker:
 
     def visit(self, value: Any, origin: Origin) -> None:
         """Dispatch on the type of a value."""
-        if type(value) in weakref.ProxyTypes and not _is_alive(value):
-            return
         if as_written(value) is not value:
             self.follow([as_written(value)], origin)
         elif isinstance(value, FunctionType):

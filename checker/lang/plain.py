@@ -137,8 +137,8 @@ def is_mutable(kind: FiniteType) -> bool:
 def is_mutable_value(value: object) -> bool:
     """Like `is_mutable`, for a Python value."""
     cls = type(value)
-    if isinstance(value, tuple | BaseException | Enum | Sort) or attrs.has(cls) or not is_record_class(cls):
-        return isinstance(value, list | set | dict)
+    if issubclass(cls, tuple | BaseException | Enum | Sort) or attrs.has(cls) or not is_record_class(cls):
+        return issubclass(cls, list | set | dict)
     return not getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
 
 

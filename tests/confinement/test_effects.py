@@ -348,7 +348,11 @@ COMMANDS = [
 ]
 OWN_COMMANDS = {
     "process": ["check {} --engine tables"],
-    "cluster": ["check {} --unbounded-network", "cluster simulate {} --runs 1 --jobs 1"],
+    "cluster": [
+        "check {} --unbounded-network",
+        "diff old.py:Spec {} --rolling",
+        "cluster simulate {} --runs 1 --jobs 1",
+    ],
 }
 IN_CI = ("plain action", "record default", "process process", "cluster handler")
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
@@ -126,17 +125,12 @@ def _twin(declaration: Declaration, path: Sequence[Move]) -> Iterator[Twin]:
 
 
 def _run_silently(function: Callable[[], T]) -> T:
-    """Call a function that runs an event loop, and discard what the user's code prints and logs."""
-    logger: Any = logging.Logger
-    handle, logger.handle = logger.handle, lambda *_: None  # disabled logging would hide an invalid call
-    try:
-        with redirect_stdout(StringIO()), redirect_stderr(StringIO()), _scheduled_locks():
-            if not _is_loop_running():
-                return function()
-            with ThreadPoolExecutor(1) as pool:  # as in a notebook; a thread can run only one loop
-                return pool.submit(function).result()
-    finally:
-        logger.handle = handle
+    """Call a function that runs an event loop, and discard what the user's code prints. The guard drops its logs."""
+    with redirect_stdout(StringIO()), redirect_stderr(StringIO()), _scheduled_locks():
+        if not _is_loop_running():
+            return function()
+        with ThreadPoolExecutor(1) as pool:  # as in a notebook; a thread can run only one loop
+            return pool.submit(function).result()
 
 
 @contextmanager

@@ -31,8 +31,9 @@ import attrs
 from checker.frontend import misuse
 from checker.frontend.classes import user_classes
 from checker.frontend.confinement.barrier import active, is_quorates, lock
+from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.reach import find_objects_of_threads, locate_use, survey
-from checker.frontend.confinement.statics import Cell, Statics
+from checker.frontend.confinement.statics import Statics
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import Owner, is_spec_file, is_user_class, owner_of
 from checker.lang.hints import memoize
@@ -230,7 +231,8 @@ def confine_methods(protocol: T) -> T:
     if not guard.is_needed:
         return protocol
 
-    def call(method: Function, *arguments: Any) -> Any:
+    def call(method: Function, /, *arguments: Any, **keywords: Any) -> Any:
+        method = wraps(method)(partial(method, **keywords)) if keywords else method
         if not guard.list_changed():
             return guard.call(method, *arguments)
         copies = copy.deepcopy(arguments)  # a handler may change its arguments
@@ -239,8 +241,8 @@ def confine_methods(protocol: T) -> T:
         return result
 
     confined = copy.copy(protocol)
-    for name in _list_entry_points(cls):
-        if type(inspect.getattr_static(cls, name)) is FunctionType and not name.startswith("_"):
+    for name in (*_list_entry_points(cls), *_DRAWING):  # these may call a handler
+        if type(inspect.getattr_static(cls, name, None)) is FunctionType and not name.startswith("_"):
             method = getattr(protocol, name)
             vars(confined)[name] = wraps(method)(partial(call, method))
     return confined

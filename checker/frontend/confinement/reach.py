@@ -16,7 +16,8 @@ from typing import Any
 from checker.frontend.bytecode import nested_code, scan
 from checker.frontend.confinement import known
 from checker.frontend.confinement.barrier import MAILBOXES
-from checker.frontend.confinement.statics import Cell, Statics, is_boilerplate
+from checker.frontend.confinement.cells import Cell
+from checker.frontend.confinement.statics import Statics, is_boilerplate
 from checker.frontend.owners import Owner, is_generated, is_spec_file, owner_of, owner_of_module
 from checker.frontend.references import resolve
 from checker.lang import source
@@ -79,7 +80,7 @@ def find_objects_of_threads() -> dict[int, Any]:
 
     Such a thread is not confined, and would act on a change before it is undone.
     """
-    objects = {}
+    objects: dict[int, Any] = {}
     for thread in threading.enumerate():
         statics = Statics(None, is_for_steps=True)
         parts = [thread.run, *vars(thread).values()]

@@ -6,7 +6,6 @@ instruction, everything that its names lead to is put under watch.
 
 from __future__ import annotations
 
-import decimal
 import dis
 import functools
 import gc
@@ -14,13 +13,12 @@ import io
 import itertools
 import pickle
 import random
-import re
 import threading
 import types
 import weakref
 from ast import literal_eval
 from collections import defaultdict, deque
-from collections.abc import Callable, Collection, Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from enum import Enum
@@ -28,13 +26,12 @@ from operator import eq, is_
 from typing import Any, get_args, get_origin
 
 import attrs
-from attrs import define
 
-from checker.frontend.confinement import known
+from checker.frontend.confinement import cells, known
 from checker.frontend.confinement.barrier import Proxy, active, check_call, make_proxy
+from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.objects import (
     IMMUTABLE,
-    attributes_of,
     inherits,
     is_immutable_type,
     native_base,
@@ -49,7 +46,6 @@ from checker.lang.plain import is_mutable_value
 from checker.lang.records import is_frozen
 from checker.lang.values import Bag, Map, Sort
 
-_MISSING: Any = object()
 _CACHE: type[Any] = type(functools.cache(int))
 _FOREIGN = (Owner.PYTHON, Owner.QUORATE)
 
@@ -67,9 +63,6 @@ _DESCRIPTORS = (
 PARTLY_INERT = ("asyncio", "quorate")
 """Modules that `is_inert` leaves out, because it depends on the attribute."""
 
-_MEMOS = ("_attrs_cached_hash", "_inverted_")
-"""Attributes in which attrs and `enum.Flag` remember a result."""
-
 _UNWATCHED = ("attr", "dataclasses", "inspect", "ipaddress", "logging", "os", "typing", "typing_extensions")
 """The parts of Python whose instances only describe or cache. The sandbox turns off logging, and refuses `putenv`."""
 
@@ -80,66 +73,6 @@ _METHODS = (types.MethodType, types.MethodWrapperType, types.BuiltinFunctionType
 
 MAX_CACHED = 500
 """Maximum number of cells that the results of cached functions may add before the watch starts afresh."""
-
-
-@define(eq=False)
-class Cell:
-    """A mutable place. A run starts with `saved` in it, which differs from `original` where a fake stands in.
-
-    It `is_users` if the user's code, and not only a package, keeps it. Its contents cannot change unless the
-    objects in its live `views` do, or the value of its `variable`, which is a namespace and a name.
-    """
-
-    name: str
-    is_users: bool
-    read: Callable[[], list[Any]]
-    write: Callable[[list[Any]], object]
-    original: list[Any]
-    saved: list[Any]
-    is_same: Callable[[Any, Any], bool] = is_
-    is_cache: bool = False
-    is_container: bool = False
-    is_restorable: bool = True
-    views: tuple[Collection[Any], ...] = ()
-    variable: tuple[dict[str, Any], str] | None = None
-
-    def holds(self, contents: list[Any], expected: list[Any]) -> bool:
-        """True if two readings agree."""
-        return len(contents) == len(expected) and all(map(self.is_same, contents, expected))
-
-    @property
-    def is_covered(self) -> bool:
-        """True if a `_Baseline` can show that the cell is unchanged, without reading it."""
-        return bool(self.views or self.variable)
-
-    @property
-    def title(self) -> str:
-        """The name, for a sentence."""
-        return self.name if " " in self.name else f"`{self.name}`"
-
-
-class _Baseline:
-    """The objects in all views and variables at one moment, which can be compared without a call for each cell.
-
-    `others` are the numbered cells that it does not cover.
-    """
-
-    def __init__(self, cells: list[Cell]) -> None:
-        self.others = [(n, cell) for n, cell in enumerate(cells) if not cell.is_covered]
-        self._views = [view for cell in cells for view in cell.views]
-        self._scopes = [cell.variable[0] for cell in cells if cell.variable]
-        self._names = [cell.variable[1] for cell in cells if cell.variable]
-        self._sizes = list(map(len, self._views))
-        self._filled = list(filter(None, self._views))
-        self._objects = list(self._read())
-
-    def _read(self) -> Iterator[Any]:
-        values = map(dict.get, self._scopes, self._names, itertools.repeat(_MISSING))
-        return itertools.chain(values, *self._filled)
-
-    def is_current(self) -> bool:
-        """True if every view and variable holds the very same objects."""
-        return list(map(len, self._views)) == self._sizes and all(map(is_, self._read(), self._objects))
 
 
 class Cursor:
@@ -219,7 +152,7 @@ class Statics:
         """The texts of warnings about what could not be watched."""
         self._substitute, self._is_for_steps, self._cached = substitute, is_for_steps, 0
         self._cells: list[Cell] = []
-        self._baseline: _Baseline | None = None  # of a moment at which no covered cell had changed
+        self._baseline: cells.Baseline | None = None  # of a moment at which no covered cell had changed
         self._faked: list[Cell] = []
         self._names: set[str] = set()
         self._slots: set[tuple[int, str]] = set()
@@ -229,7 +162,9 @@ class Statics:
         if is_for_steps:  # a process has its own context
             self._defer(
                 "getcontext",
-                lambda: self._add("the context of `decimal`", True, _read_precision, _set_precision),
+                lambda: self._add(
+                    "the context of `decimal`", True, cells.read_precision, cells.set_precision
+                ),
             )
         else:
             import asyncio  # only processes need it
@@ -253,7 +188,7 @@ class Statics:
             if not cell.holds(contents, cell.saved):
                 changes.append((number, cell, contents))
         if not baseline and not any(cell.is_covered for _, cell, _ in changes):
-            self._baseline = _Baseline(self._cells)
+            self._baseline = cells.Baseline(self._cells)
         return changes
 
     def install_if_current(self) -> bool:
@@ -463,14 +398,16 @@ class Statics:
         self._slots.add((id(names), name))
 
         def write(contents: list[Any]) -> None:
-            names.pop(name, None) if contents[0] is _MISSING else names.update({name: contents[0]})
+            names.pop(name, None) if contents[0] is cells.MISSING else names.update({name: contents[0]})
 
         def read() -> list[Any]:
-            return [names.get(name, _MISSING)]
+            return [names.get(name, cells.MISSING)]
 
         title = name if is_users else f"{names.get('__name__')}.{name}"
         if name == "id" and name not in names and self._substitute:  # hidden here, no other code pays for it
-            self._faked.append(cell := Cell(title, False, read, write, [_MISSING], [self._substitute(id)]))
+            self._faked.append(
+                cell := Cell(title, False, read, write, [cells.MISSING], [self._substitute(id)])
+            )
             write(cell.saved)
             return
         self._add_and_follow(title, is_users, read, write).variable = names, name
@@ -528,11 +465,11 @@ class Statics:
             return last[1]  # type: ignore[no-any-return]
 
         def write(contents: list[Any]) -> None:
-            wanted, current = _pair_up(contents), _pair_up(read())
+            wanted, current = cells.pair_up(contents), cells.pair_up(read())
             for name in current.keys() - wanted.keys():
                 type.__delattr__(cls, name)
             for name, item in wanted.items():
-                if current.get(name, _MISSING) is not item:
+                if current.get(name, cells.MISSING) is not item:
                     type.__setattr__(cls, name, item)
 
         self._add(f"an attribute of {cls.__name__}", is_users, read, write).views = (vars(cls).values(),)
@@ -590,7 +527,7 @@ class Statics:
     def _visit_function(self, function: types.FunctionType, name: str, is_users: bool) -> None:
         owner = owner_of(function.__code__.co_filename)
         if owner in _FOREIGN and not hasattr(function, "__wrapped__"):
-            parts = (part for cell in function.__closure__ or () for part in _read_closure(cell))
+            parts = (part for cell in function.__closure__ or () for part in cells.read_closure(cell))
             # Such a function may wrap the spec's code, as in a model that Quorate has derived.
             code = types.FunctionType, types.MethodType, type, Model
             self._follow([part for part in parts if issubclass(type(part), code)], name, is_users)
@@ -609,7 +546,7 @@ class Statics:
                 self._follow([item] * ("quorate" not in key), name, is_users and key != "statistics")
         defaults = function.__defaults__ or ()
         if any(self._replace(item) is not item for item in defaults):
-            write = functools.partial(_set_defaults, function)
+            write = functools.partial(cells.set_defaults, function)
             self._add(name, is_users, lambda: list(function.__defaults__ or ()), write)
         title = f"a default of {name}"
         self._follow([function.__defaults__], title, is_users)
@@ -642,7 +579,10 @@ class Statics:
         self.has_containers |= issubclass(cls, dict | list | deque | set | bytearray)
         if cls is types.CellType:
             self._add_and_follow(
-                name, is_users, functools.partial(_read_closure, value), functools.partial(_fill, value)
+                name,
+                is_users,
+                functools.partial(cells.read_closure, value),
+                functools.partial(cells.set_closure, value),
             )
         elif issubclass(cls, threading.local):
             self._follow(self._add_dict(name, is_users, value.__dict__).saved, name, is_users)
@@ -671,10 +611,12 @@ class Statics:
         elif issubclass(cls, weakref.ref):
             self._follow([weakref.ref.__call__(value)], name, is_users)
         elif cls in (_LOCK, _RLOCK):
-            self._add(name, is_users, lambda: [_count_holds(value)], functools.partial(_set_holds, value))
+            self._add(
+                name, is_users, lambda: [cells.count_holds(value)], functools.partial(cells.set_holds, value)
+            )
         elif cls in (io.StringIO, io.BytesIO) and not value.closed:
-            read_all = functools.partial(_read_buffer, value)
-            self._add(name, is_users, read_all, functools.partial(_write_buffer, value)).is_same = eq
+            read_all = functools.partial(cells.read_buffer, value)
+            self._add(name, is_users, read_all, functools.partial(cells.write_buffer, value)).is_same = eq
         elif issubclass(cls, random.Random) and cls.getstate is random.Random.getstate:
             cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
             cell.is_same = tuple.__eq__
@@ -693,7 +635,7 @@ class Statics:
         if (
             not self._substitute and is_frozen(cls) and not cls.__dictoffset__
         ):  # inert code cannot assign to it
-            self._follow(_flatten(value), name, is_users)
+            self._follow(cells.flatten(value), name, is_users)
         elif cls.__dictoffset__ or slots_of(cls):
             cell = self._add_attributes(name, is_users, value)
             is_packages = owner_of_class(cls) is Owner.INSTALLED
@@ -703,7 +645,9 @@ class Statics:
                 )
 
     def _add_attributes(self, name: str, is_users: bool, value: Any) -> Cell:
-        cell = self._add(name, is_users, lambda: _flatten(value), functools.partial(_set_attributes, value))
+        cell = self._add(
+            name, is_users, lambda: cells.flatten(value), functools.partial(cells.set_attributes, value)
+        )
         if issubclass(type(value), Enum):  # there are many, and nothing replaces their dicts
             cell.views = (vars(value).values(),)
         return cell
@@ -713,7 +657,7 @@ class Statics:
 
         def write(contents: list[Any]) -> None:
             base.clear(table)
-            for key, item in _pair_up(contents).items():
+            for key, item in cells.pair_up(contents).items():
                 base.__setitem__(table, key, item)
 
         items = base.items(table)
@@ -763,34 +707,12 @@ def _is_value(value: Any) -> bool:
     return (
         cls in _ATOMS
         or issubclass(cls, Enum | Sort)
-        or (is_frozen(cls) and all(map(_is_value, _flatten(value))))
+        or (is_frozen(cls) and all(map(_is_value, cells.flatten(value))))
     )
-
-
-def _read_precision() -> list[Any]:
-    return [decimal.getcontext().prec, decimal.getcontext().rounding]
-
-
-def _set_precision(contents: list[Any]) -> None:
-    decimal.getcontext().prec, decimal.getcontext().rounding = contents
 
 
 def _owner_of_function(function: Any) -> Owner:
     return owner_of(getattr(getattr(function, "__code__", None), "co_filename", ""))
-
-
-def _count_holds(lock: Any) -> int:
-    """Only its `repr` shows the depth of a reentrant lock."""
-    if not repr(lock).startswith("<locked"):
-        return 0
-    depth = re.search(r"count=(\d+)", repr(lock))
-    return int(depth[1]) if depth else 1
-
-
-def _set_holds(lock: Any, contents: list[Any]) -> None:
-    missing = contents[0] - _count_holds(lock)
-    for _ in range(abs(missing)):
-        lock.acquire(blocking=False) if missing > 0 else lock.release()
 
 
 def is_boilerplate(function: types.FunctionType) -> bool:
@@ -799,47 +721,3 @@ def is_boilerplate(function: types.FunctionType) -> bool:
     if function.__name__ == "__repr__" and type(inner) is types.FunctionType:  # it guards against recursion
         function = inner
     return is_generated(function) and function.__name__ not in ("__init__", "__getattr__")
-
-
-def _pair_up(contents: list[Any]) -> dict[Any, Any]:
-    return dict(zip(contents[::2], contents[1::2], strict=True))
-
-
-def _flatten(value: Any) -> list[Any]:
-    pairs = (pair for pair in attributes_of(value).items() if pair[0] not in _MEMOS)
-    return list(itertools.chain.from_iterable(pairs))
-
-
-def _set_attributes(value: Any, contents: list[Any]) -> None:
-    wanted = _pair_up(contents)
-    for name in _pair_up(_flatten(value)).keys() - wanted.keys():
-        object.__delattr__(value, name)
-    for name, item in wanted.items():
-        object.__setattr__(value, name, item)
-
-
-def _read_buffer(buffer: Any) -> list[Any]:
-    return [] if buffer.closed else [buffer.getvalue(), buffer.tell()]
-
-
-def _write_buffer(buffer: Any, contents: list[Any]) -> None:
-    buffer.__init__(contents[0])  # which also reopens it
-    buffer.seek(contents[1])
-
-
-def _set_defaults(function: types.FunctionType, contents: list[Any]) -> None:
-    function.__defaults__ = tuple(contents)
-
-
-def _read_closure(cell: types.CellType) -> list[Any]:
-    try:
-        return [cell.cell_contents]
-    except ValueError:  # the variable is unbound
-        return []
-
-
-def _fill(cell: types.CellType, contents: list[Any]) -> None:
-    if contents:
-        cell.cell_contents = contents[0]
-    else:
-        del cell.cell_contents
