@@ -318,3 +318,8 @@ def test_generated_code_is_proved_only_to_do_what_python_does(seed, tmp_path):
 def test_the_same_effort_proves_what_python_does(seed, tmp_path):
     module = load(generate(seed), tmp_path)
     assert is_proved(module.Program(claimed=run_in_python(module, 7)))
+
+
+def test_an_invalid_log_call_is_not_proved_for_one_size(tmp_path):
+    text = hide(*PROCESSES["log_keyword"], threshold=2, is_process=True)
+    assert not is_proved(load(text, tmp_path).Program(), any_size=False)
