@@ -218,6 +218,7 @@ DB = "DB = connect()"
 FD = "FD = os.open('data/real.txt', os.O_RDWR)"
 FILE = "FILE = open('data/real.txt', 'a', buffering=1)"
 EFFECTS = [
+    (f"{DB}; ROWS = (DB.execute(DELETE) for _ in range(9))", "next(ROWS)"),
     ("ROWS = map(connect().execute, [DELETE])", "next(ROWS)"),
     ("HANDLER = logging.FileHandler('data/real.txt')", "print('x', file=HANDLER.stream, flush=True)"),
     (DB, "DB.execute(DELETE)"),
@@ -386,6 +387,7 @@ def test_unwinding_a_process_has_no_effect(run, engine):
     [
         ("", "time.time()"),
         ("", "time.process_time()"),
+        ("", "time.asctime()"),
         ("", "datetime.date.today()"),
         ("NOW = (datetime.datetime.now,)", "NOW[0]()"),
         ("", "random.random()"),
@@ -408,6 +410,7 @@ def test_a_process_gets_rare_random_numbers(run, generator):
 
 
 HARMLESS = [
+    ("", "last = weakref.finalize(self, int); assert not last.atexit; last.detach()"),
     ("@functools.singledispatch\ndef show(x): return x", "show(1)"),
     ("import itertools, decimal; IDS = itertools.count(decimal.Decimal(1))", "assert IDS"),
     ("GONE = [weakref.proxy(set())]", "assert self or GONE"),
@@ -444,6 +447,11 @@ def test_a_global_mock_is_a_warning(run, place):
     result = run(place, "from unittest.mock import Mock; MAIL = Mock()", "MAIL.send(1)")
     assert result.exit_code == 0
     assert "the mock `MAIL` is not reset" in result.output
+
+
+def test_a_generator_of_the_users_own_class_is_a_warning(run):
+    result = run("process process", "class Dice(random.Random): ...\nDICE = Dice()", "DICE.random()")
+    assert "`DICE` draws one sequence" in result.output
 
 
 def test_a_mistake_in_a_log_call_is_found(run):

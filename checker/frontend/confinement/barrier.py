@@ -20,7 +20,7 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from types import CodeType, FrameType
+from types import CodeType, FrameType, MethodType
 from typing import Any, NoReturn, Protocol, TypeVar, cast
 
 from checker.frontend.confinement import known
@@ -186,7 +186,7 @@ def refuse_native(value: Any) -> SpecError:
             "That thread is not confined, and would act on each change that the checker tries.",
             "Do not start the thread on import, and model its work as a process.",
         )
-    module, name = known.identify(value)
+    module, name = known.identify(value.__self__ if type(value) is MethodType else value)
     package = known.package_of(module)
     title = f"`{'os' if package == 'posix' else module.lstrip('_')}.{name}`"
     if package in ("time", "datetime") or "random" in name:

@@ -23,6 +23,7 @@ import sys
 import threading
 import time
 import uuid
+import weakref
 from collections.abc import Callable, Iterator, MutableSequence, Sequence
 from contextlib import contextmanager
 from importlib.util import resolve_name
@@ -38,6 +39,7 @@ from checker.frontend.confinement.barrier import (
     is_quorates,
     is_real_file,
     lock,
+    paused,
     refuse_io,
     refuse_thread,
 )
@@ -109,7 +111,7 @@ def _clock(name: str) -> Callable[..., Any]:
 
 
 def _with_default_time(name: str, position: int) -> Callable[..., Any]:
-    original, convert = getattr(time, name), time.localtime if position else float
+    original, convert = getattr(time, name), time.localtime if name in ("asctime", "strftime") else float
 
     def call(host: Host, *arguments: Any) -> Any:
         if len(arguments) > position and arguments[position] is not None:
@@ -301,6 +303,16 @@ def _handle(logger: logging.Logger, record: Any, handle: Callable[..., None] = l
         handle(logger, record)
 
 
+def _create_finaliser(finaliser: Any, /, *arguments: Any, **keywords: Any) -> None:
+    """A step's finaliser must not run at exit. The hook that the first one registers serves the whole program."""
+    with paused():
+        _CREATE_FINALISER(finaliser, *arguments, **keywords)
+    finaliser.atexit = active.host is None
+
+
+_CREATE_FINALISER: Callable[..., None] = weakref.finalize.__init__
+
+
 def _print(*values: Any, original: Callable[..., None] = print, **options: Any) -> None:
     """No hook sees `print` write, and the file may come from an object that is not watched."""
     if is_real_file(options.get("file")) and (host := find_host(sys._getframe(1))):
@@ -342,7 +354,7 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
 
     for name in map("".join, itertools.product(("time", "monotonic", "perf_counter"), ("", "_ns"))):
         yield patch(time, name, _clock(name))
-    for name, position in (("gmtime", 0), ("localtime", 0), ("ctime", 0), ("strftime", 1)):
+    for name, position in (("gmtime", 0), ("localtime", 0), ("ctime", 0), ("asctime", 0), ("strftime", 1)):
         yield patch(time, name, _with_default_time(name, position))
     yield patch(time, "sleep", lambda host, seconds: host.block(seconds))
     yield patch(os, "urandom", _draw_bytes)
@@ -367,6 +379,7 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     yield sys, "unraisablehook", lambda _: None
     yield logging.Logger, "handle", _handle
     yield builtins, "print", _print
+    yield weakref.finalize, "__init__", _create_finaliser
     yield random.Random, "seed", _seed
     yield patch(atexit, "register", lambda host, function, /, *_, **__: function)
     yield from ((os, name, _for_installed_files(getattr(os, name))) for name in ("access", "lstat", "stat"))
@@ -388,7 +401,7 @@ _PATCHES = list(_list_patches())
 _FAKES = {
     id(getattr(module, name)): fake
     for module, name, fake in _PATCHES
-    if module not in (sys, builtins, threading.Thread, random.Random, logging.Logger)
+    if module not in (sys, builtins) and not isinstance(module, type)
 }
 _FAKES[id(id)] = _replacing(id, lambda host, value: host.identify(value))
 _ORIGINALS = [getattr(module, name) for module, name, _ in _PATCHES]  # their ids must stay unique

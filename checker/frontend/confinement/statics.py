@@ -28,7 +28,7 @@ from typing import Any, get_args, get_origin
 import attrs
 
 from checker.frontend.confinement import cells, known
-from checker.frontend.confinement.barrier import Proxy, active, check_call, make_proxy
+from checker.frontend.confinement.barrier import Abort, Proxy, active, check_call, make_proxy, refuse_native
 from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.objects import (
     IMMUTABLE,
@@ -103,7 +103,13 @@ def _make_cursor(iterator: Iterator[Any]) -> Cursor:
 
     def fetch(position: int) -> Any:
         if position == len(items):
-            items.append(next(iterator))
+            if id(iterator) in _spoiled and active.host is not None:
+                active.host.abort(refuse_native(iterator))
+            try:
+                items.append(next(iterator))
+            except Abort:  # it has ended a generator, which would seem exhausted from now on
+                _spoiled[id(iterator)] = iterator
+                raise
         return items[position]
 
     return Cursor(fetch)
@@ -620,6 +626,10 @@ class Statics:
         elif issubclass(cls, random.Random) and cls.getstate is random.Random.getstate:
             cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
             cell.is_same = tuple.__eq__
+            if owner_of_class(cls) is Owner.USER:  # the sandbox replaces only the base class
+                self.limits[
+                    f"`{name}` draws one sequence of random numbers. Use `choose`, or `random` itself."
+                ] = None
         elif self._substitute and not issubclass(cls, _RESTORABLE) and not known.is_stateless(value):
             cell = self._add(
                 name, is_users, lambda: [_pickle(value)], lambda _: _spoiled.update({id(value): value})
