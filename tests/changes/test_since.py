@@ -19,7 +19,7 @@ from checker.report.verdict_line import format_verdict_line
 from tests.changes.comparing import IMPORTS
 from tests.changes.test_false_fixes import RETRY
 from tests.changes.test_versions import git
-from tests.library.scenarios import HEADER, HERE, SCENARIOS, link, model, spec, write
+from tests.library.scenarios import HEADER, HERE, READS_FILES, SCENARIOS, link, model, spec, write
 from tests.tiers import sample
 
 pytestmark = pytest.mark.slow
@@ -80,7 +80,7 @@ IN_ACTION += ("package data", "missing data", "listdir", "sqlite", "target of a 
 def test_a_changed_input_changes_the_spec(monkeypatch, name):
     scenario = SCENARIOS[name]
     monkeypatch.setattr(sys, "path", [*map(os.path.abspath, scenario.path), *sys.path])
-    write("s.py", scenario.source(lazy=name in IN_ACTION))
+    write("s.py", scenario.source(lazy=name in IN_ACTION and name not in READS_FILES))
     scenario.set(3)
     commit()
     write("unrelated.py", "")
@@ -93,7 +93,7 @@ def test_a_changed_input_changes_the_spec(monkeypatch, name):
 @pytest.mark.full
 @pytest.mark.parametrize("name", ["neighbour", "data in the current folder"])
 def test_two_revisions_each_read_their_own_files(name):
-    write("s.py", SCENARIOS[name].source(lazy=True))
+    write("s.py", SCENARIOS[name].source(lazy=name not in READS_FILES))
     for value in (3, 5):
         SCENARIOS[name].set(value)
         commit()

@@ -13,9 +13,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.library.scenarios import HEADER, SCENARIOS, link, model, spec, write
+from tests.library.scenarios import HEADER, READS_FILES, SCENARIOS, link, model, spec, write
 
-HIT, PASS, VIOLATED = (True, 0), (False, 0), (False, 1)
+HIT, PASS, VIOLATED, REFUSED = (True, 0), (False, 0), (False, 1), (False, 2)
 
 
 @pytest.fixture
@@ -43,6 +43,9 @@ def test_a_changed_input_is_checked_again(check, monkeypatch, name, lazy):
     monkeypatch.setattr(sys, "path", [*map(os.path.abspath, scenario.path), *sys.path])
     write("s.py", scenario.source(lazy))
     scenario.set(3)
+    if lazy and name in READS_FILES:
+        assert [check(), check()] == [REFUSED, REFUSED]
+        return
     assert check() == PASS
     assert check() == (scenario.cached, 0)
     scenario.set(5)
@@ -185,7 +188,8 @@ def test_a_module_that_was_loaded_before_is_not_trusted(check, monkeypatch):
 @pytest.mark.parametrize("place", ["top", "action"])
 def test_an_uncertain_spec_is_never_cached(check, code, place):
     write("s.py", spec(limit=1, **{place: code}))
-    assert [check(), check()] == [PASS, PASS]
+    does_io = any(call in code for call in ("os.system", "os.stat", "os.open", "write_text"))
+    assert [check(), check()] == [REFUSED if does_io and place == "action" else PASS] * 2
 
 
 @pytest.mark.parametrize("file", ["s.py", "limits.py"])

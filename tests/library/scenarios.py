@@ -219,3 +219,19 @@ SCENARIOS = {
     "absolute link": Scenario(f"{HERE}; L = int((here / 'limit.txt').read_text())", behind_absolute_link),
     "retargeted link": Scenario("from current.limits import L", retargeted),
 }
+
+READS_FILES = {
+    *("exec", "run_path", "data beside the spec", "data in the current folder", "data by absolute path"),
+    *(
+        "missing data",
+        "exists",
+        "no longer exists",
+        "size",
+        "listdir",
+        "glob",
+        "rglob",
+        "sqlite",
+        "absolute link",
+    ),
+}
+"""The scenarios that an action may not use, because they read a file other than by importing it."""
