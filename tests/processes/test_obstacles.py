@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from contextlib import nullcontext
 from textwrap import indent
 
 import pytest
@@ -115,9 +114,8 @@ def test_a_helper_that_changes_a_module_it_imports_does_not_pass(text, tmp_path)
     helper = f"def first():\n    import {name} as m\n    was, m.on = getattr(m, 'on', False), True\n    return not was"
     ending = f"{ENDING}\n\n{helper}\nEXPECTED = 1\n"
     file = load_body(CALLS_FIRST, tmp_path, ending=ending).__file__
-    with nullcontext() if text else pytest.raises(SpecError, match="was run again"):
-        result = check(find(f"{file}:Spec")(timeouts=0), engine="python", larger_bounds=0)
-        assert [prop.name for prop in result.violated] == ["agrees_with_asyncio"]
+    result = check(find(f"{file}:Spec")(timeouts=0), engine="python", larger_bounds=0)
+    assert [prop.name for prop in result.violated] == ["agrees_with_asyncio"]
 
 
 def test_a_cache_of_immutable_values_is_no_obstacle(tmp_path):

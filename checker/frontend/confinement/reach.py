@@ -18,7 +18,7 @@ from checker.frontend.confinement import known
 from checker.frontend.confinement.barrier import MAILBOXES
 from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.statics import Statics, is_boilerplate
-from checker.frontend.owners import Owner, is_generated, is_spec_file, owner_of, owner_of_module
+from checker.frontend.owners import Owner, is_generated, is_spec_file, owner_of
 from checker.frontend.references import resolve
 from checker.lang import source
 from checker.lang.errors import Location
@@ -38,7 +38,6 @@ def survey(statics: Statics) -> tuple[bool, bool]:
     anything but a local variable or an item.
     """
     done: set[int] = set()
-    stored: set[str] = set()
     is_inert, assigns = True, False
     while found := [v for k, v in statics.objects.items() if type(v) is types.FunctionType and k not in done]:
         done.update(map(id, found))
@@ -53,12 +52,7 @@ def survey(statics: Statics) -> tuple[bool, bool]:
                     _STORE_DEREF in opcodes and set(function.__code__.co_freevars) - {"__class__"}
                 ):
                     assigns = True
-                    stored.update(code.co_names)
                 is_inert = is_inert and (is_generated(function) or _names_only_inert(function, code))
-    for value in list(statics.objects.values()):  # an assignment can also add a global to a module
-        if type(value) is types.ModuleType and owner_of_module(value) is Owner.USER:
-            for name in sorted(stored - vars(value).keys()):
-                statics.watch_variable(vars(value), name, True)
     return is_inert and statics.is_inert, assigns
 
 

@@ -161,6 +161,8 @@ class Statics:
         self._baseline: cells.Baseline | None = None  # of a moment at which no covered cell had changed
         self._faked: list[Cell] = []
         self._names: set[str] = set()
+        self._assigned: set[str] = set()
+        self._modules: list[types.ModuleType] = []
         self._slots: set[tuple[int, str]] = set()
         self._deferred: dict[str, list[Callable[[], object]]] = {}
         self._replacements: dict[int, tuple[Any, Any]] = {}
@@ -270,8 +272,17 @@ class Statics:
             # It may also be an attribute, or a string for `getattr`.
             is_global = may_define or (name in code.co_names and (name in scope or name == "id"))
             if is_global and (owner is not Owner.PYTHON or self._is_replaced(value)):
-                self.watch_variable(scope, name, owner is not Owner.INSTALLED)
+                self._watch_variable(scope, name, owner is not Owner.INSTALLED)
+        if owner is Owner.USER and dis.opmap["STORE_ATTR"] in code.co_code[::2]:
+            self._assigned.update(code.co_names)
+            self._watch_additions(self._modules, set(code.co_names))
         self.use_names(names)
+
+    def _watch_additions(self, modules: list[types.ModuleType], names: set[str]) -> None:
+        """An assignment to an attribute can add a global to one of the user's modules."""
+        for module in modules:
+            for name in sorted(names - vars(module).keys()):
+                self._watch_variable(vars(module), name, True)
 
     def use_names(self, names: Iterable[str]) -> None:
         """Watch the attributes with these names, in any class or module."""
@@ -397,7 +408,7 @@ class Statics:
             self._cached += len(self._cells) - count
         return result
 
-    def watch_variable(self, names: dict[str, Any], name: str, is_users: bool) -> None:
+    def _watch_variable(self, names: dict[str, Any], name: str, is_users: bool) -> None:
         """Watch a global, which need not exist yet."""
         if (id(names), name) in self._slots:
             return
@@ -421,14 +432,17 @@ class Statics:
     def _watch_attribute(self, module: types.ModuleType, name: str, owner: Owner) -> None:
         value = vars(module).get(name)
         if owner is not Owner.PYTHON:
-            self.watch_variable(vars(module), name, owner is not Owner.INSTALLED)
+            self._watch_variable(vars(module), name, owner is not Owner.INSTALLED)
         elif isinstance(value, types.BuiltinFunctionType) and issubclass(type(self._replace(value)), Proxy):
-            self.watch_variable(vars(module), name, False)
+            self._watch_variable(vars(module), name, False)
 
     def _visit(self, value: Any, name: str, is_users: bool) -> None:
         cls = type(value)
         if issubclass(cls, types.ModuleType):
             owner = owner_of_module(value)
+            if owner is Owner.USER:
+                self._modules.append(value)
+                self._watch_additions([value], self._assigned)
             is_followed = owner is not Owner.QUORATE and (self._substitute or owner is not Owner.PYTHON)
             for attribute in list(vars(value)) if is_followed else ():
                 if not attribute.startswith("__"):
