@@ -11,7 +11,7 @@ name. `Statics` follows every name in every function that can be reached, and a 
 
 A memo table or a statistic changes a global without changing any result. So once a call has changed one, each call
 runs twice: with the original globals, and with all changes so far. A difference is an error. Agreement is only a
-sample, so it leaves a warning. `tests/confinement` tries each kind of effect in each place and command.
+sample, so it leaves a warning. `tests/confinement` tries many effects, and one of them in each place and command.
 """
 
 from __future__ import annotations
@@ -70,9 +70,8 @@ class Guard:
             self._changes: dict[Cell, list[Any]] = {}
             self._culprit: tuple[Function, Cell] | None = None
             forbidden = find_objects_of_threads() if self._roots else {}
-            self.statics = self._watch(Statics(None, is_for_steps=True, forbidden=forbidden))
-            is_inert, assigns = survey(self.statics)
-            self.statics.uninstall()
+            self.statics = Statics(None, is_for_steps=True, forbidden=forbidden)
+            is_inert, assigns = self._survey_roots()
             self.needs_sandbox = not is_inert
             self._cached_properties = [
                 (name, item.func)
@@ -87,21 +86,18 @@ class Guard:
                 bool(self._cached_properties) or assigns or self.needs_sandbox or self.statics.has_containers
             )
             if self.needs_sandbox:
-                from checker.frontend.confinement import (
-                    sandbox,  # loads asyncio, which most specs do not need
-                )
+                from checker.frontend.confinement import sandbox  # it loads asyncio
 
-                self.statics = self._watch(
-                    Statics(sandbox.substitute, is_for_steps=True, forbidden=forbidden)
-                )
-                survey(self.statics)
-                self.statics.uninstall()
+                self.statics = Statics(sandbox.substitute, is_for_steps=True, forbidden=forbidden)
+                self._survey_roots()
 
-    def _watch(self, statics: Statics) -> Statics:
+    def _survey_roots(self) -> tuple[bool, bool]:
         for root in self._roots:
-            statics.watch(root, root.__name__)
-            statics.use_names(_list_entry_points(root))
-        return statics
+            self.statics.watch(root, root.__name__)
+            self.statics.use_names(_list_entry_points(root))
+        findings = survey(self.statics)
+        self.statics.uninstall()
+        return findings
 
     def include(self, roots: Iterable[Any]) -> None:
         """Confine further classes, and notice what has changed since the last call."""
@@ -158,9 +154,8 @@ class Guard:
         with lock:
             if self._is_inside:
                 return function(*arguments)
-            if (
-                not self.statics.install_if_current()
-            ):  # the caller of a check may change a global between two steps
+            # The caller of a check may change a global between two steps.
+            if not self.statics.install_if_current():
                 self._start()
                 self.statics.install()
             try:

@@ -76,20 +76,19 @@ def find_objects_of_threads() -> dict[int, Any]:
     """
     objects: dict[int, Any] = {}
     for thread in threading.enumerate():
-        statics = Statics(None, is_for_steps=True)
         parts = [thread.run, *vars(thread).values()]
         codes = [part.__code__ for part in parts if callable(part) and hasattr(part, "__code__")]
         if thread is threading.current_thread() or all(
             owner_of(code.co_filename) is not Owner.USER for code in codes
         ):
             continue
+        statics = Statics(None, is_for_steps=True)
         statics.watch(thread, "a thread")
         survey(statics)
         statics.uninstall()
         found = statics.objects
-        if not any(
-            issubclass(type(each), type) and issubclass(each, Model) for each in found.values()
-        ):  # a check
+        runs_check = any(issubclass(type(each), type) and issubclass(each, Model) for each in found.values())
+        if not runs_check:
             objects |= {key: each for key, each in found.items() if issubclass(type(each), MAILBOXES)}
     return objects
 
