@@ -182,7 +182,7 @@ def _in_method(method: Method, *, imperative: bool) -> Iterator[Mutant]:
 
 def mutant_of(method: Method, change: Change, at: Location) -> Mutant:
     """Return the mutant that applies `change` to a method."""
-    lines = ast.get_source_segment(source.module_text(at.file), change.node) or ast.unparse(change.node)
+    lines = source.node_text(at.file, change.node) or ast.unparse(change.node)
     text = " ".join(lines.split())
     return Mutant(method, change.operator, text, change.instead, at, change.place, change.rewrite)
 

@@ -21,7 +21,7 @@ from attrs import evolve, field, frozen
 from checker.changes.git_files import Snapshot, commit_of, repository_of, snapshot_of, suggest_revisions
 from checker.changes.twin_classes import TwinLoader, Twins, find_twins
 from checker.changes.version_modules import VersionModules
-from checker.frontend.owners import location_of
+from checker.frontend.owners import Owner, location_of, owner_of_module
 from checker.lang.errors import CallError
 from checker.lang.model import Model, identify
 from checker.library.discovery import (
@@ -151,6 +151,7 @@ def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Ve
     loaded = {
         _real_file(module): module
         for module in (*sys.modules.values(), *(other.modules.modules.values() if other.modules else ()))
+        if snapshot is not None and owner_of_module(module) not in (Owner.PYTHON, Owner.QUORATE)
     }
     modules, main = load({})
 

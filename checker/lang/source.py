@@ -80,6 +80,16 @@ def module_text(file: str) -> str:
     return "".join(linecache.getlines(file))
 
 
+def node_text(file: str, node: Node) -> str:
+    """Return the source of a syntax node. `ast.get_source_segment` would split the whole file at each call."""
+    _restore(file)
+    lines = [line.encode() for line in linecache.getlines(file)[node.lineno - 1 : node.end_lineno]]
+    if not lines or node.end_col_offset is None:
+        return ""
+    lines[-1] = lines[-1][: node.end_col_offset]
+    return b"".join(lines)[node.col_offset :].decode()
+
+
 def module_tree(file: str) -> ast.Module | None:
     """Return the syntax tree of a source file, or None if it cannot be read or parsed."""
     text = module_text(file)

@@ -65,7 +65,6 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
     lowering = lowering_of(declaration.model)
     cls = type(declaration.model) if lowering is None else lowering.original
     state = next(iter(type_arguments(cls, Model).values()), Any)
-    linecache.checkcache()  # a file may have changed since it was last read
     collector = _Collector(cls)
     for name in dict.fromkeys(name for base in cls.__mro__ for name in own_attributes(base)):
         definer = owner_of(cls, name)
@@ -75,6 +74,8 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
         if isinstance(part, RecordType):
             collector.visit_class(python_class(part.cls), Origin())
     collector.run()
+    for file in {function.__code__.co_filename for function in collector.functions}:
+        linecache.checkcache(file)  # it may have changed since it was last read
     for function, (owner, defining_class, static) in collector.functions.items():
         substitutions = (
             type_arguments(owner, defining_class) if owner is not None and defining_class is not None else {}
