@@ -169,14 +169,18 @@ def _size_of(state: State) -> int:
 
 
 def _search_natively(task: Task) -> Explored:
-    from checker.native.quick_build import build_runtime_ahead  # small models never need these imports
-
-    if not task.options.is_large:
-        build_runtime_ahead()
-    from checker.checking.native_search import search_by_native_code
+    from checker.native.cache import stop_builds  # small models never need these imports
+    from checker.native.quick_build import build_runtime_ahead
 
     try:
+        if not task.options.is_large:
+            build_runtime_ahead()
+        from checker.checking.native_search import search_by_native_code
+
         return search_by_native_code(task)
+    except (OutOfBudget, KeyboardInterrupt):
+        stop_builds()  # a notebook or a test session does not exit now
+        raise
     except Outgrown:
         if task.declaration.adapter is not None:
             task.declaration.adapter.table.misses += 1

@@ -143,10 +143,10 @@ _starting = threading.Lock()
 @atexit.register
 def stop_builds() -> None:
     """Kill the compilers that are still running ahead, and keep what the others have built."""
-    while _ahead:
-        path, job = _ahead.popitem()
-        job.stop()
-        _finish(job, path, lambda: None)
+    for path in list(_ahead):
+        if job := _ahead.pop(path, None):  # another thread may have taken it
+            job.stop()
+            _finish(job, path, lambda: None)
 
 
 def _finish(job: Job, path: Path, poll: Callable[[], None]) -> None:

@@ -20,13 +20,12 @@ def compiler(folder: Path) -> Path:
     """A command that notes who it is, starts another program, and takes a minute."""
     script = folder / "cc"
     script.write_text(
-        f'#!/bin/sh\nsleep 60 &\ntouch "$TMPDIR/part.o"\necho $$ $! > "{folder}/processes"\nwait\n'
+        f'#!/bin/sh\nsleep 60 &\ntouch "$TMPDIR/part.o"\necho $$ $! >> "{folder}/processes"\nwait\n'
     )
     script.chmod(0o755)
     return script
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["auto", "native"])
 def test_a_compiler_ends_with_the_run(engine, tmp_path, monkeypatch):
     cache = tmp_path / "cache"
