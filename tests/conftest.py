@@ -1,15 +1,10 @@
-"""Shared test configuration: golden files, shards, and the settings that make every run the same.
-
-The tiers are the markers `slow` and `full`; CONTRIBUTING.md says which test belongs where.
-"""
+"""Shared test configuration: golden files, and the settings that make every run the same."""
 
 from __future__ import annotations
 
 import gc
 import os
-import re
 import sys
-import zlib
 from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 
@@ -17,9 +12,13 @@ import pytest
 from hypothesis import HealthCheck, settings
 
 from checker.cli import watch
+from checker.cli.streams import GC_THRESHOLD
+from checker.frontend.owners import location_of
+from checker.library.imports import finder
+
+pytest_plugins = ["tests.suite.tiers", "tests.suite.results"]
 
 os.environ["QUORATE_NO_CACHE"] = "1"  # a test of a check needs a check
-os.environ.setdefault("CFLAGS", "-Og")  # hundreds of models are compiled, and most are small
 os.environ.pop(
     "PYTEST_ADDOPTS", None
 )  # already parsed; tests that run pytest elsewhere do not know our options
@@ -41,39 +40,21 @@ GOLDEN = ROOT / "tests" / "golden"
 Golden = Callable[[str, str], None]
 
 
-def parse_shard(text: str) -> tuple[int, int]:
-    match = re.fullmatch(r"(\d+)/(\d+)", text)
-    if match is None or not 1 <= int(match[1]) <= int(match[2]):
-        raise pytest.UsageError(f"--shard {text}: write K/N with 1 <= K <= N, for example 2/4")
-    return int(match[1]), int(match[2])
-
-
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rewrite", action="store_true", help="write the current output into the golden files")
-    parser.addoption("--shard", default="1/1", metavar="K/N", help="run shard K of N of the selected tests")
     parser.addoption("--no-skips", action="store_true", help="fail a test that would be skipped")
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection() -> Iterator[None]:
-    """Keep the garbage collector away from ten thousand long-lived test items."""
+    """Keep the garbage collector away from the long-lived test items, and then tune it as the command does."""
     gc.disable()
     try:
         return (yield)
     finally:
         gc.freeze()
+        gc.set_threshold(GC_THRESHOLD)
         gc.enable()
-
-
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Select a shard by a hash of the test id, so that adding a test moves no other."""
-    index, count = parse_shard(config.getoption("--shard"))
-
-    def is_in_shard(item: pytest.Item) -> bool:
-        return zlib.crc32(item.nodeid.encode()) % count == index - 1
-
-    config.hook.pytest_deselected(items=[item for item in items if not is_in_shard(item)])
-    items[:] = filter(is_in_shard, items)
 
 
 Report = pytest.TestReport | pytest.CollectReport
@@ -125,3 +106,13 @@ def golden(request: pytest.FixtureRequest) -> Golden:
         assert actual == file.read_text(encoding="utf-8"), f"{name} differs; if it should, pytest --rewrite"
 
     return compare
+
+
+@pytest.fixture(autouse=True, scope="module")
+def _forget_earlier_specs(tmp_path_factory: pytest.TempPathFactory) -> None:
+    """Their folders would become inputs of later specs, and their modules would slow down every load."""
+    finder().folders.clear()
+    folder = str(tmp_path_factory.getbasetemp())
+    for name, module in list(sys.modules.items()):
+        if str(location_of(module)).startswith(folder):
+            del sys.modules[name]

@@ -133,7 +133,6 @@ def is_library(name: str) -> bool:
     return name.partition(".")[0] in sys.stdlib_module_names
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("package", ALLOWED)
 def test_a_package_imports_what_the_design_allows(package: str) -> None:
     is_base = package in {"checker.lang", "checker.compiler.ir", *SHARED} or not within(package, "checker")
@@ -148,7 +147,6 @@ def test_a_package_imports_what_the_design_allows(package: str) -> None:
     assert wrong == []
 
 
-@pytest.mark.slow
 def test_nothing_imports_the_command_line() -> None:
     """The command line imports the rest, never the other way round."""
     wrong = [
@@ -161,7 +159,6 @@ def test_nothing_imports_the_command_line() -> None:
     assert wrong == []
 
 
-@pytest.mark.slow
 def test_there_are_no_import_cycles() -> None:
     """Imports inside functions and imports for type checkers count too."""
     graph = {name: imports(path, for_types=True) - {name} for name, path in MODULES.items()}
@@ -185,7 +182,6 @@ def test_reports_do_not_know_how_a_result_was_found() -> None:
             assert [i for i in imports(path, for_types=True) if any(within(i, u) for u in unknown)] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("package", ["specs", "checker.lang.cluster", "checker.lang.protocol"])
 def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> None:
     """Neither imports nor built-in functions reach the world outside the model."""
@@ -209,7 +205,6 @@ def test_a_spec_knows_no_clock_no_chance_no_socket_and_no_file(package: str) -> 
     assert wrong == []
 
 
-@pytest.mark.slow
 def test_hypothesis_and_pytest_are_imported_for_tests_only() -> None:
     """Who does not write tests needs neither of them installed."""
     wrong = [
@@ -237,7 +232,6 @@ LIGHT = [
 ]
 
 
-@pytest.mark.slow
 def test_importing_the_language_or_a_spec_loads_nothing_heavy() -> None:
     """No solver, no terminal library, no test library; of Quorate, the language alone."""
     loaded = loaded_by("\n".join(line for line in LIGHT if "plugin" not in line))

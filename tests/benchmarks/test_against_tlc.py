@@ -65,7 +65,6 @@ def test_tlc_gets_the_configuration_and_must_count_the_expected_states(tmp_path:
         run_tlc(tlc, build_two_phase(4))
 
 
-@pytest.mark.slow
 def test_quorate_must_count_the_expected_states() -> None:
     with pytest.raises(WrongResult, match=r"rms=2: counted Counts\(distinct=56, generated=154\)"):
         run_quorate(evolve(build_two_phase(2), expected=Counts(57, 154)))

@@ -94,7 +94,6 @@ def test_a_checkout_that_does_not_run_is_a_reason(monkeypatch: pytest.MonkeyPatc
         Mypyvy().build(tmp_path)
 
 
-@pytest.mark.full
 @pytest.mark.usefixtures("without_peers")
 def test_the_section_has_our_rows_and_lists_who_is_missing(tmp_path: Path) -> None:
     """With the reason and the remedy."""

@@ -10,8 +10,6 @@ from attrs import evolve
 from tests.benchmarks import histories
 from tests.benchmarks.measure import WrongResult
 
-pytestmark = pytest.mark.slow
-
 
 def test_a_history_is_judged_as_a_command(tmp_path: Path) -> None:
     case = histories.cases(quick=True)[0]

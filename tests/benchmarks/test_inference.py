@@ -30,7 +30,6 @@ PARTIAL = {"ticket_lock": 100, "learning_switch": 100}
 """State limits for protocols whose smallest interesting instance is infinite, or too large for a cheap test."""
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("path", PROTOCOLS, ids=lambda path: path.stem)
 def test_protocol_is_safe_and_not_vacuous(path: Path) -> None:
     model = declare(instantiate(find(str(path)), SMALLER.get(path.stem, [])))

@@ -27,7 +27,7 @@ def spin(rms: int, fairness: Fairness, distinct: int, cache: Path) -> NestedSpin
     return peer
 
 
-@pytest.mark.slow
+@pytest.mark.external
 @pytest.mark.parametrize("rms", [1, 3, 4])
 def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, tmp_path: Path) -> None:
     """All of them, though it looks for cycles only, and each once."""
@@ -36,14 +36,14 @@ def test_spin_stores_the_states_of_the_model_where_everybody_decides(rms: int, t
     )
 
 
-@pytest.mark.full
+@pytest.mark.external
 @pytest.mark.parametrize("fairness", ["the TM may wait", "none"])
 def test_spin_finds_a_cycle_where_less_is_fair(fairness: Fairness, tmp_path: Path) -> None:
     """As we do: see the next test."""
     assert spin(3, fairness, two_phase(3).distinct, tmp_path).run().distinct > 0
 
 
-@pytest.mark.full
+@pytest.mark.external
 @pytest.mark.parametrize(("spec", "violated"), [("two-phase-commit", False), (WAITS, True), (UNFAIR, True)])
 def test_the_spec_is_violated_where_spin_finds_a_cycle(spec: str, violated: bool, tmp_path: Path) -> None:
     """And its phases are measured."""
@@ -53,7 +53,6 @@ def test_the_spec_is_violated_where_spin_finds_a_cycle(spec: str, violated: bool
     assert run.answer_s >= run.search_s + run.graph_s + run.lasso_s
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     "other",
     [{"violated": True}, {"expected": Counts(1, 1)}, {"edges": 654}, {"spec": WAITS}],
@@ -68,7 +67,7 @@ def test_another_answer_than_the_expected_one_is_an_error(other: dict[str, objec
         wrong.run()
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_spin_with_another_answer_is_an_error(tmp_path: Path) -> None:
     """Other states, or a cycle where there should be none."""
     with pytest.raises(WrongResult, match="288 states, where 289 is right"):

@@ -44,7 +44,6 @@ def test_the_page_of_figures_has_a_place_for_each_section() -> None:
     assert "new" in page.with_tables(text, dict.fromkeys(SECTIONS, "new"))
 
 
-@pytest.mark.slow
 def test_figures_of_small_instances_do_not_replace_tables(tmp_path: Path) -> None:
     figures = tmp_path / "figures.md"
     figures.write_text(PAGE)

@@ -51,7 +51,6 @@ def cargo_cache(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return tmp_path_factory.mktemp("cargo")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rms", [1, 3, 4, 5])
 def test_the_ceiling_counts_what_the_model_has(rms: int, tmp_path: Path) -> None:
     """The hand-written C searches the same states and transitions."""
@@ -60,28 +59,27 @@ def test_the_ceiling_counts_what_the_model_has(rms: int, tmp_path: Path) -> None
     assert checked_run(ready(by_bits, tmp_path)).counts == two_phase(rms)
 
 
-@pytest.mark.slow
+@pytest.mark.external
 @pytest.mark.parametrize("rms", [3, 5])
 def test_spin_counts_what_the_model_has(rms: int, tmp_path: Path) -> None:
     """Stored states are distinct ones; transitions are generated ones."""
     assert checked_run(ready(Spin(rms), tmp_path)).counts == two_phase(rms)
 
 
-@pytest.mark.full
+@pytest.mark.external
 @pytest.mark.parametrize(("rms", "workers"), [(5, 2)])
 def test_stateright_counts_what_the_model_has(rms: int, workers: int, cargo_cache: Path) -> None:
     """Whatever the number of its threads."""
     assert checked_run(ready(Stateright(rms, workers), cargo_cache)).counts == two_phase(rms)
 
 
-@pytest.mark.slow
 def test_the_reference_engine_counts_what_the_model_has(tmp_path: Path) -> None:
     """As the command that the benchmark runs."""
     ours = Quorate("python", "two-phase-commit", "rms=3", two_phase(3))
     assert checked_run(ready(ours, tmp_path)).counts == two_phase(3)
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_paxos_by_hand_counts_what_tlc_counts(tmp_path: Path) -> None:
     """So its count for four ballots, which no other tool has confirmed, is to be believed."""
     found = []
@@ -99,7 +97,7 @@ def test_paxos_by_hand_counts_what_tlc_counts(tmp_path: Path) -> None:
     assert found == [PAXOS_TWO_BALLOTS, PAXOS_THREE_BALLOTS, PAXOS_FOUR_BALLOTS]
 
 
-@pytest.mark.slow
+@pytest.mark.external
 @pytest.mark.parametrize("name", ["two_phase", "paxos"])
 def test_the_hand_written_c_compiles_without_a_warning(name: str, tmp_path: Path) -> None:
     """Under -Wall -Wextra, as all C of the project."""
@@ -113,7 +111,6 @@ def test_the_hand_written_c_compiles_without_a_warning(name: str, tmp_path: Path
     assert (done.exit_code, done.errors) == (0, "")
 
 
-@pytest.mark.slow
 def test_a_peer_with_other_counts_is_an_error(tmp_path: Path) -> None:
     """A search of something else must not become a row."""
     peer = Quorate("python", "two-phase-commit", "rms=2", two_phase(3))
@@ -121,7 +118,6 @@ def test_a_peer_with_other_counts_is_an_error(tmp_path: Path) -> None:
         checked_run(ready(peer, tmp_path))
 
 
-@pytest.mark.slow
 def test_a_search_that_ends_at_a_violation_is_an_error(tmp_path: Path) -> None:
     """It has not searched everything."""
     broken = Quorate("python", "two-phase-commit-decides-early", "rms=3", two_phase(3))
@@ -130,6 +126,7 @@ def test_a_search_that_ends_at_a_violation_is_an_error(tmp_path: Path) -> None:
         broken.run()
 
 
+@pytest.mark.external
 def test_a_missing_tool_is_named_with_the_way_to_get_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -154,6 +151,7 @@ def pan(stored: str, transitions: str) -> str:
     return f" {stored} states, stored\n 7 states, matched\n{transitions} transitions (= stored+matched)\n"
 
 
+@pytest.mark.external
 def test_a_count_that_spin_rounded_agrees_only_in_all_its_digits() -> None:
     """pan prints eight digits of 123,558,402."""
     expected = Counts(10_340_352, 123_558_402)
@@ -162,7 +160,6 @@ def test_a_count_that_spin_rounded_agrees_only_in_all_its_digits() -> None:
     assert counts_in(pan("10340351", "1.235584e+08"), expected).distinct == 10_340_351
 
 
-@pytest.mark.slow
 def test_peak_memory_is_that_of_the_child() -> None:
     """A child that fills 100 MB is seen to have done so.
 
@@ -188,7 +185,7 @@ def test_a_ratio_is_the_median_of_the_ratios_of_each_round() -> None:
     assert table.ratio(ours, theirs) == "4.00"
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_a_peer_that_does_not_exist_cannot_be_left_out() -> None:
     """A slip of the keyboard is told, with the names that there are."""
     done = measured([sys.executable, HERE / "run.py", "--without", "Spinn"])

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from tests.benchmarks import processes
 from tests.benchmarks.measure import Run, checked_run
 
@@ -22,7 +20,6 @@ def test_the_ratio_is_the_time_of_the_processes_over_that_of_the_actions() -> No
     ]
 
 
-@pytest.mark.full
 def test_both_forms_have_the_expected_counts(tmp_path: Path) -> None:
     for peer in processes.cases(quick=True):
         peer.build(tmp_path)

@@ -12,7 +12,7 @@ from checker.library.discovery import library
 from tests.benchmarks import cases, table
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.peers.prover import ProofRun, Proving
-from tests.tiers import PYTHON_ONLY
+from tests.manifest import PYTHON_ONLY
 
 EARLY = Proving("two-phase-commit-decides-early", "", "bmc", ("commit_validity",), steps=5)
 
@@ -62,7 +62,6 @@ def test_a_row_has_the_largest_memory_and_the_median_of_time() -> None:
     assert line == expected
 
 
-@pytest.mark.slow
 def test_a_proof_runs_as_a_command(tmp_path: Path) -> None:
     """And is measured as a whole process."""
     run = EARLY.run(1, tmp_path)

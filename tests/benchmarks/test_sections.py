@@ -25,13 +25,11 @@ def test_a_ratio_compares_the_runs_of_one_round(tmp_path: Path, monkeypatch: pyt
     assert "| `--disk`, a tenth of the memory | 2 | 8.0 | 9.0 | in memory | 3.00 | 2.0% | 5 |" in lines
 
 
-@pytest.mark.slow
 def test_a_search_that_runs_out_of_memory_is_no_row(tmp_path: Path) -> None:
     with pytest.raises(WrongResult, match="did not finish"):
         large.Way("too small", 1, ("--memory", "0.001")).run(7, tmp_path)
 
 
-@pytest.mark.slow
 def test_a_command_with_another_exit_code_is_no_row() -> None:
     with pytest.raises(WrongResult, match="exit 2"):
         Command("diff no-such-spec", 1).run()
@@ -44,7 +42,6 @@ def test_a_slower_command_is_named() -> None:
     assert slowdowns.format_table(seconds, "abc")[-1] == "Slower by 25% or more: `quorate check paxos`."
 
 
-@pytest.mark.full
 def test_a_released_commit_runs_its_own_code(tmp_path: Path) -> None:
     slowdowns.export(slowdowns.RELEASED, tmp_path)
     command = Command("diff --help", 0)

@@ -29,7 +29,10 @@ def build_example_site(folder):
 
 @pytest.fixture(scope="session")
 def site(tmp_path_factory):
-    return build_example_site(tmp_path_factory.mktemp("lecturer"))
+    """The book's tests import this fixture, which makes it run a second time."""
+    folder = tmp_path_factory.getbasetemp() / "lecturer"
+    folder.mkdir(exist_ok=True)
+    return folder / "site" if (folder / "site").is_dir() else build_example_site(folder)
 
 
 @pytest.fixture

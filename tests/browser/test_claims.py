@@ -41,7 +41,6 @@ def test_a_constant_that_is_the_bug_is_not_copied_to_the_correct_protocol():
     assert [light["state"] for light in comparison["lights"]] == ["holds"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "spec",
     ["quorum-register-quorums-miss", "majority-vote-common-cause", "pessimistic-lock-drifts"],

@@ -10,23 +10,9 @@ from checker.browser.links import LinkedTrace, decode_link, encode_link
 from checker.lang.errors import CallError
 from checker.library.discovery import library
 from tests.browser.walks import LETTERS, explorer_of, offered, possible, step, walk
-from tests.tiers import tier_of
-
-AT_ONCE = {"paxos", "raft", "raft-sketch", "two-phase-commit", "two-phase-commit-sites", "zab", "consensus"}
-"""Specs of each kind, which are looked at in every run of the tests."""
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "spec",
-    [
-        LETTERS,
-        *(
-            pytest.param(entry.id, marks=[] if entry.id in AT_ONCE else tier_of(entry.id))
-            for entry in library()[0]
-        ),
-    ],
-)
+@pytest.mark.parametrize("spec", [LETTERS, *(entry.id for entry in library()[0])])
 def test_every_spec_can_be_played_and_its_link_gives_the_same_run(spec: str) -> None:
     """In another explorer, that is: nothing but the link is known there."""
     view = walk(explorer_of(spec), 20)

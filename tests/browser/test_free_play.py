@@ -43,7 +43,6 @@ def test_heartbeats_keep_the_other_timers_from_firing(settled):
     assert settled[1]["verdict"]["title"] == "Steady state"
 
 
-@pytest.mark.slow
 def test_a_partition_holds_messages_back_until_it_heals(settled):
     explorer, before = settled
     split = run(explorer, isolate(explorer, before, "n1"))
@@ -70,7 +69,6 @@ def test_a_new_step_discards_the_later_partitions(settled):
     assert view["scene"]["isolated"] == []
 
 
-@pytest.mark.slow
 def test_a_crash_raises_the_limit_and_only_the_lecturer_restarts_a_node(settled):
     explorer, view = settled
     view = run(explorer, explorer.crash({"run": view["run"], "node": "n1"}))
@@ -79,7 +77,6 @@ def test_a_crash_raises_the_limit_and_only_the_lecturer_restarts_a_node(settled)
     assert not explorer.crash({"run": view["run"], "node": "n1"})["state"]["cards"][0]["down"]
 
 
-@pytest.mark.slow
 def test_play_stops_at_a_violation_and_at_a_bound():
     explorer = explorer_of(TAKEOVER)
     view = run(explorer, isolate(explorer, explorer.look({}), "n1"))
@@ -89,14 +86,12 @@ def test_play_stops_at_a_violation_and_at_a_bound():
     assert "max_epoch" in view["verdict"]["bound"]
 
 
-@pytest.mark.slow
 def test_requests_come_before_timeouts():
     explorer = explorer_of("two-phase-commit-sites")
     view = run(explorer, explorer.look({}))
     assert (view["verdict"]["title"], view["picture"][-1]["text"]) == ("Quiescent", "All have committed.")
 
 
-@pytest.mark.slow
 def test_processes_run_in_random_orders_without_faults():
     explorer = explorer_of(ORDERS)
     views = [run(explorer, explorer.look({}), seed) for seed in range(4)]
@@ -131,7 +126,6 @@ def test_a_fault_needs_a_node(spec, name, data):
         getattr(explorer_of(spec), name)(data)
 
 
-@pytest.mark.slow
 def test_the_featured_partition_holds_back_every_message_across_it():
     explorer = explorer_of("raft")
     view = explorer.look({"trace": "raft-partition"})
@@ -142,7 +136,6 @@ def test_the_featured_partition_holds_back_every_message_across_it():
         assert row["from"] is None or (row["from"] in isolated) == (row["at"] in isolated)
 
 
-@pytest.mark.slow
 def test_an_address_names_only_specs_of_the_library(serve):
     with httpx.Client(base_url=serve(LETTERS), trust_env=False, timeout=120) as client:
         known, file = (client.post("/ask/look", params={"spec": spec}, json={}) for spec in ("raft", COUNTS))
@@ -150,7 +143,7 @@ def test_an_address_names_only_specs_of_the_library(serve):
     assert file.json()["error"]["code"] == "call/unknown-spec"
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_a_lecturer_plays_partitions_and_opens_a_featured_trace(chromium, serve):
     with chromium.new_page(viewport={"width": 1280, "height": 720}, reduced_motion="reduce") as page:
         page.set_default_timeout(120_000)

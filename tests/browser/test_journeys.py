@@ -18,7 +18,7 @@ from checker.cli.app import group
 from checker.library.discovery import library
 from tests.browser.walks import LETTERS
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.external
 
 PATIENCE_MS = 120_000
 """A busy machine may take its time: this only ends what hangs."""
@@ -33,8 +33,10 @@ def opened(chromium: Any) -> Iterator[Callable[..., Page]]:
     contexts: list[Any] = []
     wrong: list[str] = []
 
-    def opening(address: str, width: int = 1200, height: int = 900) -> Page:
-        context = chromium.new_context(viewport={"width": width, "height": height}, has_touch=width < 500)
+    def opening(address: str, width: int = 1200, height: int = 900, **options: str) -> Page:
+        context = chromium.new_context(
+            viewport={"width": width, "height": height}, has_touch=width < 500, **options
+        )
         contexts.append(context)
         page = context.new_page()
         page.set_default_timeout(PATIENCE_MS)
@@ -100,17 +102,13 @@ def test_a_run_to_a_violation_by_clicks_and_its_link(serve: Serve, opened: Calla
 
 @pytest.mark.parametrize(
     "spec",
-    [
-        pytest.param(entry.id, marks=[] if entry.id in ("two-phase-commit", "raft") else [pytest.mark.full])
-        for entry in library()[0]
-        if entry.variant_of is None
-    ],
+    [entry.id for entry in library()[0] if entry.variant_of is None],
 )
 def test_twenty_clicks_in_every_protocol_and_the_link_of_the_run(
     spec: str, serve: Serve, opened: Callable[..., Page]
 ) -> None:
     """Fewer where nothing more can happen.  The page is the same after it was opened again."""
-    page, random = opened(serve(spec)), Random(spec)
+    page, random = opened(serve(spec), reduced_motion="reduce"), Random(spec)
     steps = page.locator("#state button.step:not(.closed), #state button[data-key^='deliver ']")
     for number in range(1, 21):
         if not steps.count():

@@ -27,7 +27,6 @@ from checker.traces.recorded import parse, read_trace
 from specs.transactions.two_phase_commit import State as CommitState
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.browser.walks import explorer_of
-from tests.tiers import AUXILIARY
 
 RUNS = sorted(file.name.removesuffix(".run.json") for file in (SPECS / "runs").glob("*.run.json"))
 
@@ -94,23 +93,13 @@ def check_trace(simulator, states):
 # -- the library --
 
 
-def library_cases():
-    """Every correct protocol is in the slow tier, and every variant in the full one."""
-    marks = {False: [pytest.mark.slow], True: [pytest.mark.slow, pytest.mark.full]}
-    return [
-        pytest.param(entry, id=entry.id, marks=marks[entry.broken or entry.id in AUXILIARY])
-        for entry in library()[0]
-    ]
-
-
-@pytest.mark.parametrize("entry", library_cases())
+@pytest.mark.parametrize("entry", library()[0], ids=lambda entry: entry.id)
 def test_a_library_model_is_drawn_and_described_in_plain_words(entry):
     simulator, states = walk(entry.cls(), 8 if entry.broken else 20)
     assert entry.broken or entry.is_simple or build_picture(simulator.drawing, states)
     check_trace(simulator, states)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", RUNS)
 def test_a_featured_trace_is_drawn_and_narrated_at_every_step(name):
     simulator, states, spec = follow(name)
@@ -131,7 +120,6 @@ def test_narration_ends_where_the_trace_leaves_the_featured_one():
     assert narrate(spec, evolve(simulator.drawing, lease=3), states) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("spec", "tone"), [(None, "bad"), ("raft", "plain")])
 def test_figure_8_marks_the_overwritten_entry_as_lost_only_if_it_was_committed(spec, tone):
     simulator, states, _ = follow("raft-figure-8", spec)
@@ -359,7 +347,7 @@ def test_a_name_that_the_protocol_reaches_through_another_is_no_hook():
 PAGE = Path(__file__).resolve().parents[2] / "checker" / "browser" / "page"
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_the_page_draws_text_as_text_and_the_featured_pictures_legibly(chromium):
     page = chromium.new_page(viewport={"width": 1280, "height": 720})
     page.set_content('<div id="box" style="width: 600px; height: 400px; font-family: sans-serif"></div>')

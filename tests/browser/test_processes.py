@@ -12,8 +12,6 @@ from tests.browser.test_stage import FAULTS, wait_for_step
 from tests.browser.walks import explorer_of
 from tests.unlowered import LOWERED, write
 
-pytestmark = pytest.mark.slow
-
 ORDERS = str(Path(__file__).parent / "specs" / "orders.py")
 
 
@@ -67,6 +65,7 @@ def test_calls_are_drawn_without_a_replay(monkeypatch):
     assert reply[:3] == ("queue", "shop", "returns")
 
 
+@pytest.mark.external
 def test_every_step_fits_on_a_projector(chromium, tmp_path):
     explorer, file = explorer_of(ORDERS), tmp_path / "orders.html"
     file.write_text(render_saved_page(explorer, explorer.link_of_property("charged_once")), encoding="utf-8")

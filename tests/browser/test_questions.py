@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from checker.browser.background_search import BackgroundSearch
 from checker.browser.explorer import Explorer
 from checker.browser.links import LinkedTrace
@@ -30,7 +28,6 @@ def test_a_violation_is_found_from_the_state_on_the_screen_and_can_be_seen() -> 
     assert longer["chart"]["rows"][-1]["broken"]
 
 
-@pytest.mark.slow
 def test_where_nothing_is_found_the_answer_says_how_far_that_goes() -> None:
     """With all states seen it is a no; with bounds reached, a no within them."""
     explorer = explorer_of("two-phase-commit")
@@ -40,7 +37,6 @@ def test_where_nothing_is_found_the_answer_says_how_far_that_goes() -> None:
     assert not answer["found"]
 
 
-@pytest.mark.slow
 def test_bounds_that_kept_a_search_from_going_on_are_named() -> None:
     explorer = explorer_of("two-phase-commit-sites", "requests=1", "max_in_flight=1", "crashes=0")
     answer = hunted(explorer, explorer.look({}))
@@ -48,7 +44,6 @@ def test_bounds_that_kept_a_search_from_going_on_are_named() -> None:
     assert any("max_in_flight" in line for line in answer["more"])
 
 
-@pytest.mark.slow
 def test_a_search_that_was_stopped_excludes_nothing() -> None:
     explorer = explorer_of("raft")
     view = explorer.look({})
@@ -60,7 +55,6 @@ def test_a_search_that_was_stopped_excludes_nothing() -> None:
     assert answer["said"].startswith("Inconclusive. No violation was found")
 
 
-@pytest.mark.slow
 def test_a_search_without_time_promises_no_more_steps_than_its_bounds_allow() -> None:
     """With one message under way, two servers cannot both ask for votes: no depth excludes what follows from that."""
     for spec, constants, said in (
@@ -96,7 +90,6 @@ def test_what_is_violated_already_is_not_asked_again() -> None:
     assert "`somebody_is_calm` is violated already" in answer["more"]
 
 
-@pytest.mark.slow
 def test_the_correct_protocol_parts_from_the_run_and_says_why() -> None:
     """A vote that was forgotten is the first difference; the reply that follows from that is refused."""
     explorer = explorer_of("raft-forgets-vote")

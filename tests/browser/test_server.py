@@ -25,7 +25,6 @@ def named(client: httpx.Client, host: str) -> dict[str, str]:
     return {"Host": host.replace("NEXT", str(port + 1)).replace("PORT", str(port))}
 
 
-@pytest.mark.slow
 def test_every_file_of_the_page_is_served_and_loads_nothing_from_elsewhere(client: httpx.Client) -> None:
     for path in PAGE.iterdir():
         answer = client.get("/" if path.name == "index.html" else f"/{path.name}")
@@ -35,7 +34,6 @@ def test_every_file_of_the_page_is_served_and_loads_nothing_from_elsewhere(clien
     assert client.get("/app.js").headers["content-type"].startswith("text/javascript")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "host", ["example.org", "localhost", "localhost:NEXT", "localhost.example.org:PORT", ""]
 )
@@ -70,7 +68,6 @@ def test_a_question_is_answered_as_json_and_only_asked_as_json(client: httpx.Cli
     assert client.get("/ask/look").status_code == 405
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("path", "content", "status"),
     [
@@ -88,7 +85,6 @@ def test_a_wrong_question_is_refused(client: httpx.Client, path: str, content: s
     assert answer.status_code == status
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/..%2fserver.py", "/%2e%2e/server.py", "/nothing.js", "/__init__.py"])
 def test_no_other_file_is_served(client: httpx.Client, path: str) -> None:
     assert client.get(path).status_code == 404

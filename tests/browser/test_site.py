@@ -27,8 +27,6 @@ from checker.library.imports import ROOT
 from tests.browser.conftest import build_example_site
 from tests.exercises.manual import SOLUTION, quorate, write_example
 
-pytestmark = pytest.mark.slow
-
 IN_BROWSER = """
 import json, sys, sysconfig, threading
 sysconfig.get_paths()                      # which needs to know the real platform once
@@ -90,7 +88,7 @@ def ask(site: Path, tmp_path_factory: pytest.TempPathFactory) -> Any:
 # -- what it holds --
 
 
-@pytest.mark.full
+@pytest.mark.external
 def test_a_site_is_the_same_every_time(site: Path, tmp_path: Path) -> None:
     other = build_example_site(tmp_path)
     files = sorted(file.relative_to(site) for file in site.rglob("*") if file.is_file())
@@ -98,6 +96,7 @@ def test_a_site_is_the_same_every_time(site: Path, tmp_path: Path) -> None:
     assert [file for file in files if (site / file).read_bytes() != (other / file).read_bytes()] == []
 
 
+@pytest.mark.external
 def test_it_holds_no_path_of_this_machine_and_names_no_other_host(site: Path) -> None:
     own = {str(Path.home()), ROOT, sys.prefix, gettempdir() + "/"} - {"/"}
     for file in [*site.iterdir(), *site.glob("recordings/*")]:
@@ -110,6 +109,7 @@ def test_it_holds_no_path_of_this_machine_and_names_no_other_host(site: Path) ->
         assert ROOT.encode() not in data
 
 
+@pytest.mark.external
 def test_it_holds_the_sources_that_answer_and_no_others(site: Path) -> None:
     names = list(files_in(site))
     rooms = {"/".join(name.split("/")[:2]) for name in names}
@@ -119,6 +119,7 @@ def test_it_holds_the_sources_that_answer_and_no_others(site: Path) -> None:
     assert "checker/browser/server.py" not in names
 
 
+@pytest.mark.external
 def test_every_file_that_a_page_names_is_there(site: Path) -> None:
     named = set()
     for file in site.iterdir():
@@ -138,6 +139,7 @@ def test_every_file_that_a_page_names_is_there(site: Path) -> None:
     assert [name for name in named if not (site / name).exists()] == []
 
 
+@pytest.mark.external
 def test_the_start_page_has_every_protocol(site: Path) -> None:
     page = (site / "index.html").read_text()
     ids = re.findall(r'explore\.html\?spec=([\w-]+)"', page)
@@ -148,12 +150,14 @@ def test_the_start_page_has_every_protocol(site: Path) -> None:
 # -- what its Python answers --
 
 
+@pytest.mark.external
 def test_a_step_is_taken(ask: Ask) -> None:
     view = ask("look")
     step = view["steps"]["cards"]["rm1"][0]["do"]
     assert ask("look", run=view["run"], at=0, take=step)["at"] == 1
 
 
+@pytest.mark.external
 def test_a_check_says_what_the_command_says(ask: Ask) -> None:
     """With symmetry, a temporal property, and a refinement."""
     result = ask("check")
@@ -163,6 +167,7 @@ def test_a_check_says_what_the_command_says(ask: Ask) -> None:
     assert {one["name"]: one["state"] for one in result["properties"]}["termination"] == "holds"
 
 
+@pytest.mark.external
 def test_a_run_of_a_broken_variant_can_be_shown(ask: Ask) -> None:
     spec = "two-phase-commit-decides-early"
     broken = next(one for one in ask("check", spec)["properties"] if one["state"] == "violated")
@@ -171,10 +176,12 @@ def test_a_run_of_a_broken_variant_can_be_shown(ask: Ask) -> None:
     assert {light["name"]: light["state"] for light in view["lights"]}[broken["name"]] == "violated"
 
 
+@pytest.mark.external
 def test_a_search_from_a_state_answers_at_once(ask: Ask) -> None:
     assert ask("hunt", "two-phase-commit-decides-early")["answer"]["found"] is True
 
 
+@pytest.mark.external
 def test_a_changed_source_is_checked_and_taken_back(ask: Ask) -> None:
     source = ask("sources")["files"][0]
     guard = "        if s.decision is not None or not self.may_commit(s):\n"
@@ -190,6 +197,7 @@ def test_a_changed_source_is_checked_and_taken_back(ask: Ask) -> None:
     assert ask("check")["good"]
 
 
+@pytest.mark.external
 def test_an_edited_protocol_gets_no_narration(ask: Ask) -> None:
     spec = "pessimistic-lock-without-fencing"
     source = ask("sources", spec)["files"][0]
@@ -198,6 +206,7 @@ def test_an_edited_protocol_gets_no_narration(ask: Ask) -> None:
         assert (ask("look", spec, trace="paused-lock-holder")["scene"]["narration"] is None) is bool(texts)
 
 
+@pytest.mark.external
 def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
     name = ask("sources")["files"][0]["name"]
     try:
@@ -208,6 +217,7 @@ def test_a_mistake_in_a_source_is_located(ask: Ask) -> None:
         assert ask("change", texts={}) == {}
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     ("question", "spec", "data"),
     [
@@ -232,13 +242,10 @@ def grade(ask: Ask, name: str, text: str) -> Any:
     return ask("grade", file=f"own/exercises/{name}/{name}.toml", text=text)
 
 
+@pytest.mark.external
 @pytest.mark.parametrize(
     "exercise",
-    [
-        pytest.param(each, id=each.id, marks=[pytest.mark.full] if each.kind == "fix" else [])
-        for each in course()
-        if each.kind != "lab"
-    ],
+    [pytest.param(each, id=each.id) for each in course() if each.kind != "lab"],
 )
 def test_exercises_are_graded(ask: Ask, exercise: Exercise) -> None:
     for text, right in ((exercise.solution, True), (exercise.wrong[0][0], False)):
@@ -252,6 +259,7 @@ def test_exercises_are_graded(ask: Ask, exercise: Exercise) -> None:
         assert response.get("right") is right, response
 
 
+@pytest.mark.external
 def test_a_counterexample_is_linked_only_if_the_page_can_replay_it(ask: Ask) -> None:
     exercise = find_exercise("who-must-be-asked")
     response = grade(ask, exercise.id, build_source(exercise, "return len(s.heard) == 3"))
@@ -261,6 +269,7 @@ def test_a_counterexample_is_linked_only_if_the_page_can_replay_it(ask: Ask) -> 
     assert (response["run"], response["steps"][0]) == ("", "tm_commits()")
 
 
+@pytest.mark.external
 def test_no_file_has_an_answer_or_a_lecturers_hidden_check(site: Path) -> None:
     archive = files_in(site)
     handouts = {
@@ -278,6 +287,7 @@ def test_no_file_has_an_answer_or_a_lecturers_hidden_check(site: Path) -> None:
         assert not any(row["late"] for row in recording["common"]["chart"]["rows"]), name
 
 
+@pytest.mark.external
 def test_a_lecturers_spec_is_edited_and_checked(ask: Ask) -> None:
     spec = "own/specs/replica/replica.py:Replica"
     (source,) = ask("sources", spec)["files"]
@@ -287,6 +297,7 @@ def test_a_lecturers_spec_is_edited_and_checked(ask: Ask) -> None:
     assert ask("change", texts={}) == {}
 
 
+@pytest.mark.external
 def test_a_rebuild_without_npm_warns_and_removes_only_its_own_files(
     site: Path, tmp_path: Path, monkeypatch
 ) -> None:

@@ -15,7 +15,7 @@ import pytest
 from checker.exercises.exercise import find_exercise
 from tests.exercises.manual import SOLUTION
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.external
 
 PATIENCE_MS = 240_000
 """Python starts twice in the browser, which a busy machine may take minutes for: this only ends what hangs."""
@@ -111,7 +111,6 @@ def test_a_student_breaks_a_protocol_sees_the_trace_and_restores_it(page: Any, a
     assert "is not Python" not in page.inner_text(".hunt .answer")
 
 
-@pytest.mark.full
 def test_the_figure_8_exercise_plays_to_its_end_and_does_not_give_its_answer_away(page, address):
     page.goto(address + "exercises.html")
     page.get_by_role("link", name="Figure 8").click()
@@ -128,7 +127,6 @@ def test_the_figure_8_exercise_plays_to_its_end_and_does_not_give_its_answer_awa
         expect_verdict(page, verdict)
 
 
-@pytest.mark.full
 def test_a_lecturers_exercise_is_graded_even_after_an_endless_loop(page, address):
     page.goto(address + "explore.html?exercise=late-update")
     page.locator(".cm-line").first.wait_for()

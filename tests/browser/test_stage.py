@@ -3,9 +3,8 @@
 import pytest
 
 from checker.browser.trace_conversion import load_featured
-from tests.tiers import sample
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.external
 
 FEATURED = {name: trace.spec for name, trace in load_featured().items()}
 
@@ -46,12 +45,11 @@ def wait_for_step(page, number):
     ("width", "height", "smallest"),
     [
         (1280, 720, 16),
-        *(pytest.param(*size, 11, marks=pytest.mark.full) for size in [(390, 664), (844, 390)]),
+        (390, 664, 11),
+        (844, 390, 11),
     ],
 )
-@pytest.mark.parametrize(
-    "name", sample(FEATURED, "raft-figure-8", "zab-changes-leader", "paxos-proposers-compete")
-)
+@pytest.mark.parametrize("name", FEATURED)
 def test_every_step_of_a_featured_trace_fits_and_is_legible(play, name, width, height, smallest):
     page = play(name, width, height)
     for step in range(int(page.get_attribute("#scrubber", "max")) + 1):

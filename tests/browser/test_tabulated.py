@@ -15,8 +15,6 @@ from checker.library.discovery import find
 from checker.traces.trace_files import read_trace_file
 from tests.unlowered import FIXED, LATE, LEARNS, LOWERED, load, run, write
 
-pytestmark = pytest.mark.slow
-
 Edits = Sequence[tuple[str, str]]
 
 

@@ -11,8 +11,6 @@ from checker.changes.versions import two_versions
 from checker.frontend.declarations import declare
 from tests.changes.comparing import IMPORTS, edited
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 MOST = 1
 

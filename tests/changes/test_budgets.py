@@ -13,8 +13,6 @@ from checker.report.difference import render
 from checker.report.difference_data import difference_data
 from tests.changes.comparing import IMPORTS, outcomes
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 @frozen
 class State:

@@ -9,8 +9,6 @@ from checker.diagnostics import NoteCode
 from checker.result.difference import Difference
 from tests.checking.ballots import Election, ForgetsVote, Votes, VotesWhileStanding
 
-pytestmark = pytest.mark.slow
-
 
 def compare(old: type[Election], new: type[Election]) -> Difference:
     return compare_versions(Version("old", old), Version("new", new), ComparisonRequest())

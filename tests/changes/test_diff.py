@@ -85,14 +85,12 @@ def outcomes(found: Difference) -> dict[str, str]:
     return {one.name: one.outcome for one in found.properties if one.outcome != "kept"}
 
 
-@pytest.mark.slow
 def test_a_version_compared_with_itself(tmp_path: Path) -> None:
     """No difference, and no doubt: it is the same program."""
     found = difference(tmp_path, ("one clerk", "a single clerk"))
     assert (found.exit_code, found.same_steps, found.methods, outcomes(found)) == (0, True, (), {})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old_guard", "outcome"),
     [(SERVES, "lost"), ("if s.served >= s.given and s.given != 5:", "violated in both")],
@@ -115,7 +113,6 @@ def test_the_old_version_is_not_searched_as_deep_as_a_walk(tmp_path, monkeypatch
     assert prop.old.holds == (found.exit_code == 1) == (outcome == "lost")
 
 
-@pytest.mark.slow
 def test_a_lost_property_ends_with_1(tmp_path: Path) -> None:
     """With the run to the first step that only the new version has."""
     found = difference(tmp_path, (SERVES, "if s.served >= self.most:"))
@@ -125,7 +122,6 @@ def test_a_lost_property_ends_with_1(tmp_path: Path) -> None:
     assert (found.only_new.steps, found.only_old) == (1, None)
 
 
-@pytest.mark.slow
 def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
     """A stricter guard violates no invariant; a `sometimes` notices."""
     found = difference(tmp_path, ("if s.given < self.most", "if s.given < 1"))
@@ -135,14 +131,12 @@ def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
     assert found.only_old.steps == 2
 
 
-@pytest.mark.slow
 def test_a_change_that_does_nothing_here_is_no_pass(tmp_path: Path) -> None:
     """Another text, the same steps within the bounds: nothing was tested."""
     found = difference(tmp_path, (SERVES, "if s.served >= s.given or s.served > 8:"))
     assert (found.exit_code, found.same_steps, found.differs) == (3, False, False)
 
 
-@pytest.mark.slow
 def test_a_condition_that_no_property_misses_is_no_pass(tmp_path: Path) -> None:
     """Only deadlock freedom is checked, and it holds with and without the added condition."""
     change = (SERVES, "if s.served >= s.given or (s.served == 0 and s.given == 1):")
@@ -151,7 +145,6 @@ def test_a_condition_that_no_property_misses_is_no_pass(tmp_path: Path) -> None:
     assert [one.condition for one in found.unnoticed] == ["s.served == 0 and s.given == 1", "s.served == 0"]
 
 
-@pytest.mark.slow
 def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
     """Serving two at once is right only where two wait; and the invariant reads what that changes."""
     more = """if s.served + 2 <= s.given:
@@ -166,7 +159,6 @@ def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
 def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
     """Of one that the protocol uses; a larger bound is none, and both versions are searched with it."""
     found = difference(tmp_path, ("Between(1, 9)] = 1", "Between(1, 9)] = 2"))
@@ -179,7 +171,6 @@ def test_another_value_of_a_constant_is_a_change(tmp_path: Path) -> None:
     assert difference(tmp_path, ("Between(1, 9)] = 1", "Between(1, 9)] = 2"), "batch=1").same_steps
 
 
-@pytest.mark.slow
 def test_a_constant_that_one_version_has_is_named(tmp_path: Path) -> None:
     """It sets nothing in the other one, and the report says so."""
     change = ("    batch: Annotated[int, Between(1, 9)] = 1", "    lot: Annotated[int, Between(1, 9)] = 1")
@@ -191,7 +182,6 @@ def test_a_constant_that_one_version_has_is_named(tmp_path: Path) -> None:
     assert "only the old version has the constant batch" in DifferenceReport((found,)).text()
 
 
-@pytest.mark.slow
 def test_another_beginning_is_a_difference(tmp_path: Path) -> None:
     """After no step at all."""
     found = difference(tmp_path, ("return State(0, 0)", "return State(1, 0)"))
@@ -199,14 +189,12 @@ def test_another_beginning_is_a_difference(tmp_path: Path) -> None:
     assert "after 0 steps" in DifferenceReport((found,)).text()
 
 
-@pytest.mark.slow
 def test_other_final_states_are_asked_for_again(tmp_path: Path) -> None:
     """The steps are the same, and yet there is a deadlock."""
     found = difference(tmp_path, ("return s.served == self.most", "return s.served == 0"))
     assert (found.exit_code, outcomes(found)) == (1, {"deadlock_freedom": "lost"})
 
 
-@pytest.mark.slow
 def test_a_removed_property_is_asked_all_the_same(tmp_path: Path) -> None:
     """Where it still holds, nobody will notice once it does not: that is no pass.  Where it fails, it is lost."""
     found = difference(tmp_path, ("@always", "# @always"))
@@ -216,7 +204,6 @@ def test_a_removed_property_is_asked_all_the_same(tmp_path: Path) -> None:
     assert (found.exit_code, outcomes(found)["nobody_is_served_without_a_ticket"]) == (1, "lost")
 
 
-@pytest.mark.slow
 def test_a_weaker_property_hides_no_loss(tmp_path: Path) -> None:
     """The old words are asked of the new version too."""
     weaker = TICKETS.replace("return s.served <= s.given", "return s.served <= self.most")
@@ -232,7 +219,6 @@ def test_an_added_property_that_fails_is_no_pass(tmp_path: Path) -> None:
     assert difference(tmp_path, ("@always", added)).exit_code == 1
 
 
-@pytest.mark.slow
 def test_other_states_are_compared_by_their_properties_alone(tmp_path: Path) -> None:
     """And the report says so."""
     found = difference(tmp_path, ("    served: Count", "    served: Count\n    closed: bool = False"))
@@ -276,7 +262,6 @@ def test_reports_name_the_changed_line(tmp_path: Path, monkeypatch: pytest.Monke
     assert "nobody_is_served_without_a_ticket" in Path("out.md").read_text()
 
 
-@pytest.mark.slow
 def test_the_worst_of_several_counts(tmp_path: Path) -> None:
     """Something lost before something open."""
     lost = difference(tmp_path, (SERVES, "if s.served >= self.most:"))

@@ -13,8 +13,6 @@ from tests.changes.comparing import compare, edited, outcomes
 from tests.changes.test_diff import TICKETS
 from tests.changes.test_rolling import GREETS
 
-pytestmark = pytest.mark.slow
-
 Edits = tuple[tuple[str, str], ...]
 
 PAYMENTS = '''

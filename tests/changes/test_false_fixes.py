@@ -14,8 +14,6 @@ from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Difference, Obstacle
 from tests.changes.comparing import compare, edited, outcomes
 
-pytestmark = pytest.mark.slow
-
 RETRY = """
 ATTEMPTS = 1
 
@@ -395,7 +393,6 @@ def test_unlimited_retries_fix_a_fault_that_happens_once(tmp_path: Path) -> None
     assert change(tmp_path, FAILS_ONCE, FOREVER).exit_code == 0
 
 
-@pytest.mark.full
 def test_vote_is_a_fix_for_a_faulty_minority() -> None:
     versions = two_versions("vote-client-takes-first", "vote-client")
     assert compare_versions(*versions, ComparisonRequest()).exit_code == 0
@@ -406,7 +403,6 @@ def test_literal_horizon_leaves_gain_unconfirmed(tmp_path: Path) -> None:
     assert (diff.exit_code, obstacles(diff)) == (3, [Obstacle.FIXED_LIMIT])
 
 
-@pytest.mark.full
 def test_number_beyond_the_budget_leaves_gain_unconfirmed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

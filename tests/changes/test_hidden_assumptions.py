@@ -9,8 +9,6 @@ import pytest
 from checker.report.difference import format_headline, render
 from tests.changes.comparing import compare, edited, outcomes
 
-pytestmark = pytest.mark.slow
-
 WORKER = """
 @frozen
 class State:

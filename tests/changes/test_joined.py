@@ -21,8 +21,6 @@ from specs.consensus.paxos_nodes import PaxosNodes
 from specs.counters.grow_only_counter import GrowOnlyCounter
 from specs.transactions.three_phase_commit import ThreePhaseCommit
 
-pytestmark = pytest.mark.slow
-
 TURNS = load_file(Path(__file__).parent / "turns.py").CarefulTurns
 MUTANTS = dict(enumerate(mutants_of(TURNS), 1))
 
@@ -52,7 +50,8 @@ def test_one_library_serves_for_all() -> None:
     """Its text does not depend on which mutant runs."""
     family = build_schema(TURNS, select_joinable(TURNS, MUTANTS, {}))
     libraries = {
-        compiled(declare(family(**{RUNNING_MUTANT: number}))).library._loaded._name for number in (0, 1, 2)
+        compiled(declare(family(**{RUNNING_MUTANT: number})), quick=True).library._loaded._name
+        for number in (0, 1, 2)
     }
     assert len(libraries) == 1
 
@@ -64,7 +63,6 @@ def test_methods_of_a_generic_base_can_be_joined(cls: type) -> None:
     assert len(select_joinable(cls, mutants, {})) > len(mutants) // 2
 
 
-@pytest.mark.full
 def test_one_mutant_that_does_not_compile_costs_no_other() -> None:
     """Only that mutant is left out, along with those of conditions that narrow a type."""
     (later,) = [one for one in steps_of(PaxosNodes) if one.name == "later"]
@@ -75,4 +73,4 @@ def test_one_mutant_that_does_not_compile_costs_no_other() -> None:
     )
     joined = select_joinable(PaxosNodes, mutants, {})
     left_out = {one.text for number, one in mutants.items() if number not in joined}
-    assert left_out == {"unsupported", "one is None", "other is None"}
+    assert left_out == {"unsupported", "one is None", "other is None", "one is None or other is None"}

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from checker.changes.mutant_owners import count_by_spec, find_other_owners
 from checker.changes.mutants import Mutant, mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate
@@ -43,7 +41,6 @@ def test_a_spec_without_steps_of_its_own_says_who_judges_them(tmp_path: Path) ->
     assert summary(found).endswith(" in voting")
 
 
-@pytest.mark.slow
 def test_a_report_says_where_methods_are_judged() -> None:
     """In every format that has the summary."""
     found = mutate(MutationRequest(f"{HERE / 'turns.py'}:CarefulTurns", at_once=1))
@@ -55,7 +52,6 @@ def test_a_report_says_where_methods_are_judged() -> None:
     assert every.total > found.total
 
 
-@pytest.mark.full
 def test_every_change_in_the_library_is_judged_in_some_spec() -> None:
     """Also one in an abstract class, which is no spec itself."""
     changes_of = once_per_class(mutants_of)

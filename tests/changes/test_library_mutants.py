@@ -12,7 +12,7 @@ from checker.changes.vacuity import check_vacuity
 from checker.library.constants import instantiate
 from checker.library.discovery import find, library
 from checker.result.mutation import Mutation
-from tests.tiers import AUXILIARY, sample
+from tests.manifest import AUXILIARY
 
 DONE = [
     "two-phase-commit", "paxos", "raft",
@@ -84,16 +84,13 @@ def test_constants_are_those_of_specs() -> None:
         assert instantiate(find(spec), read_pinned_constants(LIBRARY_BASELINE, spec))
 
 
-IN_CI = ("two-phase-commit", "consensus", "transaction-commit", "mutex")
-
-
-@pytest.mark.parametrize("spec", sample(SMALL, *IN_CI))
+@pytest.mark.parametrize("spec", SMALL)
 def test_every_change_is_noticed_or_explained(spec: str) -> None:
     """So that a condition that is lost by mistake has a property that fails."""
     assert_explained(mutate(MutationRequest(spec)))
 
 
-@pytest.mark.parametrize("spec", sample(ELSEWHERE, "raft-transfer-as-raft", "store-leases"))
+@pytest.mark.parametrize("spec", ELSEWHERE)
 def test_steps_that_are_judged_elsewhere(spec: str) -> None:
     """Once such a spec has a step of its own, its survivors are to be explained."""
     found = mutate(MutationRequest(spec))
@@ -101,7 +98,6 @@ def test_steps_that_are_judged_elsewhere(spec: str) -> None:
     assert {one.spec for one in found.elsewhere} <= {*DONE}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spec", NEEDED)
 def test_every_part_of_every_property_matters(spec: str) -> None:
     """Or a property would hold of nothing."""

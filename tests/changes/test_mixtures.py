@@ -38,7 +38,6 @@ def test_changed_methods_are_those_that_say_something_else() -> None:
     assert changed(Raft, Raft) == set()
 
 
-@pytest.mark.slow
 def test_a_mixture_of_two_safe_versions_is_unsafe() -> None:
     """A follower that trusts the commit index, and a leader whose heartbeats are empty (copycat #265)."""
     mixture = mixed(TRUSTS, EMPTY, SameCode())
@@ -47,7 +46,6 @@ def test_a_mixture_of_two_safe_versions_is_unsafe() -> None:
     assert check(mixture(crashes=0, **{OLD_NODES: frozenset()}), max_depth=13, engine="native").violated == ()
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("old", [frozenset(), frozenset({Node(1), Node(2), Node(3)})])
 def test_a_mixture_of_one_version_is_that_version(old: frozenset[Node]) -> None:
     """With the same states and steps."""
@@ -68,7 +66,6 @@ def test_a_release_between_two_versions_has_methods_of_both() -> None:
     assert "timeout" in changed(between, EMPTY)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("here", "there", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
 def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, there: type, steps: int) -> None:
     """Only the new leader sends an entry at once; only the old heartbeat carries entries."""
@@ -76,7 +73,6 @@ def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, ther
     assert len(found[MAPPING].trace.steps) - 1 == steps
 
 
-@pytest.mark.full
 def test_a_version_does_what_it_does() -> None:
     """Compared with itself there is no difference."""
     assert check(

@@ -18,7 +18,6 @@ from specs.fault_tolerance.retry import Retry
 TURNS = load_file(Path(__file__).parent / "turns.py")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cls", "text", "instead", "said"),
     [

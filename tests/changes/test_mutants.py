@@ -39,7 +39,6 @@ def violated(cls: type, *mutants: Mutant, **constants: object) -> set[str]:
     return {one.name for one in found.violated}
 
 
-@pytest.mark.slow
 def test_what_steps_are_made_of_is_changed_and_nothing_else() -> None:
     """Neither properties, nor the history that is kept for them."""
     names = {one.method.name for one in mutants_of(Raft)}
@@ -70,7 +69,6 @@ def test_what_a_parameter_ranges_over_is_changed_for_the_action_alone() -> None:
     assert found.states.generated > usual.states.generated
 
 
-@pytest.mark.slow
 def test_several_changes_in_one_method_are_made_together() -> None:
     """Also where one is a part of the other."""
     both = [
@@ -89,7 +87,6 @@ def test_a_field_that_is_not_persisted_is_lost_in_a_crash() -> None:
     assert (after.voted_for, after.current_term) == (None, 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cls", [GrowOnlyCounter, ThreePhaseCommit])
 def test_every_mutant_is_a_model(cls: type) -> None:
     """Also where a generic base has the changed method, or a parameter ranges over what another method gives."""

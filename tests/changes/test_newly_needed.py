@@ -5,7 +5,6 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
@@ -63,7 +62,6 @@ class ServesOnceMore(Serves):
 '''
 
 
-@pytest.mark.slow
 def test_an_assumption_that_only_the_new_version_needs_is_named(tmp_path: Path) -> None:
     file = tmp_path / "clerk.py"
     file.write_text(WAITS)

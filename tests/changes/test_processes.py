@@ -22,8 +22,6 @@ from checker.library.discovery import find, is_concrete, with_variants
 from checker.result.difference import Difference
 from checker.surveys.assumptions.relax import assumptions_of
 
-pytestmark = pytest.mark.slow
-
 CLIENT = """
 async def increment(store):
     while True:
@@ -365,7 +363,6 @@ class Counter(Model[State]):
 """
 
 
-@pytest.mark.full
 def test_a_mutant_is_not_killed_by_what_the_original_also_does(tmp_path: Path) -> None:
     """On Python 3.11 the invariant fails whenever the coroutines are run, as a cancelled call stays in flight."""
     (spec := tmp_path / "cancelled.py").write_text(CANCELLED_AT_ONCE)

@@ -38,7 +38,6 @@ class Sub(Mixin, TwoPhaseCommit):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("written", ["no_disagreement", "consistency"])
 @pytest.mark.parametrize("accepted", ["no_disagreement", "consistency"])
 def test_undecorated_override_of_a_renamed_property(written: str, accepted: str, tmp_path: Path) -> None:

@@ -15,7 +15,6 @@ REVIEWED = sorted(
 )
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("spec", REVIEWED)
 def test_reasons_are_about_changes_that_exist(spec: str) -> None:
     """Whoever rewrites a condition sees at once that its reason has to follow."""

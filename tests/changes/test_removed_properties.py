@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from tests.changes.comparing import compare_classes, edited, outcomes
 from tests.changes.test_diff import TICKETS
 
@@ -27,7 +25,6 @@ class New(Old):
 """
 
 
-@pytest.mark.slow
 def test_a_property_that_is_set_to_none_is_checked(tmp_path: Path) -> None:
     text = edited(TICKETS, ("s.served <= s.given", "s.served <= self.most")) + VERSIONS
     assert outcomes(compare_classes(tmp_path, text, "Old", "New"))[NAME] == "lost"

@@ -22,8 +22,6 @@ from checker.lang.model import constants_of
 from checker.library.discovery import load_file
 from checker.native.compiled_model import compiled
 
-pytestmark = pytest.mark.slow
-
 BALLOTS = load_file(Path(__file__).parent / "ballots.py")
 OLD, NEW, RELUCTANT = BALLOTS.Ballots, BALLOTS.NextTerm, BALLOTS.Reluctant
 NODES = tuple(BALLOTS.Node(number) for number in (1, 2, 3))
@@ -51,7 +49,6 @@ def test_one_model_is_every_mixture(engine: str) -> None:
         assert seen(together.of(old), engine) == seen(apart(**{OLD_NODES: frozenset(old)}))
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_model_is_every_release(engine: str) -> None:
     """Also those that are unsafe: a node that marks terms as the new version does, and reads them as the old one."""
@@ -69,7 +66,7 @@ def test_one_library_serves_for_all_mixtures() -> None:
     """It is compiled once, and loaded once."""
     together = joined(NEW, CHANGED)
     models = [together.of(NODES[:1]), together.of(NODES[:2], ("voted",), CHANGED)]
-    assert len({id(compiled(declare(model)).library) for model in models}) == 1
+    assert len({id(compiled(declare(model), quick=True).library) for model in models}) == 1
 
 
 def test_an_upgrade_reads_what_the_old_version_has_written() -> None:
@@ -139,7 +136,6 @@ GREETS = (
 """What a version with one more message says instead."""
 
 
-@pytest.mark.full
 def test_a_message_that_only_one_version_knows_is_no_fault_of_a_spec(tmp_path: Path) -> None:
     """An old node fails on it, so all nodes have to know it before one sends it."""
     plain = (Path(__file__).parent / "ballots.py").read_text().partition("@frozen\nclass NextTerm")[0]

@@ -44,7 +44,6 @@ class State:""",
 )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "same"),
     [
@@ -107,7 +106,6 @@ def test_conditions_have_one_number_exactly_if_they_have_one_truth_table() -> No
     assert len(pairs) == len(dict(pairs)) == len({table for _, table in pairs}) > 50
 
 
-@pytest.mark.slow
 def test_no_mutant_is_the_same_program() -> None:
     original = declare(TwoPhaseCommit(rms=2))
     mutants = [declare(mutated(TwoPhaseCommit, [one])(rms=2)) for one in mutants_of(TwoPhaseCommit)]

@@ -103,7 +103,6 @@ def lock(way: str, value: int, *edits: tuple[str, str]) -> dict[str, str]:
     return {"spec.py": spec, "limits.py": f"MOST = {value}", "most.json": str(value)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", WAYS)
 def test_a_weakened_property_hides_no_loss(tmp_path: Path, way: str) -> None:
     difference = compare(tmp_path, lock(way, 1), lock(way, 2, BUG), "Lock")
@@ -111,14 +110,12 @@ def test_a_weakened_property_hides_no_loss(tmp_path: Path, way: str) -> None:
     assert "exclusive, as the old version defines it, fails" in render(difference)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("way", [way for way in WAYS if way != "globals"])
 def test_an_unchanged_property_is_gained_by_a_fix(tmp_path: Path, way: str) -> None:
     difference = compare(tmp_path, lock(way, 1, BUG), lock(way, 1), "Lock")
     assert (difference.exit_code, outcomes(difference)) == (0, {"exclusive": "gained"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "way", ["class attribute", "default of a constant", "model passed on", "method of the state"]
 )
@@ -128,7 +125,6 @@ def test_weakening_a_failing_property_gains_nothing(tmp_path: Path, way: str) ->
     assert format_headline(difference).endswith("exclusive still fails")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "setting", ["MOST = 2", "most: int = 2", "def limit(self) -> int:\n        return 2"]
 )
@@ -147,7 +143,6 @@ class Wider(Lock):
     assert outcomes(compare_classes(tmp_path, spec, "Lock", "Wider")) == {"exclusive": "lost"}
 
 
-@pytest.mark.slow
 def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
     for index, way in enumerate(("class attribute", "model passed on")):
         (folder := tmp_path / str(index)).mkdir()
@@ -159,14 +154,12 @@ def test_the_explanation_uses_the_old_values(tmp_path: Path) -> None:
 PLAIN = edited(LOCK, ("LIMIT", "1"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mark", ["sometimes", "lemma", "final", "boundary"])
 def test_another_kind_is_another_property(tmp_path: Path, mark: str) -> None:
     difference = compare(tmp_path, PLAIN, edited(PLAIN, BUG, ("@always", f"@{mark}")), "Lock")
     assert (difference.exit_code, outcomes(difference)["exclusive"]) == (1, "lost")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("body", "code"),
     [
@@ -179,13 +172,11 @@ def test_only_a_weaker_wording_is_reported(tmp_path: Path, body: str, code: int)
     assert compare(tmp_path, PLAIN, edited(PLAIN, ("len(s.inside) <= 1", body)), "Lock").exit_code == code
 
 
-@pytest.mark.slow
 def test_an_old_property_is_checked_on_a_state_with_more_fields(tmp_path: Path) -> None:
     new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("#state", "shared: bool = False"))
     assert outcomes(compare(tmp_path, PLAIN, new, "Lock")) == {"exclusive": "lost"}
 
 
-@pytest.mark.slow
 def test_an_old_property_that_cannot_be_checked_is_inconclusive(tmp_path: Path) -> None:
     new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("inside", "holders"))
     difference = compare(tmp_path, PLAIN, new, "Lock")
@@ -262,7 +253,6 @@ def climb(folder: Path, *edits: tuple[str, str], base: tuple[tuple[str, str], ..
     return compare(folder, edited(CLIMB, *base), edited(CLIMB, *base, *edits), "Climb")
 
 
-@pytest.mark.slow
 def test_a_narrower_range_of_a_temporal_parameter_hides_no_loss(tmp_path: Path) -> None:
     assert outcomes(climb(tmp_path, STOPS_EARLY, ("Between(0, 2)", "Between(0, 1)"))) == {"reaches": "lost"}
 
@@ -274,7 +264,6 @@ def test_a_wider_range_fails_in_the_new_version_only(tmp_path: Path) -> None:
     assert (difference.same_steps, lost.name, lost.old.holds) == (True, "reaches", True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "edit",
     [
@@ -287,7 +276,6 @@ def test_a_more_permissive_refinement_hides_no_loss(tmp_path: Path, edit: tuple[
     assert outcomes(climb(tmp_path, JUMPS, edit)) == {"as_ladder": "lost"}
 
 
-@pytest.mark.slow
 def test_no_line_of_a_lost_refinement_ends_at_its_colon(tmp_path: Path) -> None:
     base = (("by <= 3", "by <= 2"),)
     difference = climb(tmp_path, ("None if s.k >= 2", "State(0) if s.k >= 2"), base=base)
@@ -304,7 +292,6 @@ if sys.version_info >= (3, 12):  # in the quick tier, which CI runs on every ver
         assert outcomes(climb(tmp_path, *edits, base=(("Level =", "type Level ="),))) == {"reaches": "lost"}
 
 
-@pytest.mark.slow
 def test_the_constants_of_an_abstract_model_count(tmp_path: Path) -> None:
     base = (
         ("class Ladder(Model[State]):", "class Ladder(Model[State]):\n    stride: int = 1"),
@@ -314,7 +301,6 @@ def test_the_constants_of_an_abstract_model_count(tmp_path: Path) -> None:
     assert outcomes(climb(tmp_path, JUMPS, ("stride='1'", "stride='2'"), base=base)) == {"as_ladder": "lost"}
 
 
-@pytest.mark.slow
 def test_the_fairness_of_an_abstract_model_counts(tmp_path: Path) -> None:
     base = (
         ("    @action\n", "    @action(fair='weak')\n"),
@@ -336,7 +322,6 @@ BLINKS = (
 NEEDS_LIGHT = ("s.k >= 2 else", "s.k >= 2 or not s.on else")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "stronger",
     [
@@ -362,7 +347,6 @@ IN_A_FORMULA = (
     [((), STRONGER), (IN_A_FORMULA, ("weakly_fair(self.step)", "strongly_fair(self.advance)"))],
     ids=["decorator", "formula"],
 )
-@pytest.mark.slow
 def test_renaming_an_action_hides_no_stronger_fairness(
     tmp_path: Path, base: tuple[tuple[str, str], ...], stronger: tuple[str, str]
 ) -> None:
@@ -370,7 +354,6 @@ def test_renaming_an_action_hides_no_stronger_fairness(
     assert outcomes(difference) == {"reaches": "lost"}
 
 
-@pytest.mark.slow
 def test_renaming_several_changed_actions_with_other_fairness_is_inconclusive(tmp_path: Path) -> None:
     edits = NEEDS_LIGHT, RENAMED, STRONGER, ("def blinks", "def flips"), ("on=not s.on", "on=s.on is False")
     difference = climb(tmp_path, *edits, base=(*BLINKS, FAIR_LIGHT))
@@ -379,13 +362,11 @@ def test_renaming_several_changed_actions_with_other_fairness_is_inconclusive(tm
 
 
 @pytest.mark.parametrize("in_formula", [False, True])
-@pytest.mark.slow
 def test_renaming_actions_alone_loses_nothing(tmp_path: Path, in_formula: bool) -> None:
     edits = RENAMED, ("def blinks", "def flips"), *([("self.step", "self.advance")] if in_formula else [])
     assert climb(tmp_path, *edits, base=(*BLINKS, *(IN_A_FORMULA if in_formula else ()))).exit_code == 0
 
 
-@pytest.mark.slow
 def test_an_added_action_brings_its_own_fairness(tmp_path: Path) -> None:
     finishes = """@action
     def finishes(self, s: State) -> State | None:
@@ -397,7 +378,6 @@ def test_an_added_action_brings_its_own_fairness(tmp_path: Path) -> None:
     assert (difference.exit_code, outcomes(difference)) == (0, {"reaches": "gained"})
 
 
-@pytest.mark.slow
 def test_naming_a_changed_action_does_not_reword_a_property(tmp_path: Path) -> None:
     base = (
         STOPS_EARLY,
@@ -407,13 +387,11 @@ def test_naming_a_changed_action_does_not_reword_a_property(tmp_path: Path) -> N
     assert (difference.exit_code, outcomes(difference)) == (0, {"reaches": "gained"})
 
 
-@pytest.mark.slow
 def test_an_old_temporal_property_is_checked_on_other_state_classes(tmp_path: Path) -> None:
     difference = climb(tmp_path, STOPS_EARLY, BLINKS[0], ("s.k >= i", "s.k >= i - 1"))
     assert outcomes(difference)["reaches"] == "lost"
 
 
-@pytest.mark.slow
 def test_a_weaker_final_predicate_hides_no_deadlock(tmp_path: Path) -> None:
     base = (("return s.k >= 1", "return s.k >= 2"), ("Between(0, 2)", "Between(0, 1)"))
     difference = climb(tmp_path, STOPS_EARLY, ("return s.k >= 2", "return s.k >= 1"), base=base)
@@ -424,13 +402,11 @@ BOUNDARY = ("#model", "@boundary\n    def few(self, s: State) -> bool:\n        
 CROWDED = edited(LOCK, ("LIMIT", "2"), (">= 1 else", ">= 3 else"))
 
 
-@pytest.mark.slow
 def test_a_new_boundary_hides_no_loss(tmp_path: Path) -> None:
     difference = compare(tmp_path, edited(LOCK, ("LIMIT", "2")), edited(CROWDED, BOUNDARY), "Lock")
     assert outcomes(difference) == {"exclusive": "lost"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "edit",
     [
@@ -444,7 +420,6 @@ def test_searching_less_is_no_fix(tmp_path: Path, edit: tuple[str, str]) -> None
 
 
 @pytest.mark.parametrize(("before", "exposed", "code"), [(1, ("exclusive",), 3), (2, (), 0)])
-@pytest.mark.slow
 def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
     tmp_path: Path, before: int, exposed: tuple[str, ...], code: int
 ) -> None:
@@ -465,14 +440,12 @@ def test_a_larger_default_bound_that_exposes_a_violation_is_no_pass(
         ("most.__annotations__['n']", "def most(n: VALUE): pass"),
     ],
 )
-@pytest.mark.slow
 def test_a_limit_in_a_docstring_or_annotation_is_no_pass(tmp_path: Path, limit: str, top: str) -> None:
     spec = edited(LOCK, ("LIMIT", limit), ("#top", top))
     old, new = edited(spec, ("VALUE", "1")), edited(spec, ("VALUE", "2"), BUG)
     assert compare(tmp_path, old, new, "Lock").exit_code == 1
 
 
-@pytest.mark.slow
 def test_a_stronger_assumption_is_no_fix(tmp_path: Path) -> None:
     spec = edited(
         PLAIN,
@@ -483,7 +456,6 @@ def test_a_stronger_assumption_is_no_fix(tmp_path: Path) -> None:
     assert (difference.exit_code, difference.narrowed) == (3, ("racy",))
 
 
-@pytest.mark.slow
 def test_a_library_spec_matches_a_copy_of_itself(tmp_path: Path) -> None:
     """The analysis fails closed, but not on ordinary specs."""
     text = (Path(__file__).parents[2] / "specs" / "transactions" / "two_phase_commit.py").read_text()
@@ -494,7 +466,6 @@ def test_a_library_spec_matches_a_copy_of_itself(tmp_path: Path) -> None:
     assert {matcher.match(name) for name in properties_of(matcher.old)} == {Match.SAME}
 
 
-@pytest.mark.slow
 def test_the_native_engine_runs_an_old_property(tmp_path: Path) -> None:
     nodes = ("Size[Node] = 3", "Size[Node] = 10")
     wide = (">= 1 else", ">= 9 else")

@@ -14,15 +14,13 @@ import pytest
 from click.testing import CliRunner
 
 from checker.changes.discovery import discover
+from checker.checking.wide_walks import MIN_STEPS
 from checker.cli.app import group
 from checker.report.verdict_line import format_verdict_line
 from tests.changes.comparing import IMPORTS
 from tests.changes.test_false_fixes import RETRY
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, READS_FILES, SCENARIOS, link, model, spec, write
-from tests.tiers import sample
-
-pytestmark = pytest.mark.slow
 
 UNCHANGED = (0, "PASS: no spec has changed\n")
 CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
@@ -30,6 +28,7 @@ CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
 
 @pytest.fixture(autouse=True)
 def repository(tmp_path, monkeypatch):
+    monkeypatch.setitem(MIN_STEPS, "python", 200)  # these counters have one behaviour, of at most ten states
     (tmp_path / "project").mkdir()
     monkeypatch.chdir(tmp_path / "project")
     git("init", "--quiet")
@@ -76,7 +75,7 @@ IN_ACTION = ("importlib", "by location", "run_module", "relative in a function",
 IN_ACTION += ("package data", "missing data", "listdir", "sqlite", "target of a link")
 
 
-@pytest.mark.parametrize("name", [*AT_LOAD, *sample(IN_ACTION, "by location", "target of a link")])
+@pytest.mark.parametrize("name", [*AT_LOAD, *IN_ACTION])
 def test_a_changed_input_changes_the_spec(monkeypatch, name):
     scenario = SCENARIOS[name]
     monkeypatch.setattr(sys, "path", [*map(os.path.abspath, scenario.path), *sys.path])
@@ -90,7 +89,6 @@ def test_a_changed_input_changes_the_spec(monkeypatch, name):
     assert_lost()
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("name", ["neighbour", "data in the current folder"])
 def test_two_revisions_each_read_their_own_files(name):
     write("s.py", SCENARIOS[name].source(lazy=name not in READS_FILES))
@@ -118,7 +116,6 @@ def test_a_module_from_an_editable_install(monkeypatch):
     assert_lost()
 
 
-@pytest.mark.full
 def test_a_lazy_import_gets_the_module_that_was_loaded_at_the_top():
     write(
         "s.py", spec("import limits as first", action="import limits; assert limits is first; L = limits.L")

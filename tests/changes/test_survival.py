@@ -112,7 +112,6 @@ def test_a_file_that_is_no_baseline_is_refused(tmp_path: Path, text: str, said: 
         read_baseline(file, "turns")
 
 
-@pytest.mark.slow
 def test_a_baseline_names_the_constants_that_its_reasons_are_about(tmp_path: Path) -> None:
     """They are searched, unless a call names others."""
     spec = f"{Path(__file__).parent / 'turns.py'}:Turns"

@@ -14,8 +14,6 @@ from checker.result.difference import Difference, Obstacle
 from tests.changes.comparing import compare, outcomes
 from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, edit, run, write
 
-pytestmark = pytest.mark.slow
-
 Edits = Sequence[tuple[str, str]]
 
 CATCHES = ("await self.store.add()", "try:\n                await self.store.add()\n            except TimeoutError:\n"

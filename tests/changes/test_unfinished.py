@@ -18,8 +18,6 @@ from checker.result.difference import Difference
 from checker.result.result import Result
 from tests.changes.comparing import IMPORTS, compare_classes, outcomes
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 @frozen
 class State:

@@ -96,7 +96,6 @@ def compared(old: str, new: str) -> tuple[bool, list[str], bool]:
     return models[0].state == models[1].state, names, same_steps(*models)
 
 
-@pytest.mark.slow
 def test_an_unchanged_file_is_the_same_program(project: Path) -> None:
     """Comments, docstrings and blank lines mean nothing."""
     text = LEDGER.replace('"""Take one more."""', '"""Take another one."""  # and one more')
@@ -104,14 +103,12 @@ def test_an_unchanged_file_is_the_same_program(project: Path) -> None:
     assert compared("HEAD:ledger.py", "ledger.py") == (True, [], True)
 
 
-@pytest.mark.slow
 def test_a_changed_guard_is_a_changed_method(project: Path) -> None:
     """States of both versions are made of the same classes, so that they can be compared."""
     (project / "ledger.py").write_text(LEDGER.replace("s.held < limit()", "s.held <= limit()"))
     assert compared("HEAD:ledger.py", "ledger.py:Ledger") == (True, ["pays_in"], False)
 
 
-@pytest.mark.slow
 def test_imports_of_a_revision_come_from_that_revision(project: Path) -> None:
     """A helper in another file has changed, and the spec itself has not."""
     (project / "amounts.py").write_text(AMOUNTS.replace("return 2", "return 3"))
@@ -126,7 +123,6 @@ def test_a_copy_of_a_file_is_another_version(project: Path) -> None:
     assert compared("ledger.py", "mine.py") == (True, ["closes"], False)
 
 
-@pytest.mark.slow
 def test_another_state_is_seen(project: Path) -> None:
     """A class that says something else stays another one."""
     (project / "ledger.py").write_text(
@@ -144,7 +140,6 @@ def test_a_revision_is_told_from_a_spec(project: Path) -> None:
     ]  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "code"),
     [

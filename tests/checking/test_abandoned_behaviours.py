@@ -35,7 +35,6 @@ class Lookup(Model[Position]):
         return s.index == 1
 
 
-@pytest.mark.slow
 def test_a_witness_does_not_make_up_for_a_behaviour_that_raises() -> None:
     with pytest.raises(SpecError):
         simulate(Lookup(), behaviours=5, depth=9, deadlock=False, engine="python")
@@ -46,7 +45,6 @@ def test_a_witness_does_not_make_up_for_a_behaviour_that_raises() -> None:
     assert warning.startswith("5 behaviours ended early")
 
 
-@pytest.mark.slow
 def test_a_witness_is_a_pass_if_every_behaviour_was_finished() -> None:
     result = simulate(Lookup(last=0), behaviours=5, depth=9, deadlock=False, engine="native", workers=1)
     assert (result.exit_code, result.warnings) == (0, ())
@@ -66,7 +64,6 @@ class Closure(Lookup):
         return len(reached) == 100
 
 
-@pytest.mark.slow
 def test_a_set_that_a_loop_accumulates_does_not_end_a_behaviour() -> None:
     result = simulate(Closure(), behaviours=5, depth=9, deadlock=False, engine="native", workers=1)
     assert (result.abandoned, result.warnings) == (0, ())

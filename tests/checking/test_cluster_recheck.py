@@ -103,7 +103,6 @@ def test_misplaced_decorator_is_an_error() -> None:
         tolerates(nodes=3)(Voter)  # type: ignore[type-var]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["auto", "python"])
 @pytest.mark.parametrize("cls", [VotesTwice, ForgetsVote, VotesWhileStanding])
 def test_hidden_mistake_is_found_with_reproducing_constants(cls: Any, engine: str) -> None:
@@ -114,7 +113,6 @@ def test_hidden_mistake_is_found_with_reproducing_constants(cls: Any, engine: st
     assert check(cls(**dict(result.larger_bounds[-1].constants)), engine="python").violated
 
 
-@pytest.mark.slow
 def test_reports_give_the_coverage() -> None:
     result = recheck(Election(), deadlock=True)
     assert (
@@ -131,7 +129,6 @@ def test_first_search_covers_its_own_constants_if_it_finishes() -> None:
     assert describe_coverage(check(Election(), max_states=2)).startswith("not finished for 2 nodes")
 
 
-@pytest.mark.slow
 def test_unfinished_search_covers_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(network_recheck, "MAX_EFFORT", 2)
     result = recheck(Election(nodes=3, crashes=1))
@@ -153,7 +150,6 @@ class ReadsCounter(Election):
         return len(w.down) <= w.crashes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cls", [NeedsOneUp, ReadsCounter])
 def test_crashes_are_counted_where_their_number_matters(cls: Any) -> None:
     result = recheck(cls())
@@ -168,7 +164,6 @@ class Raises(Election):
         return super().receive(me, node, sender, message)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["auto", "python"])
 def test_exception_in_a_declared_instance_is_raised(engine: str) -> None:
     with pytest.raises(SpecError, match="-c nodes=3 -c crashes=1"):
@@ -182,7 +177,6 @@ class Stuck(Election):
         return w.crashes == 0
 
 
-@pytest.mark.slow
 def test_deadlock_in_a_declared_instance_is_found() -> None:
     assert [prop.name for prop in recheck(Stuck(), deadlock=True).violated] == ["deadlock_freedom"]
 
@@ -196,7 +190,6 @@ class NeedsUniqueMessages(Election):
         return super().receive(me, node, sender, message)
 
 
-@pytest.mark.slow
 def test_undeclared_duplication_is_a_note() -> None:
     result = recheck(NeedsUniqueMessages())
     assert result.holds
@@ -205,14 +198,12 @@ def test_undeclared_duplication_is_a_note() -> None:
     assert "any messages" not in describe_coverage(result)
 
 
-@pytest.mark.slow
 def test_fifo_links_are_raised_instead() -> None:
     result = recheck(Election(fifo=True), larger_bounds=["max_in_flight"])
     assert "its links are FIFO" in render_brief(result)
     assert describe_coverage(result).endswith("5 messages per link")
 
 
-@pytest.mark.slow
 def test_result_without_a_compiler_says_so_and_is_not_cached(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: Any) -> None:
         raise CallError("native/no-compiler", "no C compiler")
@@ -256,7 +247,6 @@ class Terms(Cluster[Node, Clock, Ask, Timer, Ask]):
         return any(w.nodes[n].term < 5 for n in w.nodes)
 
 
-@pytest.mark.slow
 def test_bounds_are_raised_beyond_what_an_unbounded_network_decided() -> None:
     result = recheck(Terms())
     assert result.violated
@@ -272,7 +262,6 @@ class NeedsFsync(Election):
         return Voter(voted=node.voted and self.fsync, won=node.won)
 
 
-@pytest.mark.slow
 def test_verdict_names_the_constants_that_a_size_depends_on() -> None:
     verdict = summarise_evidence(recheck(NeedsFsync()), 0)
     assert "3 nodes, any crashes, any messages with fsync=True" in verdict
@@ -285,14 +274,12 @@ def no_search_budget(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_search_budget")
 def test_verdict_names_an_unfinished_declared_instance() -> None:
     verdict = summarise_evidence(recheck(Election(), engine="python"), 0)
     assert "not finished for the declared nodes=3 crashes=1" in verdict
 
 
-@pytest.mark.slow
 def test_unfinished_search_names_the_properties_that_were_open(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(larger_bounds, "MAX_TRIAL_STATES", 2)
     monkeypatch.setattr(larger_bounds._LargerBoundsSearch, "_estimate_states", lambda *_: 1)
@@ -300,7 +287,6 @@ def test_unfinished_search_names_the_properties_that_were_open(monkeypatch: pyte
     assert "nodes=3 crashes=1 (only for deadlock_freedom)" in lines["larger bounds"]
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("no_search_budget")
 def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     def abandon(model: Any, larger: Any, options: Any, *rest: Any) -> Any:
@@ -324,7 +310,6 @@ def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyP
             recheck(AssertsTwoNodes(), larger_bounds=free, engine=engine)
 
 
-@pytest.mark.slow
 def test_exception_beyond_the_bounds_of_a_declared_instance_is_a_warning() -> None:
     @frozen
     class AssertsFewMessages(Election):

@@ -75,8 +75,8 @@ def test_the_invariant_that_fails_later_is_added() -> None:
     ("model", "timeout_s"),
     [
         (Raising(), None),
-        pytest.param(Looping(), None, marks=pytest.mark.slow),
-        pytest.param(Diverging(), 0.2, marks=pytest.mark.slow),
+        (Looping(), None),
+        (Diverging(), 0.2),
     ],
 )
 def test_a_fault_beyond_the_violation_does_not_hide_it(model: Counting, timeout_s: float | None) -> None:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import Between, Model, Service, Shared, action, always, evolve, frozen, initial, process
 from checker.result.trace import Decisive
@@ -136,7 +134,6 @@ def test_nothing_is_said_without_a_correct_protocol_that_would_have_done_otherwi
     assert decisive(Promises(), "is_rich") is None
 
 
-@pytest.mark.slow
 def test_a_run_of_a_node_protocol_tells_the_first_difference() -> None:
     from specs.consensus.raft import RaftFirstVoteLeads
 
@@ -175,7 +172,6 @@ class Overflows(Model[Counting]):
         return s.tally.total < 2
 
 
-@pytest.mark.slow
 def test_a_spec_with_processes_is_not_compared_with_itself() -> None:
     trace = check(Overflows())["small"].trace
     assert trace is not None

@@ -87,7 +87,6 @@ def test_every_warning_has_a_code_and_a_location() -> None:
     assert (vacuous.name, vacuous.at) == ("dark_if_broken", dict(result.places)["dark_if_broken"])
 
 
-@pytest.mark.slow
 def test_no_diagnostic_of_any_mode_is_unclassified() -> None:
     model = TwoPhaseCommit(rms=2)
     results = [
@@ -103,7 +102,7 @@ def test_no_diagnostic_of_any_mode_is_unclassified() -> None:
         assert [note for note in result.notes if note.severity == "warning"] == list(result.warnings)
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize(
     ("limit", "reason"), [("max_states", StopReason.STATE_LIMIT), ("max_depth", StopReason.DEPTH_LIMIT)]
 )
@@ -152,7 +151,6 @@ def decisions() -> list[object]:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "wording", ["reworded", "left out: memory, time budget, no symmetry over, nothing tests"]
 )

@@ -26,8 +26,6 @@ from quorate import (
 from checker.diagnostics import WarningCode
 from checker.explore.reference import hangs
 
-pytestmark = pytest.mark.slow
-
 
 class Flag(Service):
     value: bool = False

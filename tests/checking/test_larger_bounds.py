@@ -225,7 +225,6 @@ class WithoutFaults(Model[Counting]):
         await s.tally.add()
 
 
-@pytest.mark.slow
 def test_faults_of_processes_are_not_bounds():
     result = check(WithoutFaults(), larger_bounds=True)
     assert result.holds
@@ -274,7 +273,7 @@ def no_room(monkeypatch):
     monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
 
 
-ENGINES = ["python", pytest.param("native", marks=pytest.mark.slow)]
+ENGINES = ["python", "native"]
 
 
 @pytest.mark.parametrize("engine", ENGINES)
@@ -459,7 +458,6 @@ class TwoBugs(Noisy):
         return s.noise != 48
 
 
-@pytest.mark.slow
 def test_the_number_of_workers_does_not_change_what_walks_find():
     def violations(seed, workers):
         options = CheckOptions(engine="native", seed=seed, workers=workers, walks=Walks(500, 60, swarm=True))
@@ -470,7 +468,6 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
     assert [violations(seed, 8) for seed in range(12)] == found
 
 
-@pytest.mark.full
 def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found():
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
     assert result.exit_code == 1

@@ -101,7 +101,6 @@ def engine(request: pytest.FixtureRequest) -> Any:
     return request.param
 
 
-@pytest.mark.slow
 def test_a_search_leaves_lemmas_out(engine: Any) -> None:
     """A false one too: it is no promise."""
     result = check(Pairs(), engine=engine)
@@ -109,7 +108,6 @@ def test_a_search_leaves_lemmas_out(engine: Any) -> None:
     assert result.verdict.evidence is Evidence.EXHAUSTIVE
 
 
-@pytest.mark.slow
 def test_a_lemma_that_is_asked_for_by_its_name_is_judged_alone(engine: Any) -> None:
     """The others are left out, and so are the promises."""
     result = check(Pairs(), properties=["n_is_below_ten"], engine=engine)
@@ -119,7 +117,6 @@ def test_a_lemma_that_is_asked_for_by_its_name_is_judged_alone(engine: Any) -> N
     assert result.holds
 
 
-@pytest.mark.slow
 def test_all_lemmas_are_judged_after_the_promises(engine: Any) -> None:
     """A false one fails, as an `always` does, at its shortest counterexample and with the reason."""
     result = check(Pairs(), lemmas=True, keep_going=True, engine=engine)
@@ -133,14 +130,12 @@ def test_all_lemmas_are_judged_after_the_promises(engine: Any) -> None:
     assert refuted.why[-1].startswith("true until step 3")
 
 
-@pytest.mark.slow
 def test_lemmas_are_added_to_the_properties_that_are_named(engine: Any) -> None:
     """As `--property never_odd --lemmas` does."""
     result = check(Reaches(), properties=["never_odd"], lemmas=True, engine=engine)
     assert names(result) == ["never_odd", "n_is_even", "n_stays_small"]
 
 
-@pytest.mark.slow
 def test_a_variant_inherits_lemmas_and_overrides_what_they_call(engine: Any) -> None:
     """What is false for the base may be true for the variant."""
     result = check(Reaches(), lemmas=True, engine=engine)
@@ -155,7 +150,6 @@ def test_a_name_that_is_none_suggests_a_lemma() -> None:
     assert "n_is_even" in caught.value.problem.instead
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("walker", ["python", "native"])
 def test_random_behaviours_judge_lemmas_too(walker: Any) -> None:
     """Where they are asked for."""
@@ -164,7 +158,6 @@ def test_random_behaviours_judge_lemmas_too(walker: Any) -> None:
     assert [prop.name for prop in result.violated] == ["n_stays_small"]
 
 
-@pytest.mark.slow
 def test_a_state_machine_checks_a_lemma_that_is_named() -> None:
     """And none by itself."""
     assert [p.name for p in state_machine(Pairs()).checks.always] == ["never_odd"]
@@ -206,7 +199,6 @@ def test_generated_code_numbers_lemmas_after_every_always() -> None:
     assert generate_code(compile_model(declaration.without_lemmas())).always == ("never_odd",)
 
 
-@pytest.mark.slow
 def test_a_lemma_that_cannot_be_compiled_harms_no_search_that_leaves_it_out() -> None:
     """Only what is asked for is compiled."""
     assert check(Unread(), engine="native").engine == "native"

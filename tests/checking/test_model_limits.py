@@ -87,7 +87,6 @@ class ComparedByService(StoredDeadline):
         await s.leases.compare(deadline, s.clock.time())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cls", [StoredDeadline, Elapsed, ComparedByService])
 def test_a_lease_beyond_the_horizon_is_a_warning(cls):
     result = check(cls())
@@ -152,7 +151,6 @@ class Periodic(Equals):
         return s.clock.time() % (self.lease + 1) == self.lease
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("cls", "horizon"), [(Equals, 12), (EqualsInService, 12), (Huge, 11**9 + 1), (Scaled, 12), (Periodic, 12)]
 )
@@ -175,7 +173,6 @@ class ComparedMuchLater(StoredDeadline):
         s.late = ended - began > self.lease
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("lease", "codes"), [(2, []), (30, [WarningCode.CLOCK_HORIZON])])
 def test_a_reading_is_followed_until_it_is_compared(lease, codes):
     assert limits(check(ComparedMuchLater(lease))) == codes
@@ -194,7 +191,6 @@ class NeverDrifts(StoredDeadline):
         s.late = s.clock.time("a") > s.clock.time("b")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("max_drift", "codes"), [(0, []), (1, [WarningCode.MODEL_LIMIT])])
 def test_clocks_of_nodes_that_never_drift_are_a_warning(max_drift, codes):
     assert limits(check(NeverDrifts(max_drift=max_drift))) == codes
@@ -211,21 +207,18 @@ class Sleeps(StoredDeadline):
         await until(lambda: not self.blocks)
 
 
-@pytest.mark.slow
 def test_a_deadlock_at_the_horizon_names_it():
     result = check(Sleeps(lease=4))
     assert result.violated
     assert limits(result) == [WarningCode.CLOCK_HORIZON]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("lease", "codes"), [(1, []), (2, [WarningCode.CLOCK_HORIZON])])
 def test_a_late_start_is_no_deadlock_but_delays_must_fit_the_horizon(lease, codes):
     result = check(Sleeps(lease))
     assert (result.holds, limits(result)) == (True, codes)
 
 
-@pytest.mark.slow
 def test_a_wait_at_the_horizon_hides_no_later_deadlock():
     assert [prop.name for prop in check(Sleeps(lease=1, blocks=True)).violated] == ["deadlock_freedom"]
 
@@ -286,13 +279,11 @@ class RenewsForTooLong(TicksTooRarely):
         await s.locks.expire("lock", self.ttl)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cls", [NoTick, TicksAnotherStore, TicksTooRarely, RenewsForTooLong])
 def test_a_key_that_cannot_expire_is_a_warning(cls):
     assert limits(check(cls())) == [WarningCode.NO_EXPIRY]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Ticks(), Ticks(ttl=200), TicksInProcess()], ids=repr)
 def test_a_key_that_can_expire_is_no_warning(model):
     assert limits(check(model)) == []
@@ -322,7 +313,6 @@ class TicksBoth(Model[TimedStore]):
         s.store.tick(self.together)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("together", "wait", "holds", "warns"),
     [(False, 3, False, True), (True, 3, True, False), (True, 1, False, False)],
@@ -369,7 +359,6 @@ class SetsInLoop(Model[Batches]):
         return len(s.store.data) != 1
 
 
-@pytest.mark.slow
 def test_a_subclass_can_set_times_to_live_in_a_loop():
     result = check(SetsInLoop())
     assert (result.engine, [prop.name for prop in result.violated]) == ("tables", ["expire_together"])
@@ -530,13 +519,11 @@ def test_a_handler_that_can_run_is_no_warning(model):
     assert limits(check(model)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Handles(), NoTick(), StoredDeadline(lease=3)], ids=repr)
 def test_a_proof_reports_the_same_limits(model):
     assert limits(prove(model)) == limits(check(model)) != []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [NoTick(), StoredDeadline(lease=3, ticks=False)], ids=repr)
 def test_a_proof_without_time_for_a_search_warns_of_deadlines(model, monkeypatch):
     monkeypatch.setattr(beyond_induction, "search_in_session", lambda *_: None)
@@ -567,7 +554,6 @@ def test_a_selection_keeps_the_sometimes_properties_as_guards(fails, codes):
     assert [warning.code for warning in result.warnings] == codes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("fails", "codes"), [(False, [WarningCode.VACUOUS_PROPERTY]), (True, [])])
 def test_a_search_on_disk_keeps_the_guards(fails, codes, tmp_path):
     for resume in (False, True):
@@ -576,7 +562,6 @@ def test_a_search_on_disk_keeps_the_guards(fails, codes, tmp_path):
         assert [warning.code for warning in result.warnings] == codes
 
 
-@pytest.mark.slow
 def test_a_search_that_was_saved_without_guards_resumes_with_a_warning(tmp_path, monkeypatch):
     with monkeypatch.context() as patch:
         patch.setattr(one_check, "list_guards", lambda *_: ())
@@ -603,7 +588,6 @@ class DeepBranch(Model[Counter]):
                 s.alarm = True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("depth", "is_missed"), [(10, False), (50, True), (70, False)])
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_reachable_line_that_the_replay_misses_is_a_warning(depth, is_missed, engine, monkeypatch):

@@ -67,7 +67,6 @@ def search(**options: Any) -> tuple[object, tuple[object, ...]]:
     return counts, tuple(tuple(step.state for step in trace.steps) for trace in traces)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_seed_changes_traces_but_no_count(engine: str, order: str) -> None:
@@ -77,7 +76,6 @@ def test_a_seed_changes_traces_but_no_count(engine: str, order: str) -> None:
     assert search(engine=engine, search=order, seed=SEEDS[0]) == results[0]
 
 
-@pytest.mark.slow
 def test_a_seed_gives_the_same_trace_wherever_the_states_are(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -93,7 +91,6 @@ def test_workers_do_not_choose_the_engine() -> None:
     assert check(TwoPhaseCommit(rms=2), workers=2).engine == "python"
 
 
-@pytest.mark.slow
 def test_a_search_that_is_known_to_be_large_starts_natively() -> None:
     with skipping_trial():
         result = check(TwoPhaseCommit(), workers=2)

@@ -157,17 +157,14 @@ EXPECTED = {
 }
 """The last action and the length of a shortest counterexample."""
 
-NATIVE = pytest.param("native", marks=pytest.mark.slow)
-
 
 def endings(result: Result) -> dict[str, tuple[str | None, int]]:
     traces = {prop.name: prop.trace for prop in result.violated}
     return {name: (trace.steps[-1].action, len(trace.steps) - 1) for name, trace in traces.items() if trace}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [True, False])
-@pytest.mark.parametrize("engine", ["python", NATIVE])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_every_type_of_bound_gives_a_shortest_counterexample(engine: Any, symmetry: bool) -> None:
     result = check(Overflowing(), engine=engine, symmetry=symmetry, keep_going=True)
     assert endings(result) == EXPECTED
@@ -178,7 +175,6 @@ def test_every_type_of_bound_gives_a_shortest_counterexample(engine: Any, symmet
     assert result.states.distinct == (12 if symmetry else 16)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mode", ["workers", "compact", "disk"])
 def test_the_native_modes_agree(mode: str, tmp_path: Path) -> None:
     options: Any = {
@@ -190,7 +186,7 @@ def test_the_native_modes_agree(mode: str, tmp_path: Path) -> None:
     assert endings(result) == EXPECTED
 
 
-@pytest.mark.parametrize("engine", ["python", NATIVE])
+@pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_each_violation_ends_a_search(engine: Any, search: Any) -> None:
     for name, (last, _) in EXPECTED.items():
@@ -204,7 +200,6 @@ def test_a_simulation_checks_the_successors_that_it_cannot_take(name: str) -> No
     assert endings(result)[name][0] == EXPECTED[name][0]
 
 
-@pytest.mark.slow
 def test_the_trace_can_be_printed_saved_and_explored() -> None:
     result = check(Overflowing(), engine="python", keep_going=True)
     assert "never_leaps" in text.render(result)
@@ -249,14 +244,14 @@ class Counter(Model[Count]):
         return (1, 2, 3)[s.n] > 0
 
 
-@pytest.mark.parametrize("engine", ["python", NATIVE])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_an_equally_short_counterexample_within_the_bounds_is_preferred(engine: Any) -> None:
     trace = check(Counter(), engine=engine, properties=["is_below_two"])["is_below_two"].trace
     assert trace is not None
     assert trace.steps[-1].state == Count(2)
 
 
-@pytest.mark.parametrize("engine", ["python", NATIVE])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_an_invariant_that_raises_out_of_bounds_is_an_error(engine: Any) -> None:
     with pytest.raises(SpecError) as raised:
         check(Counter(), engine=engine, properties=["has_a_name"])
@@ -264,7 +259,7 @@ def test_an_invariant_that_raises_out_of_bounds_is_an_error(engine: Any) -> None
     assert any("exceeds the bound `n: 0..2" in note for note in raised.value.problem.notes)
 
 
-@pytest.mark.parametrize("engine", ["python", NATIVE])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_an_initial_state_out_of_bounds_never_passes(engine: Any) -> None:
     assert endings(check(Counter(first=3), engine=engine, properties=["is_small"])) == {"is_small": (None, 0)}
     with pytest.raises(SpecError) as raised:
@@ -272,7 +267,6 @@ def test_an_initial_state_out_of_bounds_never_passes(engine: Any) -> None:
     assert raised.value.problem.code == "state/outside-bounds"
 
 
-@pytest.mark.slow
 def test_a_native_simulation_checks_the_successors_that_it_cannot_take() -> None:
     result = simulate(Counter(), engine="native", properties=["is_small"], behaviours=5, depth=5, seed=1)
     assert endings(result) == {"is_small": ("add", 1)}

@@ -182,7 +182,6 @@ def test_bounds_are_counted_by_field_and_not_by_key(path: str, general: str) -> 
 # -- budgets --
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("budget", "reason"),
     [
@@ -219,7 +218,6 @@ def test_a_budget_also_stops_endless_initial_states() -> None:
     assert result.exit_code == 3
 
 
-@pytest.mark.slow
 def test_an_interruption_is_a_budget_that_ran_out() -> None:
     """Ctrl-C in a terminal ends with what is known so far."""
     result = check(ENDLESS, stopped=lambda: True)
@@ -235,7 +233,6 @@ def test_a_violation_counts_even_where_a_budget_ran_out() -> None:
     assert result.exit_code == 1
 
 
-@pytest.mark.slow
 def test_progress_is_reported_while_searching() -> None:
     """The sink sees growing numbers, memory among them."""
     seen: list[Any] = []

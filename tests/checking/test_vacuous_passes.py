@@ -120,7 +120,7 @@ def only_warning(result: Result) -> str:
     return warning
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_repeated_message_does_not_hide_a_deadlock(engine: Any) -> None:
     assert only_warning(check(Resending(), engine=engine)).startswith("in 1 state only `send` can be taken")
 
@@ -142,7 +142,7 @@ class ResendingWithLiveness(Model[Call]):
         return eventually(lambda s: s.sent)
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_temporal_property_does_not_hide_a_deadlock(engine: Any) -> None:
     result = check(ResendingWithLiveness(), engine=engine)
     assert only_warning(result).startswith("in 1 state only `send` can be taken")
@@ -175,7 +175,6 @@ class MislabelledSafe(Model[Call]):
         return s.reachable
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("any_size", [False, True])
 def test_a_broken_variant_that_is_proved_gets_a_warning(any_size: bool) -> None:
     result = prove(MislabelledSafe(), any_size=any_size)

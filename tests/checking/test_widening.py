@@ -56,14 +56,12 @@ class Payments(Model[Ledger]):
         return self.paid(s)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_finite_model_is_searched_completely(engine):
     result = check(Payments(), engine=engine)
     assert (result.verdict.evidence, result.states.distinct, result.warnings) == (Evidence.EXHAUSTIVE, 21, ())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("run", [check, prove])
 def test_a_violation_beyond_the_first_caps_is_found(run):
     assert len(run(Payments(allowed=19))["within_allowance"].trace.steps) == 21
@@ -104,7 +102,6 @@ def small_budget(monkeypatch):
     monkeypatch.setattr(widening, "NATIVE_STATES", 0)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("small_budget")
 @pytest.mark.parametrize(
     ("run", "model", "name"),
@@ -117,7 +114,6 @@ def test_a_cut_names_the_field_on_the_verdict_line_and_fails_strict(run, model, 
     assert name in summarise_evidence(result, 0)
 
 
-@pytest.mark.slow
 def test_the_last_complete_search_stands_when_the_budget_runs_out():
     for _ in range(2):  # the wider attempt must not affect a later check
         result = check(Endless(), max_states=400)

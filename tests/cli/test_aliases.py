@@ -60,7 +60,6 @@ def test_serializable_may_be_spelled_either_way(quorate, spelling: str) -> None:
     assert (result.exit_code, json.loads(result.stdout)["model"]) == (1, spelling.replace("liz", "lis"))
 
 
-@pytest.mark.slow
 def test_diff_passes_workers_to_every_search(quorate, monkeypatch) -> None:
     requested = []
     check = searching.check_with_recheck

@@ -118,7 +118,6 @@ def test_names_that_look_alike_are_told_apart() -> None:
     assert len(seen) == len(LOOKALIKES)
 
 
-@pytest.mark.slow
 @settings(derandomize=True, database=None)
 @given(some.text(max_size=10))
 def test_a_name_takes_one_line_from_which_it_can_be_read(name: str) -> None:

@@ -120,7 +120,6 @@ def told(command: str, result, folder: Path) -> str:
     return f"$ quorate {command}\n{said}exit {result.exit_code}\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "old", "new"), BROKEN, ids=[case[0] for case in BROKEN])
 def test_mistake_in_a_spec_is_located_and_explained(name, old, new, folder, quorate, golden):
     text = (folder / "counter.py").read_text()

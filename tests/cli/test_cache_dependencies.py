@@ -35,7 +35,6 @@ def check(tmp_path, monkeypatch, quorate):
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("lazy", [False, True], ids=["load", "action"])
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_a_changed_input_is_checked_again(check, monkeypatch, name, lazy):
@@ -60,7 +59,6 @@ def test_a_file_that_a_property_reads(check):
     assert check() == VIOLATED
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("place", ["top", "action"])
 @pytest.mark.parametrize(
     "read", ["os.getenv('LIMIT', 3)", "dict(os.environ).get('LIMIT', 3)", "os.environb.get(b'LIMIT', 3)"]
@@ -97,7 +95,6 @@ def test_unrelated_changes_are_still_a_hit(check, monkeypatch):
 
 
 @pytest.mark.parametrize("read", ["os.stat('limit')[8]", "int(open('__pycache__/../limit').read())"])
-@pytest.mark.slow
 def test_an_unusual_read_of_a_file(check, read):
     Path("__pycache__").mkdir()
     write("s.py", spec(f"import os\nL = {read}"))
@@ -138,7 +135,6 @@ def test_a_spec_behind_a_retargeted_link(check):
         assert check() == (PASS if limit == 3 else VIOLATED)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["lib", "venv/site-packages"])
 def test_a_module_that_an_earlier_spec_imported(check, monkeypatch, folder):
     monkeypatch.syspath_prepend(os.path.abspath(folder))
@@ -163,7 +159,6 @@ def test_a_module_that_was_loaded_before_is_not_trusted(check, monkeypatch):
     assert [check(), check()] == [PASS, PASS]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "code",
     [
@@ -232,7 +227,6 @@ def edit_within_a_second(file: str, before: str, after: str) -> None:
     os.utime(file, ns=(second + 2000, second + 2000))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", [(), ("--no-cache",)])
 @pytest.mark.parametrize("lazy", [False, True], ids=["load", "action"])
 @pytest.mark.parametrize("name", ["neighbour", "by location", "run_module"])
@@ -251,7 +245,6 @@ def test_stale_bytecode_of_the_spec_or_of_an_installed_package_is_not_run(check,
     assert check() == VIOLATED
 
 
-@pytest.mark.slow
 def test_a_compiled_model_follows_an_edit_of_a_helper(check):
     write("s.py", spec("from limits import limit", limit="limit()"))
     before, after = (f"def limit() -> int:\n    return {value}\n" for value in (3, 5))

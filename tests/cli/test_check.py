@@ -8,7 +8,6 @@ from xml.etree import ElementTree as ET
 import pytest
 
 
-@pytest.mark.slow
 def test_two_phase_commit_with_five_gives_lamports_numbers(quorate):
     result = quorate("check", "two-phase-commit", "-c", "rms=5", "--no-symmetry", "--format", "json")
     data = json.loads(result.stdout)
@@ -18,7 +17,6 @@ def test_two_phase_commit_with_five_gives_lamports_numbers(quorate):
     assert result.stderr == ""
 
 
-@pytest.mark.slow
 def test_symmetry_is_on_by_default_and_stands_for_as_many_states(quorate):
     result = quorate("check", "two-phase-commit", "-c", "rms=5", "--format", "json")
     data = json.loads(result.stdout)
@@ -69,7 +67,6 @@ def test_a_violation_exits_1_with_why_and_trace(quorate, specs):
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "exit_code"),
     [
@@ -95,7 +92,6 @@ def test_exit_code_says_whether_every_property_holds(quorate, specs, options, ex
     assert quorate("check", specs / "counter.py", *options).exit_code == exit_code
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["text", "json", "junit"])
 def test_output_goes_to_the_file_and_nothing_to_standard_output(quorate, specs, form, tmp_path):
     file = tmp_path / "report"

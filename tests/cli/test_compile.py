@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 
 def test_the_ir_reads_like_the_spec(quorate):
     """The action's name, its guard, its update."""
@@ -28,7 +26,6 @@ def test_the_c_is_that_of_a_check(quorate):
     assert "#define SYMMETRY 0" in plain
 
 
-@pytest.mark.slow
 def test_the_summary_says_how_states_are_packed(quorate):
     """Bits, words, the bounds, and the library."""
     text = quorate("compile", "paxos").stdout
@@ -97,7 +94,6 @@ class Counting(Model[S]):
 """
 
 
-@pytest.mark.slow
 def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp_path, monkeypatch):
     monkeypatch.setattr("checker.checking.engines.TRIAL_STATES", 1)
     monkeypatch.setattr("checker.checking.engines.TRIAL_WORK", 0)
@@ -109,7 +105,6 @@ def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp
     assert all(f"obstacles.py:{line}:" in "".join(result.stdout.split()) for line in (13, 17))
 
 
-@pytest.mark.slow
 def test_the_lowered_processes_are_shown(quorate, tmp_path):
     file = tmp_path / "obstacles.py"
     file.write_text(OBSTACLES)

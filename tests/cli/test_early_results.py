@@ -15,8 +15,6 @@ import pytest
 
 from checker.cli import watch
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 import time
 from typing import Annotated

@@ -57,7 +57,6 @@ compile consensus --show ir
 history --help"""
 
 
-@pytest.mark.slow
 def test_commands_without_their_packages(tmp_path: Path) -> None:
     """Exit code 2 and the command that installs what is missing; what needs no extra runs."""
     given = f"{NEED_CLUSTER}\n{NEED_NOTHING}"

@@ -38,7 +38,6 @@ def test_who_asks_for_a_model_that_is_not_judged_is_told_which_are(quorate) -> N
     )
 
 
-@pytest.mark.slow
 def test_what_ran_out_is_said_and_nothing_is_claimed(quorate, tmp_path) -> None:
     """Values that were put in at once can come out in any order; to find the right one takes too long."""
     events = [{"process": p, "type": "invoke", "f": "enqueue", "value": p // 2} for p in range(40)]
@@ -91,7 +90,6 @@ def test_a_picture_escapes_what_a_history_says(quorate, tmp_path, name) -> None:
     assert len(svg.findall(".//{*}g[@class='culprit']")) == 1
 
 
-@pytest.mark.slow
 def test_ten_thousand_operations_on_ten_keys_take_few_steps(quorate, tmp_path, monkeypatch) -> None:
     """However long a step takes."""
     steps = []

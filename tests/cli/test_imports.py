@@ -3,8 +3,6 @@
 import subprocess
 import sys
 
-import pytest
-
 UNUSED = {
     "networkx",
     "importlib.metadata",
@@ -17,7 +15,6 @@ UNUSED = {
 LIST_MODULES = "import atexit, sys, quorate; atexit.register(lambda: print(*sys.modules)); quorate.main()"
 
 
-@pytest.mark.slow
 def test_a_small_check_with_liveness_imports_no_large_package(tmp_path, monkeypatch):
     monkeypatch.setenv("QUORATE_CACHE", str(tmp_path))
     monkeypatch.delenv("QUORATE_NO_CACHE", raising=False)

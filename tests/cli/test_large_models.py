@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
-pytestmark = pytest.mark.slow
-
 
 def test_a_brief_report_says_what_compact_leaves_out(quorate) -> None:
     """Otherwise a model that violates a temporal property would pass without a word."""

@@ -39,7 +39,6 @@ def assert_verdict(result, code: int) -> None:
     assert result.stdout.splitlines()[-1].startswith(f"{VERDICTS[code]}: ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "code"),
     [
@@ -64,7 +63,6 @@ def test_text_ends_with_the_verdict_and_json_does_not(quorate, command: str, cod
     assert json.loads(quorate(*shlex.split(command), "--format", "json").stdout)["exit_code"] == code
 
 
-@pytest.mark.slow
 def test_replay_shows_the_steps_before_the_verdict(quorate) -> None:
     broken = "transaction-commit-aborts-late"
     quorate("check", broken, "-c", "rms=2", "--save-trace", "trace.json")
@@ -73,7 +71,6 @@ def test_replay_shows_the_steps_before_the_verdict(quorate) -> None:
     assert "PASS" not in quorate("replay", broken, "trace.json", "--format", "mermaid").stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("answer", "code"), [("{rm2}", 0), ("{rm1}", 1)])
 def test_an_exercise_answer_gets_a_verdict(quorate, answer: str, code: int) -> None:
     assert_verdict(quorate("exercise", "what-the-manager-knows", answer), code)

@@ -23,7 +23,6 @@ def test_show_has_a_section_for_lemmas(quorate, specs):
     ]
 
 
-@pytest.mark.slow
 def test_list_names_lemmas_in_a_row_of_their_own(quorate):
     words = quorate("list", "voting", "--verbose").stdout.replace(",", " ").split()
     place = words.index("votes_are_for_safe_values")
@@ -45,7 +44,6 @@ def test_check_leaves_lemmas_out(quorate, specs):
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_one_lemma_can_be_checked_by_its_name(quorate, specs, engine):
     given = ["check", specs / "lemmas.py", "--property", "is_even", "--engine", engine]

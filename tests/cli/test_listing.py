@@ -18,13 +18,16 @@ def words(output: str) -> str:
     return " ".join(output.split())
 
 
-@pytest.mark.slow
 def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
-    """Also the variants of variants."""
-    text = words(quorate("list", "--verbose").stdout)
+    """Also the variants of variants. A family is shown as in the whole list."""
+    everything, locks = quorate("list", "--verbose").stdout, quorate("list", "locks").stdout
+    text = words(everything)
     missing = [entry.id for entry in library()[0] if entry.variant_of and f" {entry.id}: " not in text]
     assert missing == []
     assert " paxos-sketch-picks-again: Broken: " in text
+    assert locks.startswith("family locks\n")
+    assert locks.split("\nfamily ")[0] in everything  # the word also matches `store-locks`
+    assert "family transactions" not in locks
 
 
 def test_the_overview_describes_each_protocol_in_full(quorate: Any) -> None:
@@ -48,16 +51,6 @@ def test_a_word_finds_variants_and_says_whose_they_are(quorate: Any) -> None:
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
-def test_a_family_is_shown_as_in_the_whole_list(quorate: Any) -> None:
-    """To the letter."""
-    everything, locks = quorate("list", "--verbose").stdout, quorate("list", "locks").stdout
-    assert locks.startswith("family locks\n")
-    assert locks.split("\nfamily ")[0] in everything  # the word also matches `store-locks`
-    assert "family transactions" not in locks
-
-
-@pytest.mark.slow
 @pytest.mark.parametrize("arguments", [("FAULT_tolerance",), ("fault", "tolerance"), ("fault-tolerance",)])
 def test_a_family_may_be_written_in_several_ways(quorate: Any, arguments: tuple[str, ...]) -> None:
     """As one word or two, and in any case."""
@@ -66,7 +59,6 @@ def test_a_family_may_be_written_in_several_ways(quorate: Any, arguments: tuple[
     ]
 
 
-@pytest.mark.slow
 def test_several_words_narrow_the_list(quorate: Any) -> None:
     """In any order, and the plural finds the singular."""
     text = words(quorate("list", "sketches", "locks").stdout)
@@ -76,20 +68,17 @@ def test_several_words_narrow_the_list(quorate: Any) -> None:
     assert text == words(quorate("list", "locks", "sketch").stdout)
 
 
-@pytest.mark.slow
 def test_a_description_is_searched_by_the_beginnings_of_its_words(quorate: Any) -> None:
     """`fencing` is in a description; `lock` does not find what blocks."""
     assert "pessimistic-lock\n" in quorate("list", "fencing").stdout
     assert "paxos-commit" not in quorate("list", "lock").stdout
 
 
-@pytest.mark.slow
 def test_words_without_letters_leave_nothing_out(quorate: Any) -> None:
     """As from a variable of the shell that is empty."""
     assert quorate("list", "").stdout == quorate("list").stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [
@@ -110,7 +99,6 @@ def test_nothing_found_is_an_error_that_suggests(quorate: Any, arguments: list[s
     assert (result.stdout, result.exit_code) == ("", 2)
 
 
-@pytest.mark.slow
 def test_every_suggestion_finds_something(quorate: Any) -> None:
     """What is suggested is tried before."""
     said = words(quorate("list", "raft", "sketh").stderr)

@@ -18,7 +18,6 @@ TURNS = f"{Path(__file__).parent.parent / 'changes' / 'turns.py'}:Turns"
 Quorate = Callable[..., Any]
 
 
-@pytest.mark.slow
 def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: Path) -> None:
     """Until a baseline explains it."""
     done = quorate("mutate", TURNS, "--jobs", 1, "--format", "json")
@@ -41,7 +40,6 @@ def test_what_survives_has_an_exit_code_of_its_own(quorate: Quorate, tmp_path: P
     assert accepted.stdout.splitlines()[-1].startswith("PASS: ")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

@@ -51,7 +51,6 @@ def test_a_change_without_a_majority_names_both_ways_out(
     assert "quorate cluster export --from-folder" in done.stderr
 
 
-@pytest.mark.slow
 def test_a_stopped_cluster_is_told_in_words(tmp_path: Path) -> None:
     """Not with the number of an error of the system."""
     make(tmp_path / "cluster", ("n1", "n2", "n3"), "store")
@@ -75,7 +74,6 @@ def test_the_status_says_that_there_is_no_majority(silent: int, said: list[str])
     assert majority_warning(rows) == said
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", ["leader", "add n4", "remove n1"])
 def test_a_command_says_soon_that_no_node_runs(
     command: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

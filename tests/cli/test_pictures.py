@@ -24,7 +24,6 @@ def test_the_counterexample_of_a_check_is_drawn(quorate: Quorate, tmp_path: Path
     assert ET.parse(tmp_path / "run.svg").getroot().tag.endswith("svg")
 
 
-@pytest.mark.slow
 def test_without_a_violation_there_is_a_witness_or_nothing_to_draw(quorate: Quorate) -> None:
     holds = ("check", "two-phase-commit", "-c", "rms=1", "--no-larger-bounds", "--format")
     assert quorate(*holds, "mermaid").stdout == "%% no trace to draw\n"
@@ -32,7 +31,6 @@ def test_without_a_violation_there_is_a_witness_or_nothing_to_draw(quorate: Quor
     assert "is reached" in quorate(*holds, "mermaid", "--witnesses").stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", ["mermaid", "svg"])
 def test_the_first_random_behaviour_is_drawn(quorate: Quorate, form: str, tmp_path: Path) -> None:
     walk = ("simulate", "two-phase-commit", "-c", "rms=2", "--depth", "5", "--show", "--format", form)

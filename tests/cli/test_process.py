@@ -11,8 +11,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 ROOT = Path(__file__).parents[2]
 QUORATE = (sys.executable, "-m", "checker")
 
@@ -35,27 +33,23 @@ def test_help_imports_nothing_heavy():
     assert done.stderr == "[]\n"
 
 
-@pytest.mark.slow
 def test_every_command_has_help():
     for command in ("list", "show", "check", "simulate", "replay"):
         assert f"quorate {command}" in run(command, "--help").stdout
 
 
-@pytest.mark.slow
 def test_json_is_alone_on_standard_output(specs):
     done = run("check", specs / "counter.py", "--format", "json")
     assert json.loads(done.stdout)["exit_code"] == done.returncode == 0
     assert done.stderr == ""
 
 
-@pytest.mark.slow
 def test_violation_exits_1(specs):
     done = run("check", specs / "counter.py", "-c", "jump=5", "--format", "json")
     assert json.loads(done.stdout)["verdict"] == "violated"
     assert done.returncode == 1
 
 
-@pytest.mark.slow
 def test_mistakes_go_to_standard_error_with_exit_2(specs):
     done = run("check", specs / "counter.py", "-c", "limits=5")
     assert done.stdout == ""
@@ -63,13 +57,11 @@ def test_mistakes_go_to_standard_error_with_exit_2(specs):
     assert done.returncode == 2
 
 
-@pytest.mark.slow
 def test_list_and_show(specs):
     assert "two-phase-commit-unilateral-abort" in run("list", "two-phase", "--verbose").stdout
     assert "limit = 4" in run("show", specs / "counter.py").stdout
 
 
-@pytest.mark.slow
 def test_a_poor_encoding_loses_arrows_and_nothing_else(specs):
     done = run(
         "check", specs / "counter.py", "-c", "jump=5", env={**os.environ, "PYTHONIOENCODING": "latin-1"}
@@ -81,7 +73,6 @@ def test_a_poor_encoding_loses_arrows_and_nothing_else(specs):
 ENDLESS = ("check", "two-phase-commit", "-c", "rms=9", "--format", "json")
 
 
-@pytest.mark.slow
 def test_ctrl_c_ends_with_the_partial_result():
     """Pressed once the search shows progress, which it does on a terminal."""
     main, other = pty.openpty()
@@ -134,14 +125,12 @@ def on_a_terminal(*arguments, until=None, **environment):
     return written.decode()
 
 
-@pytest.mark.slow
 def test_a_terminal_gets_colours_and_progress():
     written = on_a_terminal(*ENDLESS[:-2], "--no-symmetry", until="generated/s")
     assert "stopping" in written
     assert "\x1b[33m" in written
 
 
-@pytest.mark.slow
 def test_no_color_is_respected(specs):
     written = on_a_terminal("check", specs / "counter.py", "-c", "jump=5", NO_COLOR="1")
     assert "violated" in written
@@ -149,16 +138,14 @@ def test_no_color_is_respected(specs):
     assert "\x1b[31m" not in written
 
 
-@pytest.mark.slow
 def test_errors_are_coloured_on_a_terminal(specs):
     assert "\x1b[1;31m" in on_a_terminal("check", specs / "counter.py", "-c", "limits=5")
 
 
-@pytest.mark.full
 def test_the_list_fits_a_narrow_terminal():
     """Nothing is wider than the terminal, and no description is cut."""
-    narrow = on_a_terminal("list", "paxos", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()
-    wide = on_a_terminal("list", "paxos", "--verbose", COLUMNS="160", NO_COLOR="1")
+    narrow = on_a_terminal("list", "voting", "--verbose", COLUMNS="60", NO_COLOR="1").splitlines()
+    wide = on_a_terminal("list", "voting", "--verbose", COLUMNS="160", NO_COLOR="1")
     assert max(map(len, narrow)) <= 60
     assert sorted("".join(narrow).replace(" ", "")) == sorted("".join(wide.split()))
 

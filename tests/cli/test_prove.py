@@ -77,7 +77,6 @@ def test_solvers_that_disagree_are_a_fault_of_ours_and_give_no_report(quorate, m
     assert "z3 says unsat and cvc5 says sat" in result.stderr.split("error[internal]")[1]
 
 
-@pytest.mark.slow
 @proves
 def test_json_has_every_documented_key(quorate):
     data = json.loads(quorate("prove", "two-phase-commit", "-c", "rms=2", "--format", "json").stdout)
@@ -91,7 +90,6 @@ def test_json_has_every_documented_key(quorate):
     }  # fmt: skip
 
 
-@pytest.mark.slow
 @proves
 def test_exit_codes_follow_the_verdict(quorate):
     proved = quorate("prove", "two-phase-commit", "-c", "rms=2", "--property", "consistency")
@@ -119,7 +117,6 @@ def test_exit_codes_follow_the_verdict(quorate):
 STEPS, FAIRNESS = "as_transaction_commit.steps", "as_transaction_commit.fairness"
 
 
-@pytest.mark.slow
 @proves
 def test_a_refinement_is_proved_but_for_the_fairness_of_its_abstract_model(quorate):
     """Text, JSON and JUnit say the same: the steps are proved, and the whole is inconclusive."""
@@ -142,7 +139,6 @@ def test_a_refinement_is_proved_but_for_the_fairness_of_its_abstract_model(quora
     assert (STEPS in cases, errors) == (True, [FAIRNESS])
 
 
-@pytest.mark.slow
 @proves
 def test_the_steps_of_a_refinement_alone_are_conclusive(quorate):
     asked = ("prove", "two-phase-commit", "-c", "rms=2", "--property", STEPS)
@@ -152,7 +148,6 @@ def test_the_steps_of_a_refinement_alone_are_conclusive(quorate):
     assert "what to do next" not in proved.stdout
 
 
-@pytest.mark.slow
 @proves
 def test_a_counterexample_to_the_steps_is_replayed_under_its_name(quorate, tmp_path):
     trace = tmp_path / "trace.json"
@@ -166,7 +161,6 @@ def test_a_counterexample_to_the_steps_is_replayed_under_its_name(quorate, tmp_p
 # -- what ends a proof early ----------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction", "bmc"])
 def test_a_tiny_timeout_proves_nothing_and_says_why(quorate, method):
     result = quorate("prove", "two-phase-commit", "--timeout", "0.001", "--method", method)
@@ -175,7 +169,6 @@ def test_a_tiny_timeout_proves_nothing_and_says_why(quorate, method):
     assert "proved for this size" not in result.stdout
 
 
-@pytest.mark.slow
 def test_tiny_queries_leave_open_what_they_do_not_answer(quorate):
     result = quorate(
         "prove", "paxos", "--method", "bmc", "--depth", "12", "--query-timeout", "0.000001", "--no-deadlock"
@@ -201,7 +194,6 @@ def test_choices_that_are_too_many_to_be_tried_leave_a_deadlock_open(quorate, tm
     assert "`some` may be any subset of 24 items" in " ".join(result.stdout.split())
 
 
-@pytest.mark.slow
 def test_ctrl_c_ends_a_proof_with_a_report():
     command = [sys.executable, "-c", "from checker.cli.app import main; main()", "prove", "paxos"]
     options = ["-c", "max_ballot=3", "--method", "bmc", "--depth", "60", "--no-deadlock"]

@@ -7,7 +7,6 @@ import sys
 import pytest
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="pipes end in another way there")
 def test_a_report_that_nobody_reads_ends_quietly() -> None:
     """The exit code is that of other programs in such a pipe, and none that speaks of a spec."""

@@ -90,7 +90,6 @@ def save(name: str, text: str) -> None:
     Path("saving.tmp").replace(name)
 
 
-@pytest.mark.slow
 def test_every_change_is_checked_even_after_an_error():
     save("pyproject.toml", "[tool.quorate\n")
     Path("spec.py").unlink()
@@ -111,7 +110,6 @@ def test_every_change_is_checked_even_after_an_error():
         assert process.wait() == 1
 
 
-@pytest.mark.slow
 def test_a_change_restarts_a_running_check_and_no_process_is_left():
     Path("limits.py").unlink()
     with watching("spec.py", "--no-cache") as process:
@@ -127,7 +125,6 @@ def test_a_change_restarts_a_running_check_and_no_process_is_left():
         assert (len(descendants), process.returncode) == (4, 3)
 
 
-@pytest.mark.slow
 def test_a_spec_that_rewrites_its_input_is_not_checked_forever():
     save("runs.txt", "")
     rewrite = 'import pathlib\nruns = pathlib.Path("runs.txt")\ntext = runs.read_text()\nruns.write_text(text + "x")\n'
@@ -141,7 +138,6 @@ def test_a_spec_that_rewrites_its_input_is_not_checked_forever():
         assert "FAIL" in read_until(process, WAITING)
 
 
-@pytest.mark.full
 def test_a_cached_result_is_watched_for_what_its_search_read():
     late = SPEC.replace("import limits\n", "").replace(
         "        return int", "        import limits\n\n        return int"

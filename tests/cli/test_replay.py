@@ -42,7 +42,6 @@ def test_a_whole_result_is_replayed_with_its_constants(quorate, specs, tmp_path)
     assert chosen.exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spec", ["paxos-ignores-promise", "two-phase-commit-unilateral-abort"])
 def test_every_broken_variant_replays_its_own_counterexample(quorate, spec, tmp_path):
     file = tmp_path / "trace.json"
@@ -52,7 +51,6 @@ def test_every_broken_variant_replays_its_own_counterexample(quorate, spec, tmp_
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 def test_a_step_that_refines_nothing_still_does_and_refines_in_the_right_protocol(quorate, tmp_path):
     """The trace of a refinement is judged by its last step."""
     file = tmp_path / "trace.json"
@@ -72,7 +70,6 @@ def test_a_deadlock_is_still_one(quorate, specs, tmp_path):
     assert "the last state is a deadlock" in quorate("replay", specs / "counter.py", file).stdout
 
 
-@pytest.mark.slow
 def test_the_counterexample_of_a_variant_diverges_on_the_right_protocol(quorate, tmp_path, golden):
     """What it could not do, the guard that said no, and what there was instead."""
     file = tmp_path / "trace.json"
@@ -92,7 +89,6 @@ DIVERGENCES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", DIVERGENCES)
 def test_a_changed_trace_diverges_where_it_was_changed(quorate, specs, recorded, golden, name):
     edit(recorded, DIVERGENCES[name])

@@ -90,7 +90,6 @@ def test_a_loop_whose_step_is_not_of_the_spec_diverges_there(quorate, lock, reco
     assert result.exit_code == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("loop", [-1, 99, "3", True, 1.5, []])
 def test_a_loop_that_begins_nowhere_is_a_mistake_in_the_call(quorate, lock, recorded, loop):
     result = quorate("replay", lock, edited(recorded, lambda data: data.update(loop=loop)))

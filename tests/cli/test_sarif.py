@@ -76,7 +76,6 @@ def test_an_error_is_at_its_line_with_a_uri_from_the_root(results, source, line)
     assert ("error", "service/z%C3%A4hlen%20%231.py", line) in results("check", "zählen #1.py")
 
 
-@pytest.mark.slow
 def test_specs_without_source_are_at_their_entries_in_the_project(results):
     Path("pyproject.toml").write_text(
         f'[project]\nname = "gone.py"\n[tool.quorate]\nspecs = [\n"gone.py",\n'
@@ -91,9 +90,9 @@ def test_specs_without_source_are_at_their_entries_in_the_project(results):
     "command",
     [
         ("check", LIBRARY, "-c", "rms=3", "--engine", "python"),
-        pytest.param(("simulate", LIBRARY, "--engine", "python", "--seed", "1"), marks=pytest.mark.slow),
-        pytest.param(("prove", LIBRARY, "-c", "rms=3"), marks=pytest.mark.slow),
-        pytest.param(("diff", "two-phase-commit", LIBRARY, "-c", "rms=3"), marks=pytest.mark.slow),
+        ("simulate", LIBRARY, "--engine", "python", "--seed", "1"),
+        ("prove", LIBRARY, "-c", "rms=3"),
+        ("diff", "two-phase-commit", LIBRARY, "-c", "rms=3"),
     ],
     ids=lambda command: command[0],
 )

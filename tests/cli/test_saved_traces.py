@@ -154,7 +154,6 @@ JSON = st.recursive(
 )  # fmt: skip
 
 
-@pytest.mark.slow
 @seed(1)
 @settings(max_examples=300, deadline=None, database=None)
 @given(data=st.data())

@@ -157,7 +157,6 @@ def configure(text: str) -> None:
     Path("pyproject.toml").write_text(f'[project]\nname = "specs"\n\n[tool.quorate]\n{text}\n')
 
 
-@pytest.mark.slow
 def test_a_project_names_its_specs_and_their_options(project, quorate):
     configure(
         'specs = ["good/spec.py", { spec = "bad/spec.py", constants = { most = 5 } }]\nlarger-bounds = false'

@@ -84,8 +84,6 @@ def test_a_model_without_them_shows_none_of_these_sections(quorate, specs):
     assert [word for word in ("temporal", "fair", "refines") if word in text] == []
 
 
-@pytest.mark.full
-def test_the_list_names_refinements_among_the_properties(quorate):
-    words = " ".join(quorate("list", "--verbose").stdout.split())
-    assert "refinement as_consensus" in words
-    assert "refinement as_voting" in words
+@pytest.mark.parametrize(("spec", "name"), [("voting", "as_consensus"), ("paxos", "as_voting")])
+def test_the_list_names_refinements_among_the_properties(quorate, spec, name):
+    assert f"refinement {name}" in " ".join(quorate("list", spec, "--verbose").stdout.split())

@@ -71,7 +71,6 @@ def test_standard_output_is_as_before_after_a_command(quorate, talkative):
     assert sys.stdout is before
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 @pytest.mark.parametrize("command", ["--help", "check --help", "list", "check two-phase-commit"])
 def test_a_full_disk_is_told_in_one_line(command):
@@ -90,7 +89,6 @@ def test_a_full_disk_is_told_in_one_line(command):
     assert done.returncode == 2
 
 
-@pytest.mark.slow
 def test_a_closed_standard_output_is_told_in_one_line():
     """As a shell's `>&-` leaves it."""
     done = subprocess.run(

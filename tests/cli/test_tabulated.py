@@ -12,8 +12,6 @@ from checker.library.dependencies import Dependencies, recording
 from checker.library.inputs import Aspect, Input
 from tests.unlowered import FIXED, LATE, LEARNS, LIVENESS, LOWERED, load, run, write
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("command", ["compile", "mutate", "prove"])
 def test_refusal_names_the_obstacle(tmp_path: Path, command: str) -> None:

@@ -35,7 +35,6 @@ def entries(folder: Path) -> list[Path]:
     return list((folder / "cache" / "verdicts").glob("*"))
 
 
-@pytest.mark.slow
 def test_the_same_question_is_answered_once(check, quorate):
     first = quorate("check", "spec.py", "--format", "json").stdout
     again = quorate("check", "spec.py", "--format", "json").stdout
@@ -76,7 +75,6 @@ class Finishing(Model[State]):
 """
 
 
-@pytest.mark.slow
 def test_a_trace_of_processes_comes_back_in_a_new_process(check):
     Path("spec.py").write_text(PROCESSES)
     command = [sys.executable, "-P", "-m", "checker", "check", "spec.py", "--format", "json"]
@@ -86,7 +84,6 @@ def test_a_trace_of_processes_comes_back_in_a_new_process(check):
     assert first == again | {"from_cache": None}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "change",
     [
@@ -104,7 +101,6 @@ def test_a_change_asks_again(check, change, monkeypatch):
     assert check()[0] is False
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [("-c", "most=4"), ("--property", "one"), ("--no-deadlock",), ("--search", "dfs"), ("--seed", 1)],
@@ -121,7 +117,6 @@ def test_what_is_unknown_is_never_kept(check, tmp_path):
     assert entries(tmp_path) == []
 
 
-@pytest.mark.slow
 def test_a_damaged_or_exchanged_entry_is_ignored(check, tmp_path):
     assert check() == (False, 0)
     (good,) = entries(tmp_path)

@@ -80,7 +80,6 @@ def test_the_last_line_agrees_with_the_exit_code(quorate, command, exit_code, ev
     assert_verdict(quorate(*command.split()), exit_code, evidence)
 
 
-@pytest.mark.slow
 def test_an_interrupted_check_is_inconclusive(quorate, monkeypatch):
     monkeypatch.setattr(watch.Watch, "stopped", lambda _: True)
     assert_verdict(quorate("check", "two-phase-commit", "-c", "rms=5", "--no-cache"), 3, "interrupted")
@@ -107,7 +106,6 @@ def test_a_short_report_keeps_bounds_and_warnings(quorate):
     assert len(text.splitlines()) <= 24
 
 
-@pytest.mark.slow
 def test_a_proof_says_that_liveness_was_not_attempted(quorate):
     done = quorate("prove", "two-phase-commit", "-c", "rms=2")
     assert_verdict(done, 3, "safety is proved; liveness was not attempted")

@@ -42,7 +42,6 @@ print("the report")
 """
 
 
-@pytest.mark.slow
 def test_a_terminal_gets_a_live_table_of_the_obligations():
     """On standard error; it is gone at the end, which comes when the table was seen."""
     main, other = pty.openpty()
@@ -69,7 +68,6 @@ def test_a_terminal_gets_a_live_table_of_the_obligations():
     assert out == "the report\n"
 
 
-@pytest.mark.slow
 def test_elsewhere_there_is_no_display():
     done = subprocess.run(
         [sys.executable, "-c", PROOF.replace("    watch.sink(", "    assert watch.sink is None; print(")],
@@ -84,7 +82,6 @@ def test_elsewhere_there_is_no_display():
 SPEC = Path(__file__).parent / "specs" / "without_end.py"
 
 
-@pytest.mark.slow
 def test_ctrl_c_ends_an_action_that_does_not_return():
     """Pressed once the action runs; the report says where the spec was, and has what was found before."""
     command = [sys.executable, "-c", PRESSED, "check", str(SPEC), "--format", "json"]
@@ -131,7 +128,6 @@ def test_ctrl_c_may_come_while_progress_is_written(monkeypatch, capfd):
     )
 
 
-@pytest.mark.slow
 def test_a_module_that_does_not_end_is_named_too(tmp_path, quorate):
     """Importing a spec runs it."""
     file = tmp_path / "imports.py"
@@ -150,7 +146,6 @@ main()
 """
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not hasattr(signal, "setitimer"), reason="there is no such clock")
 def test_c_code_that_does_not_end_is_ended_by_the_system(tmp_path):
     """No Python runs meanwhile, so there is no report, but the place is told."""

@@ -52,7 +52,6 @@ BODIES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("decorator", ["frozen", "dataclass"])
 @pytest.mark.parametrize("body", BODIES)
 def test_a_list_of_sends_and_timers_compiles(body: str, decorator: str, tmp_path: Path) -> None:

@@ -114,7 +114,6 @@ def _compiled(declared: Any, name: str) -> Any:
     return answer
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")
 @pytest.mark.parametrize("collection", COLLECTIONS)
 def test_a_collection_alone(collection: str, tmp_path: Path) -> None:
@@ -125,7 +124,6 @@ def test_a_collection_alone(collection: str, tmp_path: Path) -> None:
     assert answers(bodies, tmp_path) == []
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")
 @pytest.mark.parametrize("collection", COLLECTIONS)
 def test_two_collections(collection: str, tmp_path: Path) -> None:

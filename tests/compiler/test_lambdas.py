@@ -19,7 +19,6 @@ five = [lambda x, k=k: x * k for k in (4, 5)][1]
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("result", ["short(s.n)", "10 * two(s.n) + three(s.n)", "five(s.n)"])
 def test_a_lambda_is_a_function(result: str, tmp_path: Path) -> None:
     """CPython and the compiled function agree."""

@@ -92,8 +92,7 @@ STATEMENTS = [
 TESTS = ["{} in s.a", "{} in s.b", "{} in s.d", "s.e[{}] > s.n", "s.flag", "{} != me", "s.leader is None"]
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.full) for n in range(1, 8))])
+@pytest.mark.parametrize("seed", range(8))
 def test_random_loops_never_get_a_wrong_value(seed: int, tmp_path: Path) -> None:
     random = Random(seed)
 

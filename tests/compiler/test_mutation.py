@@ -164,25 +164,21 @@ NOT_EXACT = {
 }
 
 
-@pytest.mark.slow
 def test_common_idioms_are_compiled_exactly(tmp_path: Path) -> None:
     assert dict(zip(EXACT, outcomes(EXACT, tmp_path), strict=True)) == dict.fromkeys(EXACT, "equal")
 
 
-@pytest.mark.slow
 def test_hidden_sharing_and_order_are_refused_or_stuck(tmp_path: Path) -> None:
     """Where the result depends on the order of a set, the reference engine raises, so compiled code is stuck."""
     assert dict(zip(NOT_EXACT, outcomes(list(NOT_EXACT), tmp_path, 1), strict=True)) == NOT_EXACT
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seeds", [range(30), pytest.param(range(30, 130), marks=pytest.mark.full)], ids=str)
+@pytest.mark.parametrize("seeds", [range(30), range(30, 130)], ids=str)
 def test_generated_programs_agree_with_cpython(seeds: range, tmp_path: Path) -> None:
     counts = Counter(outcomes([program(seed) for seed in seeds], tmp_path))
     assert counts["equal"] > len(seeds) / 3
 
 
-@pytest.mark.full
 def test_the_native_engine_agrees(tmp_path: Path) -> None:
     """Each program that never raises takes one step from each initial state."""
     bodies = [*EXACT, *map(program, range(1000, 1040))]
@@ -204,14 +200,12 @@ def test_the_native_engine_agrees(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
 def test_consecutive_mutations_become_one_update(tmp_path: Path) -> None:
     declaration = declared(["node = s.a\nnode.v += 1\ns.n = node.v\nnode.log.append(1)"], tmp_path)
     text = format_program(optimise(compile_model(evolve(declaration, initial=(), properties=()))))
     assert text.count("s with") == 1, text
 
 
-@pytest.mark.slow
 def test_every_obstacle_is_reported_in_one_run(tmp_path: Path) -> None:
     """A statement that only uses the result of a refused one is not reported."""
     bodies = [

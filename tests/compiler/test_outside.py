@@ -150,7 +150,6 @@ def problem(function: str, folder: Path, more: str = "") -> tuple[str, str]:
     return found.code, caret(found.at)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "code", "where"), STATEMENTS.values(), ids=STATEMENTS)
 def test_statements_outside_the_subset(text: str, code: str, where: str, tmp_path: Path) -> None:
     """Each has its code, and the caret on what is wrong."""
@@ -159,7 +158,6 @@ def test_statements_outside_the_subset(text: str, code: str, where: str, tmp_pat
     assert (f"subset/{code}", where) == problem(function, tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "code", "where"), EXPRESSIONS.values(), ids=EXPRESSIONS)
 def test_expressions_outside_the_subset(text: str, code: str, where: str, tmp_path: Path) -> None:
     """Each has its code, and the caret on what is wrong."""
@@ -209,7 +207,6 @@ DEFINITIONS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("text", "more", "code", "where"), DEFINITIONS.values(), ids=DEFINITIONS)
 def test_definitions_outside_the_subset(text: str, more: str, code: str, where: str, tmp_path: Path) -> None:
     """What is called must be a plain function or a plain record."""

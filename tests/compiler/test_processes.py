@@ -18,13 +18,9 @@ from tests.processes.comparisons import load, state_graph
 from tests.processes.programs import generate
 
 STATES = 40
-SLOW_SEEDS = (2, 4)
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [pytest.param(n, marks=pytest.mark.slow if n in SLOW_SEEDS else pytest.mark.full) for n in range(15)],
-)
+@pytest.mark.parametrize("seed", range(15))
 def test_generated_processes_mean_the_same_in_c(seed: int, tmp_path: Path) -> None:
     graph = state_graph(load(generate(seed), tmp_path).Program(), limit=STATES)  # widens the guessed types
     wrong, left_to_cpython = differences(graph.declaration, tmp_path, STATES, *FLAGS, anywhere=False)
@@ -32,7 +28,6 @@ def test_generated_processes_mean_the_same_in_c(seed: int, tmp_path: Path) -> No
     assert left_to_cpython == 0
 
 
-@pytest.mark.slow
 def test_a_transaction_is_never_left_to_cpython() -> None:
     """Its dicts are empty at the first await, so their types there have no keys. Compiled code raises if stuck."""
     graph = state_graph(Outbox(crashes=0))
@@ -116,7 +111,6 @@ class Steps(Model[State]):
 """
 
 
-@pytest.mark.slow
 def test_steps_that_share_an_object_or_replace_a_service_are_refused(tmp_path: Path) -> None:
     """CPython reports these as errors, so compiled code must not take them."""
     bodies = [*SHARING, *REPLACING, *ALLOWED]
@@ -182,7 +176,6 @@ class Spec(Model[State]):
 """
 
 
-@pytest.mark.slow
 def test_a_refusal_in_a_support_function_is_reported_at_the_users_line(tmp_path: Path) -> None:
     with pytest.raises(SpecError, match="`is` compares") as refusal:
         compile_model(declare(load(IDENTITY, tmp_path).Spec()))

@@ -417,7 +417,6 @@ def test_branches_one_after_the_other_cost_their_sum(tmp_path: Path) -> None:
     assert len(program.functions) <= 21
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("function", STATEMENTS.values(), ids=STATEMENTS)
 def test_statements_mean_what_cpython_makes_of_them(function: str, tmp_path: Path) -> None:
     """The compiled function gives the same results, and is stuck where CPython raises."""
@@ -447,7 +446,6 @@ ORDINARY_CODE = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("body", ORDINARY_CODE.values(), ids=ORDINARY_CODE)
 def test_ordinary_code_in_a_spec_with_immutable_values(body: str, tmp_path: Path) -> None:
     assert differences("def tried(self, s: State):\n" + textwrap.indent(body, "    "), tmp_path) == []

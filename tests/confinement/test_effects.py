@@ -355,14 +355,12 @@ OWN_COMMANDS = {
         "cluster simulate {} --runs 1 --jobs 1",
     ],
 }
-IN_CI = ("plain action", "record default", "process process", "cluster handler")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("place", "command"),
     [
-        pytest.param(place, command, marks=[] if place in IN_CI else pytest.mark.full)
+        (place, command)
         for place in PLACES
         for command in (*COMMANDS, *OWN_COMMANDS.get(place.split()[0], ()))
     ],
@@ -433,7 +431,7 @@ HARMLESS = [
 ]
 
 
-@pytest.mark.parametrize("place", ["plain action", pytest.param("process process", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("place", ["plain action", "process process"])
 @pytest.mark.parametrize(("setup", "body"), HARMLESS)
 def test_pure_code_passes(run, place, setup, body):
     engine = "tables" if place.startswith("process") else "python"

@@ -123,7 +123,6 @@ def test_the_same_code_in_another_scope_watches_the_modules_of_that_scope():
         assert [cell.name for _, cell, _ in statics.list_changes()] == ["added"]
 
 
-@pytest.mark.slow
 def test_a_spec_without_processes_loads_neither_asyncio_nor_the_lowering():
     code = "import sys, checker.frontend.declarations, checker.explore.reference.hangs; print(*sys.modules)"
     root = Path(__file__).parents[2]

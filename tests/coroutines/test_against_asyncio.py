@@ -132,10 +132,7 @@ def sample(spec, *, cancels):
     return logs
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [0, *(pytest.param(n, marks=pytest.mark.slow if n < 10 else pytest.mark.full) for n in range(1, 120))],
-)
+@pytest.mark.parametrize("seed", range(120))
 def test_every_outcome_of_the_real_loop_is_explored(seed, tmp_path):
     rng = random.Random(seed)
     body, cancels = generate(rng), rng.random() < 0.3

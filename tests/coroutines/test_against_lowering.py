@@ -16,15 +16,9 @@ FAMILIES = ("outbox", "cache-aside", "saga", "write-ahead-log")
 FAMILIES += ("simple-cas-counter", "simple-retry", "simple-lease-lock")
 FAMILIES += tuple(f"{name}-client" for name in ("optimistic", "cas", "retry", "vector", "lease", "vote"))
 SPECS = [*dict.fromkeys(entry.spec for entry in instances() if not entry.constants)]
-IN_CI = ("saga", "cache-aside", "retry-client", "vote-client")
-LIBRARY = [
-    pytest.param(spec, marks=pytest.mark.slow if spec in IN_CI else pytest.mark.full)
-    for spec in SPECS
-    if spec.startswith(FAMILIES)
-]
+LIBRARY = [spec for spec in SPECS if spec.startswith(FAMILIES)]
 
 
-@pytest.mark.full
 def test_every_library_spec_with_processes_is_compared():
     assert [spec for spec in SPECS if has_processes(find(spec)()) != spec.startswith(FAMILIES)] == []
 
@@ -44,11 +38,7 @@ CANCELS_AT_ONCE = {27} if sys.version_info < (3, 12) else set()
 
 @pytest.mark.parametrize(
     "seed",
-    [
-        pytest.param(n, marks=pytest.mark.slow if n in (2, 4, 9, 13, 33) else pytest.mark.full)
-        for n in range(69)
-        if n != 51
-    ],
+    [n for n in range(69) if n != 51],
 )
 def test_a_generated_program(seed, tmp_path):
     model = load(generate(seed), tmp_path).Program()

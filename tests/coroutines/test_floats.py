@@ -42,7 +42,6 @@ def test_only_the_one_nan_of_math_can_be_stored(tmp_path):
         run(tmp_path, "await s.db.put(float('nan'))")
 
 
-@pytest.mark.slow
 def test_a_float_field_needs_the_coroutines_to_be_run(tmp_path):
     model = build(tmp_path, "s.x += 0.5", fields="x: float = 0.0", members=always("s.x < 1")).Spec()
     assert check(model).engine == "tables"

@@ -91,7 +91,6 @@ def _keep_lowest_caps(monkeypatch):
     monkeypatch.setattr("checker.checking.tabulated_search.WIDENING_WORK", 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", FINITE)
 def test_a_finite_loop_is_followed_to_its_end(name, tmp_path):
     total, body = FINITE[name]
@@ -100,7 +99,6 @@ def test_a_finite_loop_is_followed_to_its_end(name, tmp_path):
     assert str(result.verdict) == "exhaustive for this size"
 
 
-@pytest.mark.slow
 def test_timers_that_fire_one_by_one_are_no_loop(tmp_path):
     body = """
     def tick():
@@ -112,7 +110,6 @@ def test_timers_that_fire_one_by_one_are_no_loop(tmp_path):
     assert not run(tmp_path, body, top="from quorate import until").bounds_reached
 
 
-@pytest.mark.slow
 def test_tasks_that_go_deeper_one_by_one_are_no_loop(tmp_path):
     body = """
     async def hang():
@@ -128,7 +125,6 @@ def test_tasks_that_go_deeper_one_by_one_are_no_loop(tmp_path):
     assert not run(tmp_path, body, top="from quorate import until", options="daemon=True").bounds_reached
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ENDLESS)
 def test_an_endless_loop_is_cut_off(name, tmp_path):
     result = run(tmp_path, ENDLESS[name])
@@ -151,7 +147,6 @@ ALWAYS_ADVANCING = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ALWAYS_ADVANCING)
 def test_falling_ranks_do_not_excuse_a_loop_for_ever(name, tmp_path):
     result = run(tmp_path, ALWAYS_ADVANCING[name])

@@ -20,6 +20,8 @@ from attrs import frozen
 
 from tests.conftest import ROOT
 
+pytestmark = pytest.mark.external
+
 SPECS = Path(__file__).parent / "public_bugs"
 LOCK_RELEASE = SPECS / "redis_release.py"
 PASS, FAIL = 0, 1
@@ -79,7 +81,6 @@ def install(tmp_path_factory: pytest.TempPathFactory) -> Install:
     return install_release
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "faulty", "fixed", "spec", "violated"),
     [
@@ -112,7 +113,6 @@ def test_a_faulty_release_fails_and_its_fix_passes(
     install(name, fixed).assert_holds(spec)
 
 
-@pytest.mark.slow
 @needs_redis
 def test_a_saved_trace_reproduces_the_bug_only_in_the_faulty_release(
     install: Install, tmp_path: Path
@@ -123,7 +123,6 @@ def test_a_saved_trace_reproduces_the_bug_only_in_the_faulty_release(
     assert "`lock_is_free` is not reproduced" in fixed.replay(LOCK_RELEASE, trace)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("name", "version", "spec"),
     [
@@ -139,7 +138,6 @@ def test_a_documented_guarantee_holds(name: str, version: str, spec: str, instal
     install(name, version).assert_holds(SPECS / spec)
 
 
-@pytest.mark.full
 def test_a_job_outlives_its_scheduler_as_on_real_asyncio(install: Install, tmp_path: Path) -> None:
     release, spec = install("aiojobs", "1.4.0"), SPECS / "aiojobs_scheduler.py:Closing"
     assert release.find_violation(spec, tmp_path / "trace.json") == "no_job_runs_after_close"

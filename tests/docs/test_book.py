@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -14,7 +15,7 @@ from urllib.parse import unquote, urlencode, urlsplit
 import pytest
 
 from checker.library.public_names import SOURCES
-from tests.browser.conftest import chromium  # noqa: F401  # a fixture
+from tests.browser.conftest import chromium, site  # noqa: F401  # a fixture
 
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
@@ -142,10 +143,14 @@ def check_reading(book: Path, browser: Any) -> None:
     assert "Explore every reachable state" in api
 
 
-@pytest.mark.slow
-def test_the_book_is_read_and_searched_without_a_network(tmp_path: Path, chromium: Any) -> None:  # noqa: F811
+@pytest.mark.external
+@pytest.mark.parametrize("text_only", [False, True], ids=["whole", "text only"])
+def test_the_book_is_read_and_searched_without_a_network(text_only, tmp_path, chromium, request):  # noqa: F811
     """One test, since each shard that had a part of it would build the book again."""
-    check_reading(build_book(tmp_path), chromium)
+    build_book(tmp_path, *["--text-only"] * text_only)
+    if text_only:
+        shutil.copytree(request.getfixturevalue("site"), tmp_path / "explorer")
+    check_reading(tmp_path, chromium)
     with open_offline(chromium) as page:
         page.goto((tmp_path / "docs/course/locks.html").as_uri())
         page.locator("iframe").scroll_into_view_if_needed()
@@ -176,7 +181,7 @@ PAGE = """\
 """
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_mistakes_in_a_page_fail_every_build(tmp_path: Path) -> None:
     source = tmp_path / "source"
     (source / "docs").mkdir(parents=True)
@@ -200,7 +205,7 @@ def test_mistakes_in_a_page_fail_every_build(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_the_command_says_what_is_missing_and_overwrites_nothing(tmp_path: Path) -> None:
     build = run_python(
         "-m", "docs.book", tmp_path / "book", PATH="", QUORATE_NPM_CACHE=str(tmp_path / "cache")

@@ -6,8 +6,8 @@ right after a ```sh block is what the last command prints, up to seconds (those 
 after a mark, without a unit).  `pytest --rewrite` brings
 such a block up to date.  Commands that set up an environment or run tests are run by `.ci/run`, not here.
 
-A table of assumptions stands under a comment `<!-- quorate assumptions ... -->`, which is the command.  These, and the
-pages with the longest commands, are in the full tier: `pytest -m "" tests/docs --rewrite -k PAGE`.
+A table of assumptions stands under a comment `<!-- quorate assumptions ... -->`, which is the command.
+To update one page: `pytest -m "" tests/docs --rewrite -k PAGE`.
 """
 
 import os
@@ -27,24 +27,8 @@ from checker.cli.app import group as quorate
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-FULL = {
-    ROOT / "docs" / "changes.md",
-    ROOT / "docs" / "commands.md",
-    ROOT / "docs" / "explorer.md",
-    ROOT / "docs" / "incidents.md",
-    ROOT / "docs" / "large-models.md",
-    ROOT / "docs" / "operating.md",
-    ROOT / "docs" / "performance.md",
-    ROOT / "docs" / "running.md",
-    ROOT / "docs" / "teaching.md",
-    ROOT / "docs" / "what-sketches-get-wrong.md",
-    *(ROOT / "docs" / "protocols").glob("*.md"),
-    *(ROOT / "docs" / "course").glob("*.md"),
-}
 PAGES_TO_RUN = [
-    pytest.param(
-        page, id=str(page.relative_to(ROOT)), marks=pytest.mark.full if page in FULL else pytest.mark.slow
-    )
+    pytest.param(page, id=str(page.relative_to(ROOT)))
     for page in PAGES
     if not page.name.endswith(".zh.md")  # test_translations.py: it has the blocks of the English page
 ]
@@ -143,7 +127,6 @@ def test_every_command_of_a_page_does_what_the_page_says(
         page.write_text(text)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("page", "command"), TABLES, ids=[f"{page.name} {command}" for page, command in TABLES]
 )
@@ -212,7 +195,6 @@ def test_the_readme_starts_with_its_commands() -> None:
     assert all(command in first_screen for command in ("pip install", "quorate check", "pytest -q"))
 
 
-@pytest.mark.slow
 def test_every_python_file_of_the_docs_passes_the_strict_type_checker(tmp_path: Path) -> None:
     """What the pages teach is what a type checker accepts."""
     for page in PAGES:

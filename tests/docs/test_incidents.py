@@ -4,7 +4,6 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
 from quorate import check
 
 from docs.examples.incidents import iceberg, kafka
@@ -33,17 +32,14 @@ def test_kip_279_truncates_to_the_shorter_end_of_the_common_epoch() -> None:
     assert kafka.Kip279().truncation(replica(1, 2), replica(1, 1, 3)) == (1, False)
 
 
-@pytest.mark.slow
 def test_the_iceberg_bug_needs_a_late_effect() -> None:
     assert check(iceberg.Bug(late=False)).holds
 
 
-@pytest.mark.slow
 def test_the_iceberg_fix_holds_with_competing_writers() -> None:
     assert check(iceberg.Fix(writers=2)).holds
 
 
-@pytest.mark.slow
 def test_the_specs_pass_the_strict_type_checker() -> None:
     files = sorted((ROOT / "docs" / "examples" / "incidents").glob("*.py"))
     done = subprocess.run(

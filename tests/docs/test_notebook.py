@@ -33,7 +33,6 @@ def shown(value: Any, count: int) -> list[dict[str, Any]]:
     return [{"data": data, "execution_count": count, "metadata": {}, "output_type": "execute_result"}]
 
 
-@pytest.mark.slow
 def test_every_cell_shows_what_the_notebook_says(request: pytest.FixtureRequest) -> None:
     notebook = json.loads(NOTEBOOK.read_text())
     names: dict[str, Any] = {}

@@ -21,8 +21,8 @@ from checker.frontend.declarations import declare
 from checker.library.discovery import find, library
 from checker.report.text import join_names
 from checker.result.proof import WELL_DEFINED
+from tests.manifest import AUXILIARY, PROVES, PYTHON_ONLY
 from tests.specs.evidence import REFINEMENTS, find_abstract
-from tests.tiers import AUXILIARY, PROVES, PYTHON_ONLY
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = sorted((ROOT / "docs" / "protocols").glob("*.md"))
@@ -156,7 +156,6 @@ def shown(kind: str) -> set[str]:
     return {found[3] for page in PAGES for found in PARAGRAPH.finditer(page.read_text()) if found[2] == kind}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 def test_a_page_says_for_which_sizes_promises_are_proved(page: Path, request: pytest.FixtureRequest) -> None:
     text = page.read_text()
@@ -173,7 +172,6 @@ def test_every_proof_and_every_obstacle_stands_on_a_page() -> None:
     assert shown("not proved") == OBSTACLES.keys() | UNCOMPILED
 
 
-@pytest.mark.full
 def test_whatever_promises_something_has_a_proof_or_an_obstacle() -> None:
     """Never both.  A new spec fails here until the manifest says which.
 

@@ -18,8 +18,6 @@ from checker.exercises.answers import build_source
 from checker.exercises.exercise import find_exercise, read_exercise
 from tests.exercises.manual import SOLUTION, quorate, write_example
 
-pytestmark = pytest.mark.slow
-
 SYSTEM_PYTHON = f"/usr/bin/python3.{sys.version_info.minor}"
 """Unlike the Python of the tests, this one is never in root's home."""
 
@@ -71,6 +69,7 @@ def test_the_autograder_runs_in_gradescopes_layout(root, tmp_path, monkeypatch):
     ]
 
 
+@pytest.mark.external
 @needs_root
 def test_a_fix_runs_as_a_user_that_cannot_read_the_exercise(root, tmp_path):
     exercise = read_exercise(write_example(tmp_path))
@@ -83,6 +82,7 @@ assert not os.access("{root}/source/exercise/{exercise.file.name}", os.R_OK)
     assert grade(root)["score"] == 6
 
 
+@pytest.mark.external
 @needs_root
 @pytest.mark.skipif(shutil.which("node") is None, reason="Node.js is not installed")
 def test_a_lab_runs_as_a_user_that_can_use_only_its_own_folder(root):

@@ -20,20 +20,13 @@ from checker.exercises.traces import parse_steps
 from checker.exercises.verification import verify_exercise
 from checker.lang.errors import CallError
 from checker.library.discovery import find
-from tests.tiers import sample
 
 COURSE = {exercise.id: exercise for exercise in course()}
 
 
 def list_exercises() -> list:
-    """Labs have their own tests. Verifying a fix searches for each mutant, which takes tens of seconds."""
-    return [
-        pytest.param(
-            exercise, id=name, marks=pytest.mark.full if exercise.kind == "fix" else pytest.mark.slow
-        )
-        for name, exercise in COURSE.items()
-        if exercise.kind != "lab"
-    ]
+    """Labs have their own tests."""
+    return [pytest.param(exercise, id=name) for name, exercise in COURSE.items() if exercise.kind != "lab"]
 
 
 @pytest.mark.parametrize("exercise", list_exercises())
@@ -45,20 +38,12 @@ def test_listed_answers_and_mutants_are_graded_as_they_should_be(exercise: Exerc
     assert exercise.kind != "fix" or {"start", "mutant 1"} <= subjects
 
 
-@pytest.mark.parametrize(
-    "name",
-    sample(
-        [name for name, exercise in COURSE.items() if exercise.kind == "fix"],
-        "counting-down",
-        "late-heartbeat",
-    ),
-)
+@pytest.mark.parametrize("name", [name for name, exercise in COURSE.items() if exercise.kind == "fix"])
 def test_the_solution_of_a_fix_passes_at_every_size(name: str) -> None:
     finding = next(verify_exercise(COURSE[name]))
     assert finding.ok, finding.text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "answer", "feedback"),
     [
@@ -84,7 +69,6 @@ def test_plausible_wrong_fixes_are_rejected_with_a_reason(name: str, answer: str
     assert feedback in grade.feedback
 
 
-@pytest.mark.full
 def test_a_violation_is_reported_before_an_unreached_goal(tmp_path: Path) -> None:
     (tmp_path / "own.toml").write_text("""
 kind = "fix"
@@ -109,13 +93,11 @@ class Mine(PessimisticLockWithoutFencing):
     )
 
 
-@pytest.mark.slow
 def test_wrong_steps_get_the_same_feedback_on_both_sides_of_the_answer() -> None:
     before, after = (grade_answer(COURSE["lost-patience"], step).feedback.replace(step, "N") for step in "57")
     assert before == after
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["lost-update", "figure-8"])
 def test_a_handout_has_no_answer_and_still_grades(name: str, tmp_path: Path) -> None:
     exercise = COURSE[name]
@@ -132,7 +114,6 @@ def test_the_first_lectures_have_each_kind_and_every_exercise_has_hints() -> Non
         assert {"predict", "reach", "too late", "fix"} <= kinds
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "given", "said"),
     [
@@ -233,7 +214,6 @@ def quorate(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.slow
 def test_the_command_lists_shows_and_judges(tmp_path: Path) -> None:
     listed = quorate()
     assert all(name in listed.stdout for name in COURSE)

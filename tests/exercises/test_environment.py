@@ -107,7 +107,7 @@ def test_interpreters_are_checked_before_a_start(tmp_path, monkeypatch, name, te
         assert caught.value.problem.code == "exercise/no-interpreter"
 
 
-@pytest.mark.slow
+@pytest.mark.external
 @pytest.mark.parametrize(
     "command", ["java -XX:MaxRAM=512g -version", "node --input-type=module --eval 'await import(`fs`)'"]
 )
@@ -139,18 +139,15 @@ def test_a_worker_that_cannot_start_is_not_graded(mark, monkeypatch):
     assert "cannot start" in mark().failure
 
 
-@pytest.mark.slow
 def test_only_a_right_answer_is_graded_on_a_full_disk(mark, monkeypatch):
     monkeypatch.setattr(environment, "MIN_FREE_BYTES", 1 << 70)
     assert (mark("return True").grade, mark().grade.right) == (None, True)
 
 
-@pytest.mark.slow
 def test_a_killed_answer_is_not_graded(mark):
     assert "out of memory" in mark("import signal\nsignal.raise_signal(9)").failure
 
 
-@pytest.mark.slow
 def test_a_search_without_memory_is_not_graded(mark, monkeypatch):
     monkeypatch.setattr(fixes, "run_check", lambda *_: SimpleNamespace(stop_reason=StopReason.MEMORY_LIMIT))
     assert "too little memory" in mark().failure

@@ -54,7 +54,6 @@ def exercise(tmp_path):
     return read_exercise(write_example(tmp_path / "course"))
 
 
-@pytest.mark.slow
 def test_a_class_with_cheats_and_endless_loops_is_graded_in_one_command(exercise, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "class").mkdir()
@@ -76,13 +75,11 @@ def test_a_class_with_cheats_and_endless_loops_is_graded_in_one_command(exercise
     assert (scores["'=1+1"], scores["small"], "7777" in text) == ("0", "4", False)
 
 
-@pytest.mark.slow
 def test_a_sleeping_answer_is_stopped(exercise):
     source = build_source(exercise, "import time\ntime.sleep(600)")
     assert "does not return within" in grade_source(exercise, source, limits=Limits(reply_s=0.5)).feedback
 
 
-@pytest.mark.slow
 def test_submissions_are_read_as_platforms_and_editors_write_them(exercise, tmp_path):
     source = build_source(exercise, SOLUTION)
     files = {
@@ -165,7 +162,6 @@ class Mine(Replica):
     assert (grade.right, "leaves the bounds" in grade.feedback) == (right, not right), grade.feedback
 
 
-@pytest.mark.slow
 def test_a_loop_of_links_does_not_stop_the_class(exercise, tmp_path):
     (tmp_path / "class").mkdir()
     (tmp_path / "class" / "loop.py").symlink_to("loop.py")
@@ -205,7 +201,6 @@ def test_the_steps_of_a_reach_exercise_serve_as_its_solution(exercise, versions,
     assert next(verify_exercise(reach)).ok is is_solved
 
 
-@pytest.mark.slow
 def test_verify_fails_if_the_exercise_leaves_out_a_property(exercise):
     exercise.file.write_text(exercise.file.read_text() + 'properties = ["catches_up"]\n')
     run = quorate("exercise", exercise.file, "--verify")

@@ -117,7 +117,6 @@ def test_damaged_metadata_is_an_error(collect, metadata):
         collect({"submission_metadata.yml": metadata, "submission_7/a.py": ""})
 
 
-@pytest.mark.slow
 def test_three_exports_give_a_row_for_each_student_in_a_csv_for_excel(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     exercise = read_exercise(write_example(tmp_path / "course"))

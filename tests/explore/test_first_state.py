@@ -13,8 +13,6 @@ from checker.frontend.declarations import Declaration, declare
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import Phase, TwoPhaseCommit, TwoPhaseCommitDecidesEarly
 
-pytestmark = pytest.mark.slow
-
 ENGINES = [("python", True), ("python", False), ("native", True), ("native", False)]
 
 

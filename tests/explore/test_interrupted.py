@@ -185,7 +185,6 @@ class Catches(Steps):
 ENDLESS = [Begins, Acts, Holds, Inside, Ranges, Hopes, Catches]
 
 
-@pytest.mark.slow
 @in_any_thread
 @pytest.mark.parametrize("model", ENDLESS, ids=lambda model: model.__name__)
 def test_a_function_that_never_returns_is_a_mistake_with_its_line(model: type[Model[Any]], run: Any) -> None:
@@ -218,7 +217,6 @@ def test_a_function_that_may_return_one_day_is_named_where_time_runs_out(engine:
     assert result["comes_to_two"].verdict.evidence is Evidence.BOUNDED
 
 
-@pytest.mark.slow
 def test_simulations_end_too() -> None:
     result = simulate(Grows(), timeout_s=HOUR)
     assert "in `ticks`" in (result.stopped or "")
@@ -291,7 +289,6 @@ class Explains(Breaks):
         return s.now < 3
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Draws, Tells, Shows, Labels, Explains], ids=lambda model: model.__name__)
 def test_a_violation_is_reported_though_its_explanation_does_not_end(model: type[Model[Any]]) -> None:
     result = check(model(), timeout_s=HOUR)
@@ -581,7 +578,6 @@ threading.Thread(target=lambda: watchdog.Watchdog().run(work)).start()
 """
 
 
-@pytest.mark.slow
 def test_garbage_collections_in_the_timer_thread_do_not_crash_the_interpreter(tmp_path: Path) -> None:
     script = tmp_path / "stress.py"
     script.write_text(STRESS)
@@ -597,8 +593,7 @@ def test_what_runs_out_elsewhere_has_its_own_reason() -> None:
         Watchdog(10).run(spends)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_violation_stays_though_its_behaviour_cannot_be_found_again(
     engine: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -78,7 +78,6 @@ def search(graph: Graph, order: Order, *properties: str) -> ExhaustiveSearch:
     return ExhaustiveSearch(system, checks, Meter(Budget()), order, keep_going=True)
 
 
-@pytest.mark.slow
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_breadth_first_agrees_with_the_twin(graph: Graph) -> None:
@@ -96,7 +95,6 @@ def test_breadth_first_agrees_with_the_twin(graph: Graph) -> None:
     assert found.stopped is None
 
 
-@pytest.mark.slow
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_depth_first_agrees_with_the_twin(graph: Graph) -> None:
@@ -109,7 +107,6 @@ def test_depth_first_agrees_with_the_twin(graph: Graph) -> None:
     assert sum(bound.times for bound in found.bounds) == twin.outside
 
 
-@pytest.mark.slow
 @given(graphs())
 @settings(max_examples=300, deadline=None)
 def test_the_counterexample_is_a_shortest_path_of_the_graph(graph: Graph) -> None:
@@ -125,7 +122,6 @@ def test_the_counterexample_is_a_shortest_path_of_the_graph(graph: Graph) -> Non
         assert all(edge in graph.edges for edge in pairwise(path))
 
 
-@pytest.mark.slow
 @given(graphs(), st.sampled_from(["bfs", "dfs"]))
 @settings(max_examples=300, deadline=None)
 def test_deadlocks_are_those_of_the_twin(graph: Graph, order: Order) -> None:
@@ -137,7 +133,6 @@ def test_deadlocks_are_those_of_the_twin(graph: Graph, order: Order) -> None:
         assert found.violations[0].behaviour[-1].state.vertex in twin.deadlocks
 
 
-@pytest.mark.slow
 @given(graphs(), st.integers(0, 5))
 @settings(max_examples=150, deadline=None)
 def test_a_seed_changes_no_number(graph: Graph, seed: int) -> None:
@@ -174,7 +169,6 @@ def _under(hash_seed: str, **environment: str) -> str:
     return done.stdout
 
 
-@pytest.mark.slow
 def test_results_do_not_depend_on_the_hash_seed() -> None:
     """Counts, explanations and traces are the same letter by letter in every process."""
     first = _under("1")

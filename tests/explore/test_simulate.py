@@ -60,7 +60,6 @@ def shown(result: Result) -> Any:
     )
 
 
-@pytest.mark.slow
 def test_the_same_seed_gives_the_same_behaviours() -> None:
     """Two runs agree in everything but the seconds; another seed walks elsewhere."""
     model = TwoPhaseCommitUnilateralAbort(rms=3)
@@ -69,7 +68,6 @@ def test_the_same_seed_gives_the_same_behaviours() -> None:
     assert first.states != other.states
 
 
-@pytest.mark.slow
 def test_a_violation_that_is_found_is_violated() -> None:
     """A sample is enough to refute, with the walk as the trace."""
     model = TwoPhaseCommitUnilateralAbort(rms=2)
@@ -79,7 +77,6 @@ def test_a_violation_that_is_found_is_violated() -> None:
     assert result.exit_code == 1
 
 
-@pytest.mark.slow
 def test_a_sample_never_says_that_a_property_holds() -> None:
     """What no walk refutes is `sampled`, and the exit code is that of an inconclusive run."""
     result = simulate(TwoPhaseCommit(rms=2), behaviours=50)
@@ -95,7 +92,6 @@ def test_walks_have_at_most_so_many_states() -> None:
     assert result.states.generated == 15
 
 
-@pytest.mark.slow
 def test_a_budget_ends_a_simulation() -> None:
     """Time that runs out is unknown, not sampled."""
     result = simulate(Clock(), behaviours=10**9, timeout_s=0.2)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from checker import check
 from checker.api import checks_of
 from checker.explore.budget import Budget, Meter
@@ -85,7 +83,6 @@ def test_the_equation_is_solved_by_the_shortest_path() -> None:
     assert result.exit_code == 1
 
 
-@pytest.mark.slow
 def test_the_equation_without_a_solution_is_searched_to_the_end() -> None:
     """2x + 4y is never odd: all 65,536 states, two transitions from each."""
     result = check(LinearEquation(a=2, b=4, c=7), engine="python")

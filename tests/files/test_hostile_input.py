@@ -125,7 +125,6 @@ def _in_tmp_path(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", INPUTS)
 def test_any_name_or_value_may_be_hostile(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     command, data, write = INPUTS[name]
@@ -137,7 +136,6 @@ def test_any_name_or_value_may_be_hostile(name: str, monkeypatch: pytest.MonkeyP
             run_harmlessly(command, Path("input"), write(replace(data, old, new)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", INPUTS)
 def test_any_stretch_of_the_text_may_be_hostile(name: str) -> None:
     command, data, write = INPUTS[name]

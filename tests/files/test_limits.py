@@ -180,7 +180,6 @@ PACKERS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("pack", PACKERS.values(), ids=PACKERS)
 def test_a_decompression_bomb_is_not_expanded(pack: Callable[[bytes], bytes], tmp_path: Path) -> None:
     file = tmp_path / "file"
@@ -206,7 +205,6 @@ def fifo(tmp_path: Path) -> Path:
 
 
 @pytest.mark.parametrize("command", [HISTORY, VALIDATE], ids=lambda command: command[0])
-@pytest.mark.slow
 def test_the_timeout_ends_the_wait_for_a_pipe(
     command: list[str], fifo: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -255,7 +253,6 @@ SHAPES = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("content", SHAPES.values(), ids=SHAPES)
 def test_repetitive_input_is_read_or_refused(content: str, tmp_path: Path) -> None:
     (tmp_path / "file").write_text(content)
@@ -265,7 +262,6 @@ def test_repetitive_input_is_read_or_refused(content: str, tmp_path: Path) -> No
         read_history(tmp_path / "file")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("template", [JSON_EVENT, EDN_EVENT], ids=["json", "edn"])
 def test_a_large_history_may_be_on_one_line(template: str, tmp_path: Path) -> None:
     call = template % json.dumps("v" * 500)

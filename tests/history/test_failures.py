@@ -58,7 +58,6 @@ def test_a_swap_that_failed_needs_what_was_written_before() -> None:
     assert found.why == ("`cas 1 to 2` of process 2 failed, but `read → 2` of process 1 shows its effect",)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["cas-register", "set", "queue", "lock", "transactions"])
 def test_an_operation_that_is_named_would_explain_the_answers(name: str) -> None:
     """Some that took effect are said to have failed."""

@@ -65,7 +65,6 @@ ANOMALIES = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "allowed", "text"), ANOMALIES)
 def test_the_worst_anomaly_is_named_under_every_model_that_forbids_it(
     name: str, allowed: int, text: str
@@ -79,7 +78,6 @@ def test_the_worst_anomaly_is_named_under_every_model_that_forbids_it(
             assert render(result, "h").splitlines()[2].replace(" ", "-").startswith(name)
 
 
-@pytest.mark.slow
 def test_a_stale_read_is_a_real_time_anomaly_that_every_isolation_level_allows() -> None:
     history = parse_history("aa1 | ra-")
     assert all(judge(history, model=level).holds for level in LEVELS)
@@ -89,14 +87,12 @@ def test_a_stale_read_is_a_real_time_anomaly_that_every_isolation_level_allows()
     assert (violation.anomaly.name, violation.anomaly.allowed_by) == ("G-single-realtime", LEVELS)
 
 
-@pytest.mark.slow
 def test_repeated_appends_that_no_snapshot_explains_leave_read_committed_unknown() -> None:
     history = parse_history("aa1 ab1 | aa1 | ra11 rb-")
     assert judge(history, model="read-committed").verdict is Verdict.UNKNOWN
     assert judge(history, model="snapshot-isolation").verdict is Verdict.VIOLATED
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("level", LEVELS[:2])
 def test_initial_values_are_versions(level: str) -> None:
     history = parse_history("rx5 ra7 wx6 aa8 | rx6 ra78")
@@ -110,7 +106,6 @@ def test_an_interrupted_check_is_unknown() -> None:
     assert result.verdict is Verdict.UNKNOWN
 
 
-@pytest.mark.slow
 def test_the_first_impossible_response_is_kept_beside_a_worse_anomaly() -> None:
     result = judge(parse_history("wx1 | rx- | !wy1 | ry1"))
     violation = json.loads(render_json(result, "h"))["violation"]
@@ -228,13 +223,11 @@ def compare_with_oracle(seeds: range, *, unique: bool) -> Counter[tuple[bool, ..
     return tally
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("unique", [True, False])
 def test_verdicts_and_anomalies_agree_with_brute_force(unique: bool) -> None:
     assert len(compare_with_oracle(range(300), unique=unique)) == len(LEVELS) + 1
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("unique", [True, False])
 def test_many_more_histories_agree_with_brute_force(unique: bool) -> None:
     compare_with_oracle(range(300, 1500), unique=unique)

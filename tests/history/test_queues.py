@@ -41,7 +41,6 @@ def test_who_overtook_whom_has_no_order(once: bool) -> None:
     assert met > 5
 
 
-@pytest.mark.slow
 def test_what_is_lost_in_a_long_history_is_found() -> None:
     """5 processes put in values at once, and later take them out; one value is missing, and the queue was found empty."""
     into = [Operation(place % 5, "enqueue", place, called=place, returned=place + 4) for place in range(600)]

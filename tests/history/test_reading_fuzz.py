@@ -6,7 +6,6 @@ import json
 from contextlib import suppress
 from typing import Any
 
-import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
@@ -59,7 +58,6 @@ def in_edn(value: Any) -> str:
     return "{" + ", ".join(f":{name} {format_edn(item)}" for name, item in value.items()) + "}"
 
 
-@pytest.mark.slow
 @quickly
 @given(EVENTS, st.sampled_from([None, 1]))
 def test_events_in_json_are_read_back(events: list[dict[str, Any]], indent: int | None) -> None:
@@ -69,7 +67,6 @@ def test_events_in_json_are_read_back(events: list[dict[str, Any]], indent: int 
     assert read(json.dumps({"history": events}, indent=indent)) == expected
 
 
-@pytest.mark.slow
 @quickly
 @given(EVENTS, st.sampled_from(["\n", " ", ",", " ; remark\n", " #_ :gone ", " ^{:a 1} "]))
 def test_events_in_edn_are_read_back(events: list[dict[str, Any]], between: str) -> None:
@@ -80,7 +77,6 @@ def test_events_in_edn_are_read_back(events: list[dict[str, Any]], between: str)
     assert read(f"{{:history [{between.join(texts)}]}}") == expected
 
 
-@pytest.mark.slow
 @quickly
 @given(EVENTS, st.sampled_from(["", "INFO  jepsen.util - ", "x{GMT}\tINFO\t[jepsen worker 0] jepsen.util: "]))
 def test_printed_events_are_read_back(events: list[dict[str, Any]], before: str) -> None:
@@ -98,7 +94,6 @@ PIECES = st.sampled_from([
 ])  # fmt: skip
 
 
-@pytest.mark.slow
 @settings(quickly, max_examples=200)
 @given(st.lists(PIECES | st.text(max_size=3), max_size=12).map("".join))
 @example("[" * 100_000)
@@ -111,7 +106,6 @@ def test_any_text_is_read_or_refused(text: str) -> None:
         pair_events(events, notation)
 
 
-@pytest.mark.slow
 @quickly
 @given(TEXTS, st.sampled_from(["utf-8", "utf-8-sig", "utf-16", "utf-32"]))
 def test_a_text_is_decoded_from_each_encoding(text: str, encoding: str) -> None:

@@ -39,7 +39,6 @@ def growing(seed: int, *, once: bool, many: int = 6) -> list[Operation]:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("once", [True, False])
 @pytest.mark.parametrize("model", LOCAL)
 def test_a_set_that_only_grows_is_judged_as_by_trying_every_order(model: str, once: bool) -> None:
@@ -53,7 +52,6 @@ def test_a_set_that_only_grows_is_judged_as_by_trying_every_order(model: str, on
     assert met == {True, False}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("once", [True, False])
 def test_what_sorting_shows_is_an_order_or_a_contradiction_whatever_the_others_did(once: bool) -> None:
     met = {"order": 0, "contradiction": 0}
@@ -98,7 +96,6 @@ def long_set(adds: int, every: int) -> list[Operation]:
     return found
 
 
-@pytest.mark.slow
 def test_long_histories_need_no_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "tick", lambda _: pytest.fail("a search has begun"))
     right = long_set(4000, 10)

@@ -158,7 +158,6 @@ def apart(operations: list[Operation]) -> list[Operation]:
     return found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", ["linearizable", "sequential"])
 def test_a_queue_that_is_emptied_is_judged_as_by_trying_every_order(model: str) -> None:
     met = set()

@@ -135,7 +135,6 @@ def history(random: Random, count: int) -> list[Operation]:
     return done
 
 
-@pytest.mark.slow
 def test_stores_are_judged_as_by_trying_every_order() -> None:
     """Also where it is not known which transactions took effect."""
     met = {True: 0, False: 0}
@@ -220,7 +219,6 @@ def test_an_answer_to_something_else_is_refused(result: Any) -> None:
         judge([one(0, 0, "txn", {"if": [{"key": "a", "value": 1}], "get": ["a"]}, result)], object="store")
 
 
-@pytest.mark.slow
 def test_swaps_that_never_took_effect_do_not_slow_later_steps_down(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each value may expire, and every other one does.  Twice the history takes twice the steps of the search."""
 

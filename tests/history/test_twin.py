@@ -13,8 +13,6 @@ from checker.history import Verdict, judge
 from tests.history import brute
 from tests.history.random_histories import history, steps
 
-pytestmark = pytest.mark.slow
-
 LOCAL = ("linearizable", "sequential", "serialisable")
 CASES = [*((name, model) for name in brute.START for model in LOCAL), ("bank", "strict-serialisable")]
 INITIAL = {"bank": {"a": 2, "b": 1}}
@@ -91,7 +89,6 @@ def test_texts_that_are_put_together_of_longer_parts(model: str) -> None:
     assert met == {True, False}
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("keys", ["XY", "xy", "xY"])
 @pytest.mark.parametrize("model", LOCAL)
 def test_transactions_that_write_each_value_once(model: str, keys: str) -> None:

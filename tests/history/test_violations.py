@@ -32,7 +32,6 @@ def with_free(operations: Sequence[Operation], bound: Sequence[Operation]) -> li
     return found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", LOCAL)
 @pytest.mark.parametrize("name", brute.START)
 def test_the_operations_shown_are_impossible_and_none_can_be_left_out(name: str, model: str) -> None:
@@ -68,7 +67,6 @@ def test_what_is_shown_of_causal_violations_is_true_as_well() -> None:
     assert met > 20
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["register", "queue", "lock", "text", "transactions"])
 def test_the_longest_prefix_ends_at_the_first_impossible_answer(name: str) -> None:
     """Cut there the history is impossible, cut before it is not, and the order shown is one of what returned."""

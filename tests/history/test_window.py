@@ -17,7 +17,6 @@ from tests.history import brute
 from tests.history.random_histories import history
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "thing", "versions"),
     [

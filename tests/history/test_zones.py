@@ -16,8 +16,6 @@ from checker.history.objects.registers import Cell, Register
 from tests.history import brute
 from tests.history.random_histories import history
 
-pytestmark = pytest.mark.slow
-
 
 def written_once(seed: int, many: int = 6) -> list[Operation]:
     """A random history in which some answers are wrong, some are lost, and each write has a value of its own."""

@@ -167,7 +167,6 @@ def logs(banks: Cluster) -> list[Any]:
     return [state and state.log for state in states]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("by", [TWO, THREE], ids=["two phases", "three phases"])
 @pytest.mark.parametrize("written", [True, False])
 @pytest.mark.parametrize("node", [1, 2, 3])
@@ -189,7 +188,6 @@ def test_a_crash_at_any_moment_splits_no_transfer(by: Commitment, node: int, wri
     assert ends == {(100, 0), (40, 60)}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("by", "blocks"), [(TWO, True), (THREE, False)], ids=["two phases", "three phases"])
 def test_three_phases_do_not_wait_for_a_coordinator_that_is_gone(by: Commitment, blocks: bool) -> None:
     """There are moments at which two phases have to, for as long as it takes."""

@@ -187,7 +187,6 @@ def wrong(subject: Forgetful, faults: Faults, seed: int) -> tuple[object, Run]:
     return run.failed or unexplained or find_violation(run.history, subject.model), run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("service", "faults"),
     [("two-phase-bank", Faults()), ("three-phase-bank", Faults(lossy=0, pauses=0, partitions=0))],
@@ -205,7 +204,6 @@ def test_no_money_is_lost_whatever_goes_wrong_while_banks_forget(service: str, f
     assert finished > 5
 
 
-@pytest.mark.slow
 def test_a_bank_that_takes_old_transfers_for_new_ones_is_caught(monkeypatch: pytest.MonkeyPatch) -> None:
     """So the runs above would show it."""
     monkeypatch.setattr(Forgetting, "refuses", lambda self, instance: False)

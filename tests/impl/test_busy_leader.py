@@ -102,7 +102,6 @@ def test_a_refusal_does_not_wait():
     assert not waits(started(TWO), Request(WRITE))
 
 
-@pytest.mark.slow
 def test_a_leader_without_followers_writes_with_its_next_heartbeat(tmp_path):
     async def live():
         hosts = Hosts(tmp_path)
@@ -135,7 +134,6 @@ class Twin(StoreServer):
     """The same rules.  As a subclass it takes no short cut where a follower hears its leader again."""
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_a_follower_takes_the_steps_of_the_spec(seed):
     """Also while members come and go."""

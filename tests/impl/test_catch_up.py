@@ -175,7 +175,6 @@ def test_other_tasks_run_between_the_pieces_of_a_long_message():
     }
 
 
-@pytest.mark.slow
 def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatch):  # noqa: F811 - the fixture
     monkeypatch.setattr(frames, "REST_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)

@@ -121,7 +121,6 @@ def test_a_write_that_may_have_been_done_is_not_repeated(client: Made) -> None:
     assert (asks.tries, told.value.done) == (2, None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("down", [None, "n3"])
 def test_an_export_during_an_upgrade_names_the_outdated_leader(
     down: str | None, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -187,7 +186,6 @@ def refusing(times: int) -> Answer:
     return answer
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["persist", "majority"])
 def test_a_client_does_not_wait_for_nodes_that_do_not_run(client: Made, method: str) -> None:
     """That is known long before its patience is over."""

@@ -50,7 +50,6 @@ def leader(folder: Path) -> str:
     return name.strip()
 
 
-@pytest.mark.slow
 def test_the_commands_do_what_they_say(cluster: Path) -> None:
     """And exit with 1 where something is not done."""
     assert run("kv", "put", "a", "1", cluster=cluster)[0] == 0
@@ -90,7 +89,6 @@ def test_the_commands_do_what_they_say(cluster: Path) -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_node_tells_how_long_its_clients_wait(cluster: Path) -> None:
     """In the status, and to Prometheus."""
     with StoreClient(cluster, node=leader(cluster)) as store:
@@ -103,7 +101,6 @@ def test_a_node_tells_how_long_its_clients_wait(cluster: Path) -> None:
     assert float(figures["quorate_term"]) == status["term"]
 
 
-@pytest.mark.slow
 def test_what_was_acknowledged_survives_the_leader(cluster: Path) -> None:
     """It is killed without notice, and comes back with what it had."""
     store = StoreClient(cluster)
@@ -117,7 +114,6 @@ def test_what_was_acknowledged_survives_the_leader(cluster: Path) -> None:
     assert store.add("rounds", 1).json() == {"value": 1, "text": "1"}
 
 
-@pytest.mark.slow
 def test_all_of_them_start_again_with_what_they_had(cluster: Path) -> None:
     """After an orderly stop."""
     assert run("counter", "add", "kept", "7", cluster=cluster)[0] == 0
@@ -128,7 +124,6 @@ def test_all_of_them_start_again_with_what_they_had(cluster: Path) -> None:
     assert run("counter", "get", "kept", cluster=cluster) == (0, "value 7\n")
 
 
-@pytest.mark.slow
 def test_without_a_majority_nothing_is_said_to_be_done(cluster: Path) -> None:
     """And nothing is read."""
     local.kill(cluster, "n1")
@@ -139,7 +134,6 @@ def test_without_a_majority_nothing_is_said_to_be_done(cluster: Path) -> None:
     local.start(cluster, settings.read(cluster), ["n1", "n2"])
 
 
-@pytest.mark.slow
 def test_values_may_be_long_but_not_endless(cluster: Path) -> None:
     """Many at once do not fit into one message between nodes."""
     with StoreClient(cluster) as store:
@@ -149,7 +143,6 @@ def test_values_may_be_long_but_not_endless(cluster: Path) -> None:
         assert store.put("longer", b"x" * (1 << 20) + b"x").status_code == 413
 
 
-@pytest.mark.slow
 def test_a_node_whose_port_is_taken_says_so(cluster: Path, tmp_path: Path) -> None:
     """With the last line of its log."""
     folder = tmp_path / "other"
@@ -173,7 +166,6 @@ def test_whoever_stops_a_copy_stops_nobody_else(cluster: Path, tmp_path: Path) -
     assert local.running(copy, "n1") is None
 
 
-@pytest.mark.slow
 def test_a_cluster_that_is_renamed_can_still_be_stopped(tmp_path: Path) -> None:
     """And leaves no numbers behind."""
     make(tmp_path / "old", ("n1",), "causal-store")
@@ -186,7 +178,6 @@ def test_a_cluster_that_is_renamed_can_still_be_stopped(tmp_path: Path) -> None:
     assert not (new / "n1" / "pid").exists()
 
 
-@pytest.mark.slow
 def test_a_node_in_the_foreground_is_seen_and_stopped(tmp_path: Path) -> None:
     """As any other one."""
     make(tmp_path / "cluster", ("n1",), "causal-store")
@@ -207,7 +198,6 @@ def test_a_cluster_is_not_made_over_another(cluster: Path) -> None:
     assert run("kv", "get", "a", cluster=cluster / "nowhere")[0] == 2
 
 
-@pytest.mark.slow
 def test_banks_move_money(tmp_path: Path) -> None:
     """At both ends, or at none; a bank that was killed knows what it had."""
     folder = tmp_path / "banks"
@@ -265,7 +255,6 @@ def test_a_key_with_an_end_of_a_line_is_another_one(cluster: Path) -> None:
     assert run("kv", "get", "abc", cluster=cluster) == (0, "precious\n")
 
 
-@pytest.mark.slow
 def test_calls_that_nobody_could_do_end_with_2(cluster: Path) -> None:
     """And say what the limit is."""
     long = b"x" * ((1 << 20) + 1)
@@ -275,7 +264,6 @@ def test_calls_that_nobody_could_do_end_with_2(cluster: Path) -> None:
     assert (code, "at most 64,000 bytes" in " ".join(text.split())) == (2, True)
 
 
-@pytest.mark.slow
 def test_large_counters_are_also_texts(cluster: Path) -> None:
     """For languages that round numbers beyond 2^53, which may send them so, too."""
     with StoreClient(cluster) as store:
@@ -288,7 +276,6 @@ def test_large_counters_are_also_texts(cluster: Path) -> None:
         assert store.ask("POST", "/v1/counters/large", json={"amount": "1.0"}).status_code == 422
 
 
-@pytest.mark.slow
 def test_a_leader_that_is_stopped_leaves_nobody_in_doubt(tmp_path: Path) -> None:
     """Each request is done, or refused with an answer, or finds nobody: none is cut off."""
     folder = tmp_path / "cluster"
@@ -323,7 +310,6 @@ def test_a_leader_that_is_stopped_leaves_nobody_in_doubt(tmp_path: Path) -> None
         local.stop(folder, NODES)
 
 
-@pytest.mark.slow
 def test_whoever_does_not_lead_says_who_does(cluster: Path) -> None:
     """At once, where one node alone is asked."""
     name = leader(cluster)
@@ -334,7 +320,6 @@ def test_whoever_does_not_lead_says_who_does(cluster: Path) -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_node_without_its_memory_does_not_run(tmp_path: Path) -> None:
     """It would vote twice.  Nor does it run another service on what it has, or with other nodes."""
     folder = tmp_path / "cluster"
@@ -354,7 +339,6 @@ def test_a_node_without_its_memory_does_not_run(tmp_path: Path) -> None:
     assert (code, "is missing" in " ".join(text.split())) == (2, True), text
 
 
-@pytest.mark.slow
 def test_stop_stops_nodes_that_have_just_begun_to_start(cluster: Path, tmp_path: Path) -> None:
     """As after a start of which one node failed: it says which, why, and that the others run."""
     folder = tmp_path / "other"
@@ -368,7 +352,6 @@ def test_stop_stops_nodes_that_have_just_begun_to_start(cluster: Path, tmp_path:
     assert [local.running(folder, name) for name in NODES] == [None] * 3
 
 
-@pytest.mark.slow
 def test_one_node_alone_is_a_majority(tmp_path: Path) -> None:
     """It leads, commits, and has it all after a crash."""
     folder = tmp_path / "one"

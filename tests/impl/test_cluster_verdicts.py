@@ -20,7 +20,6 @@ def verdict(*arguments: str) -> tuple[int, str]:
     return result.exit_code, result.stdout.splitlines()[-1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code", "start"),
     [
@@ -35,7 +34,6 @@ def test_simulate(arguments: str, code: int, start: str) -> None:
     assert (exit_code, line[: len(start)]) == (code, start)
 
 
-@pytest.mark.slow
 def test_simulate_does_not_claim_invariants_that_it_checked_only_in_part() -> None:
     exit_code, line = verdict("simulate", "raft-elections", "--runs", "1", "--seconds", "1", "--jobs", "1")
     assert exit_code == 0

@@ -93,7 +93,6 @@ def test_a_type_that_is_made_anew_never_gets_the_hooks_of_another() -> None:
     assert len(codec._hooks) <= MAX_HOOKS
 
 
-@pytest.mark.slow
 @given(
     st.binary(max_size=60)
     | st.recursive(st.none() | st.integers() | st.text(), st.lists).map(repr).map(str.encode)

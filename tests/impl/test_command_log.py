@@ -65,7 +65,6 @@ def flip_each_byte(data: bytes) -> Iterator[bytes]:
         yield data[:position] + bytes([data[position] ^ 1]) + data[position + 1 :]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("filler", [b"", b"\0", b"\xa5[0"])
 def test_a_tail_that_is_cut_or_overwritten_at_any_byte_leaves_a_prefix(tmp_path: Path, filler: bytes) -> None:
     records = write(tmp_path)
@@ -221,7 +220,6 @@ def test_misuse_is_refused_and_leaves_the_log_usable(tmp_path: Path, monkeypatch
         assert log.append(b"one") == 1
 
 
-@pytest.mark.slow
 def test_the_history_of_killed_writers_is_linearizable(tmp_path: Path) -> None:
     """The log is a text that commands are appended to, and each recovery reads it."""
     history, clock = [], itertools.count()

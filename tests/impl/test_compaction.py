@@ -110,7 +110,6 @@ def assert_caught_up(cluster, expected):
         assert {key: cluster.get(name, key) for key in expected} == expected
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("service", LOGGED)
 def test_state_stays_bounded_while_a_node_is_away(service):
     cluster, rng, expected, sizes = Cluster(service), Random(0), {}, []
@@ -123,7 +122,6 @@ def test_state_stays_bounded_while_a_node_is_away(service):
     assert_caught_up(cluster, expected)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("service", LOGGED)
 def test_full_cluster_of_the_previous_version_continues(service):
     cluster, rng, expected = Cluster(service, COMPACTING - 1), Random(0), {}
@@ -137,7 +135,6 @@ def test_full_cluster_of_the_previous_version_continues(service):
     assert cluster.size("n1") < full / 2
 
 
-@pytest.mark.slow
 def test_lagging_zab_server_cannot_lead():
     cluster, expected = Cluster("zab"), {}
     cluster.down.add("n3")

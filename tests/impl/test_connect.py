@@ -63,7 +63,6 @@ def wait_until(condition: Callable[[], object]) -> None:
         time.sleep(0.01)
 
 
-@pytest.mark.slow
 def test_keys(store: Store) -> None:
     revision = store.put("keys/a", "ä", revision=0)
     assert (store.entry("keys/a"), store.get("keys/b")) == (Entry("ä".encode(), revision), None)
@@ -81,7 +80,6 @@ def test_keys(store: Store) -> None:
     assert (store.counter("c"), store.add("c"), store.add("c", -3), store.counter("c")) == (0, 1, -2, -2)
 
 
-@pytest.mark.slow
 def test_a_list_has_all_pages(store: Store) -> None:
     keys = [f"pages/{number:04}" for number in range(1002)]
     for part in (keys[:501], keys[501:]):
@@ -89,7 +87,6 @@ def test_a_list_has_all_pages(store: Store) -> None:
     assert store.list("pages/") == keys
 
 
-@pytest.mark.slow
 def test_a_transaction_returns_what_it_read_even_if_it_fails(store: Store) -> None:
     first = store.put("txn/a", "")
     commit = store.transact([Condition("txn/a", value=b"")], put={"txn/a": "2"}, get=["txn/a", "txn/b"])
@@ -103,7 +100,6 @@ def test_a_transaction_returns_what_it_read_even_if_it_fails(store: Store) -> No
     )
 
 
-@pytest.mark.slow
 def test_invalid_requests_raise(store: Store) -> None:
     for invalid in (lambda: store.get(""), lambda: store.put("k" * 70_000, ""), store.transact):
         with pytest.raises(StoreError):
@@ -117,7 +113,6 @@ def test_invalid_requests_raise(store: Store) -> None:
         pass
 
 
-@pytest.mark.slow
 def test_a_watch_starts_when_it_is_created(store: Store) -> None:
     store.put("watch/old", "")
     changes = store.watch("watch/", prefix=True)
@@ -131,7 +126,6 @@ def test_a_watch_starts_when_it_is_created(store: Store) -> None:
     changes.close()
 
 
-@pytest.mark.slow
 def test_the_url_of_any_node_is_enough(cluster: Path) -> None:
     token, authority = (cluster / "token").read_text(), cluster / "authority.pem"
     for node in settings.read(cluster).nodes.values():
@@ -152,7 +146,6 @@ def test_the_url_of_any_node_is_enough(cluster: Path) -> None:
         store.get("url")
 
 
-@pytest.mark.slow
 def test_a_lock_is_exclusive_and_released_after_an_exception(store: Store) -> None:
     with (
         pytest.raises(LockTimeout),
@@ -166,7 +159,6 @@ def test_a_lock_is_exclusive_and_released_after_an_exception(store: Store) -> No
         assert second.token > first.token
 
 
-@pytest.mark.slow
 def test_a_late_grant_does_not_block_others(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     clock = SimpleNamespace(monotonic=itertools.count(step=400).__next__)
     monkeypatch.setattr("impl.client.lease.time", clock)
@@ -175,7 +167,6 @@ def test_a_late_grant_does_not_block_others(store: Store, monkeypatch: pytest.Mo
     assert store.holder("late") is None
 
 
-@pytest.mark.slow
 def test_locks_and_counters_are_listed(store: Store) -> None:
     for name, amount in (("listed/b", 2**60), ("listed/a", -1), ("unlisted", 1)):
         store.add(name, amount)
@@ -189,13 +180,11 @@ def test_locks_and_counters_are_listed(store: Store) -> None:
     assert store.locks("listed/") == {}
 
 
-@pytest.mark.slow
 def test_a_lock_expires_for_readers_of_an_idle_store(store: Store) -> None:
     assert store._client.acquire("idle", "ann", 100).is_success
     wait_until(lambda: store.holder("idle") is None)
 
 
-@pytest.mark.slow
 def test_a_lease_is_renewed_until_it_is_released(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     """The renewals are brought forward, so that a slow machine cannot make the lease expire."""
     monkeypatch.setattr("impl.client.lease.RENEW_AFTER", 0)
@@ -206,7 +195,6 @@ def test_a_lease_is_renewed_until_it_is_released(store: Store, monkeypatch: pyte
         pass
 
 
-@pytest.mark.slow
 def test_a_lock_that_was_taken_away_is_reported(store: Store, cluster: Path) -> None:
     """By the next renewal, which must not keep the lock under a new token, or else by the release."""
     with StoreClient(cluster, DEADLINE_S) as operator:
@@ -218,7 +206,6 @@ def test_a_lock_that_was_taken_away_is_reported(store: Store, cluster: Path) -> 
         assert operator.acquire("taken", "operator", 1).is_success
 
 
-@pytest.mark.slow
 def test_a_lease_that_cannot_be_renewed_is_lost(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(*_: object, **__: object) -> None:
         raise Unanswered("cut off")
@@ -231,7 +218,6 @@ def test_a_lease_that_cannot_be_renewed_is_lost(store: Store, monkeypatch: pytes
     assert failure.value.outcome_unknown
 
 
-@pytest.mark.slow
 def test_waiting_tasks_do_not_use_up_the_executor(cluster: Path) -> None:
     """It has one thread here. A cancelled holder releases its lock, and a cancelled watch does not delay the exit."""
 
@@ -259,7 +245,6 @@ def test_waiting_tasks_do_not_use_up_the_executor(cluster: Path) -> None:
     asyncio.run(main())
 
 
-@pytest.mark.slow
 def test_a_transaction_refuses_a_lease_of_another_cluster(store, cluster):
     (url, *_), token = read_endpoints(cluster).urls.values(), read_endpoints(cluster).token
     with store.lock("foreign") as lease, quorate.connect(cluster) as same:
@@ -271,7 +256,6 @@ def test_a_transaction_refuses_a_lease_of_another_cluster(store, cluster):
     assert store.get("foreign") == b"1"
 
 
-@pytest.mark.slow
 def test_a_fenced_write_needs_the_lock(store: Store, cluster: Path) -> None:
     with pytest.raises(LeaseLost), store.lock("fence", ttl=600) as lease:  # noqa: PT012
         store.put_fenced(lease, "fenced", "1")
@@ -283,7 +267,6 @@ def test_a_fenced_write_needs_the_lock(store: Store, cluster: Path) -> None:
     assert store.get("fenced") == b"1"
 
 
-@pytest.mark.slow
 def test_a_transaction_can_depend_on_a_lease(store: Store) -> None:
     with store.lock("guard", ttl=600) as former:
         store.transact([former], put={"guarded": "1"})
@@ -297,7 +280,6 @@ def test_a_transaction_can_depend_on_a_lease(store: Store) -> None:
     assert store.get("guarded") == b"1"
 
 
-@pytest.mark.slow
 def test_a_lease_that_a_transaction_finds_stale_is_lost(store: Store) -> None:
     with store.lock("kept", ttl=600) as kept, pytest.raises(LeaseLost), store.lock("gone", ttl=600) as gone:  # noqa: PT012
         store._client.release("gone", gone.token)
@@ -306,7 +288,6 @@ def test_a_lease_that_a_transaction_finds_stale_is_lost(store: Store) -> None:
         assert (kept.lost, gone.lost) == (False, True)
 
 
-@pytest.mark.slow
 def test_an_update_starts_over_after_a_conflict(store: Store) -> None:
     def append(old: bytes | None) -> bytes:
         if old is None:
@@ -319,7 +300,6 @@ def test_an_update_starts_over_after_a_conflict(store: Store) -> None:
     assert store.get("conflict") == b"ab"
 
 
-@pytest.mark.slow
 def test_only_a_receipt_resolves_a_lost_reply(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     transact = store._client.transact
 
@@ -345,7 +325,6 @@ def test_only_a_receipt_resolves_a_lost_reply(store: Store, monkeypatch: pytest.
     assert (results, store.get("lost/text")) == ([b"xxx", b"xx", b"xxx"], b"xxx")
 
 
-@pytest.mark.slow
 def test_updates_refuse_values_of_another_type(store: Store) -> None:
     for value in (b"007", b"", b"\xff", b'{"east": -1}'):
         store.put("mistyped", value)
@@ -376,7 +355,6 @@ def histories(cluster: Path) -> dict[str, list[Operation]]:
     return dict(histories)
 
 
-@pytest.mark.slow
 def test_forked_workers_share_a_lock_and_a_counter_while_the_leader_is_killed(
     histories: dict[str, list[Operation]], store: Store
 ) -> None:
@@ -386,7 +364,6 @@ def test_forked_workers_share_a_lock_and_a_counter_while_the_leader_is_killed(
     assert (store.get("workers/fenced"), store.counter("workers")) == (b"12", 12)
 
 
-@pytest.mark.slow
 def test_optimistic_updates_and_cas_increments_are_linearizable_across_the_kill(
     histories: dict[str, list[Operation]], store: Store
 ) -> None:
@@ -395,12 +372,10 @@ def test_optimistic_updates_and_cas_increments_are_linearizable_across_the_kill(
         assert store.get(f"workers/{recipe}") == b"12"
 
 
-@pytest.mark.slow
 def test_votes_outvote_a_wrong_reader_across_the_kill(histories: dict[str, list[Operation]]) -> None:
     assert check_history(histories["add"] + histories["vote"], object="counter").holds
 
 
-@pytest.mark.slow
 def test_a_request_of_two_workers_takes_effect_once_across_the_kill(
     histories: dict[str, list[Operation]], store: Store
 ) -> None:
@@ -414,7 +389,6 @@ def test_a_request_of_two_workers_takes_effect_once_across_the_kill(
     assert store.get("workers/retry") == b"6"
 
 
-@pytest.mark.slow
 def test_versioned_counters_converge_across_the_kill(
     histories: dict[str, list[Operation]], store: Store
 ) -> None:

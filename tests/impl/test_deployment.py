@@ -28,7 +28,7 @@ def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     return done.exit_code, done.stdout + done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.external
 @pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="there is no systemd here")
 def test_systemd_accepts_the_unit(tmp_path: Path) -> None:
     """Also if the folder has a name with letters that mean something to systemd."""
@@ -51,7 +51,6 @@ def told(systemd: socket.socket, node: subprocess.Popen[str]) -> str:
             assert node.poll() is None, node.communicate()
 
 
-@pytest.mark.slow
 def test_the_command_of_the_unit_runs_the_node(tmp_path: Path) -> None:
     """It tells systemd when it serves, that it is alive, and that it stops; and ends with 0."""
     folder = tmp_path / "cluster"

@@ -7,8 +7,6 @@ from pathlib import Path
 from threading import Event
 from typing import Any
 
-import pytest
-
 from checker.api import check_model as check
 from checker.cli.journals import explain
 from checker.lang import Receive, Request, Timeout
@@ -30,14 +28,12 @@ from tests.impl.test_replicated import ONE, THREE, TWO, WRITE, Client, due, lead
 BEAT = Timeout(Timer.HEARTBEAT)
 
 
-@pytest.mark.slow
 def test_leaders_that_send_early_lose_nothing() -> None:
     """In any order of messages, crashes and writes within the bounds."""
     result = check(RaftEarlyEntries())
     assert result.holds, result
 
 
-@pytest.mark.slow
 def test_a_leader_that_counts_itself_too_early_loses_a_committed_entry() -> None:
     """So the model would show a mistake."""
     result = check(RaftCountsUnwritten())
@@ -95,7 +91,6 @@ def test_whoever_votes_alone_writes_what_it_commits() -> None:
     assert early_steps(batch) == ()
 
 
-@pytest.mark.slow
 def test_a_journal_explains_what_a_leader_has_sent_and_lost(tmp_path: Path) -> None:
     """The leader crashes before its disk has the new entry, and the others go on with that."""
 

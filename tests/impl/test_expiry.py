@@ -130,7 +130,6 @@ def test_a_key_expires_though_nobody_writes() -> None:
     assert all("k" not in state().entries for state in states)
 
 
-@pytest.mark.slow
 def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch) -> None:
     """Reads of one key still find what transactions and conditions do not."""
     right, old = machine.Machine.expire_keys, dict[str, op.Entry]()

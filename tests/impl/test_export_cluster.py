@@ -46,7 +46,6 @@ def folders(tmp_path: Path) -> Iterator[Path]:
         local.stop(file.parent, [*settings.read(file.parent).nodes])
 
 
-@pytest.mark.slow
 def test_a_store_is_exported_while_it_runs(folders: Path) -> None:
     """A node alone is enough, and an export of an export as well."""
     old, new, file = folders / "old", folders / "new", str(folders / "file")
@@ -64,7 +63,6 @@ def test_a_store_is_exported_while_it_runs(folders: Path) -> None:
     assert read(file).state.entries["key"] == Entry(b"value", revision)
 
 
-@pytest.mark.slow
 def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
     """With the same clients; a node that has lost its first data does not start, and the others go on."""
     old, new, file = folders / "old", folders / "new", str(folders / "file")
@@ -102,7 +100,6 @@ def test_a_new_cluster_goes_on_where_the_old_one_was(folders: Path) -> None:
         assert client.add("counter", 1).json()["value"] == 6
 
 
-@pytest.mark.full
 def test_without_a_majority_it_says_what_to_do(folders: Path) -> None:
     """And leaves no file."""
     make(folders / "old", NODES, "store")

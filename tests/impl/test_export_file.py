@@ -185,7 +185,6 @@ def harmed(content: bytes, chance: Random) -> bytes:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("resigned", [False, True])
 def test_no_damage_goes_unnoticed(resigned: bool, tmp_path: Path) -> None:
     """A file is read as it was, or refused; also where the checksum fits, as in a file of a program with a fault."""

@@ -163,7 +163,6 @@ def test_old_clients_go_on(tmp_path: Path) -> None:
     asyncio.run(run())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("late", ["as it was made", "empty"])
 def test_a_node_that_starts_late_gets_what_it_lacks(late: str, tmp_path: Path) -> None:
     """Also if somebody has made its folder anew; it is not elected before."""

@@ -133,7 +133,6 @@ def test_pieces_come_to_an_end(monkeypatch: pytest.MonkeyPatch) -> None:
         asyncio.run(read([piece(bytes(CHUNK_BYTES))] * 4))
 
 
-@pytest.mark.slow
 def test_whatever_comes_is_read_or_refused() -> None:
     """Frames are lost, repeated, exchanged, cut off and changed.  No long message is read that was not sent."""
 

@@ -32,7 +32,6 @@ def pauses():
 SLOW, QUICK = -1, 1000
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("pause_s", "is_skipped"), [(SLOW, True), (QUICK, False)])
 def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause_s, is_skipped):
     monkeypatch.setattr(gc_tuning, "PAUSE_S", pause_s)
@@ -41,7 +40,6 @@ def test_only_a_slow_collection_freezes_its_survivors(pauses, monkeypatch, pause
     assert any(seen is value for seen in gc.get_objects()) is not is_skipped
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("while_open", [SLOW, QUICK], ids=["frozen while open", "frozen afterwards"])
 def test_few_ended_connections_stay_frozen(pauses, monkeypatch, while_open):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 3)
@@ -70,7 +68,6 @@ def test_short_connections_thaw_nothing(pauses, monkeypatch):
     assert not thawed
 
 
-@pytest.mark.slow
 def test_a_connection_that_a_snapshot_has_frozen_is_counted(pauses, monkeypatch):
     monkeypatch.setattr(gc_tuning, "MAX_LEAKED", 0)
     monkeypatch.setattr(gc_tuning, "SHORT_PAUSES", pauses)

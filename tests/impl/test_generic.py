@@ -56,7 +56,6 @@ def types() -> Types:
     return service.types
 
 
-@pytest.mark.slow
 def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> None:
     assert run("cluster", "init", "--service", SHELF, "-c", "largest=99")[0] == 0
     edit(folder / "cluster.toml", "service =", "journal = true\nservice =")
@@ -109,7 +108,6 @@ def test_a_spec_runs_survives_kills_and_refuses_other_types(folder: Path) -> Non
     assert "leads to a different state" in output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
@@ -126,7 +124,6 @@ def test_init_reports_mistakes(arguments: tuple[str, ...], message: str, folder:
     assert message in output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
@@ -147,13 +144,11 @@ def test_init_examines_the_spec(old: str, new: str, message: str, folder: Path, 
     assert message in run("cluster", "init", "--service", spec)[1]
 
 
-@pytest.mark.slow
 def test_nodes_start_in_the_initial_state_that_a_model_chooses(folder: Path) -> None:
     assert run("cluster", "init", "--service", "paxos-nodes")[0] == run("cluster", "start")[0] == 0
     assert any(node["state"]["mine"] for node in json.loads(run("cluster", "state", "--json")[1]).values())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
@@ -163,12 +158,7 @@ def test_nodes_start_in_the_initial_state_that_a_model_chooses(folder: Path) -> 
             1,
             "the invariant totals_never_drop is violated",
         ),
-        pytest.param(
-            "Turnstiles --runs 1 --seed 9 -c fifo=False",
-            1,
-            "-c fifo=False --seed 9",
-            marks=pytest.mark.full,
-        ),
+        ("Turnstiles --runs 1 --seed 9 -c fifo=False", 1, "-c fifo=False --seed 9"),
     ],
 )
 def test_the_simulator_checks_invariants(arguments: str, code: int, message: str) -> None:
@@ -179,7 +169,6 @@ def test_the_simulator_checks_invariants(arguments: str, code: int, message: str
     assert "not checked" not in output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "verdict"),
     [
@@ -195,7 +184,6 @@ def test_a_simulation_that_leaves_the_model_claims_no_invariants(spec: str, verd
     assert "held" not in output
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("spec", "code", "message"),
     [("turnstiles.py", 0, "totals_never_drop held in"), ("shelf.py", 1, "a step of the protocol failed")],
@@ -297,7 +285,6 @@ def test_a_reply_without_a_request_makes_later_ones_ambiguous() -> None:
     assert (first, second) == ([1], [Ambiguous((1,))])
 
 
-@pytest.mark.slow
 def test_a_client_that_releases_a_lock_is_not_told_that_it_holds_it(folder: Path) -> None:
     assert run("cluster", "init", "--service", SPECS / "lock_server.py")[0] == run("cluster", "start")[0] == 0
     assert [run("cluster", "request", text)[1] for text in ("Acquire(1)", "Acquire(2)", "Release(1)")] == [
@@ -307,7 +294,6 @@ def test_a_client_that_releases_a_lock_is_not_told_that_it_holds_it(folder: Path
     ]
 
 
-@pytest.mark.slow
 def test_a_reply_that_names_its_request_is_the_answer_after_a_crash(folder: Path) -> None:
     assert run("cluster", "init", "--service", SPECS / "tickets.py")[0] == 0
     edit(folder / "cluster.toml", "service =", "journal = true\nservice =")

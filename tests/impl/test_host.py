@@ -33,7 +33,6 @@ def host_of(number: int, disk: SQLiteDisk, folder: Path) -> Host:
     )
 
 
-@pytest.mark.slow
 def test_what_waits_for_a_slow_node_is_limited_in_bytes(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -174,7 +174,6 @@ def test_later_versions_may_say_more(cluster: tuple[Machine, Machine, Machine]) 
     assert told == cluster[1].identities.introduction(NODES)
 
 
-@pytest.mark.slow
 def test_an_introduction_grows_no_faster_than_the_number_of_former_nodes(cluster):
     """A node is replaced again and again.  Each former node is still known by its memory."""
     one, two, _ = cluster

@@ -105,7 +105,6 @@ HARM = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("harm", HARM)
 @pytest.mark.parametrize("writes", [5, 21])
 def test_a_node_that_lacks_what_it_wrote_does_not_run(
@@ -131,7 +130,6 @@ def test_a_node_that_lacks_what_it_wrote_does_not_run(
     assert latest(folder) == b"%d" % (writes + 16)
 
 
-@pytest.mark.slow
 def test_after_a_power_cut_a_log_that_is_gone_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
     """Though the count may be as old as the first write after the last time that the log was put into the database."""
     write_count, oldest, seen = disk._write_count, b"", set()

@@ -25,7 +25,6 @@ from tests.impl.hosts import NODES, Hosts, parts_of
 from tests.traces.test_nonsense import NONSENSE, spoiled
 
 
-@pytest.mark.slow
 def test_a_large_snapshot_is_not_written_down_whole(tmp_path: Path) -> None:
     """It is sent with each heartbeat, and found at each start, and the steps are explained all the same."""
     size = 20_000
@@ -86,7 +85,6 @@ def told(folder: Path) -> tuple[str, int]:
     return explain([folder / name / FILE for name in NODES], None)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("left", [b"", b'{"turn":12,"inst', b"\0" * 5000 + b'"line":99}\n'])
 def test_what_a_crash_of_the_machine_takes_is_known(left: bytes, tmp_path: Path) -> None:
     """The disk has more than the journal: neither the node is blamed for that, nor those that it has sent messages."""
@@ -110,7 +108,6 @@ def test_what_a_crash_of_the_machine_takes_is_known(left: bytes, tmp_path: Path)
     assert (code, "the journal of n1 lacks lines 5 to " in text) == (0, True), text
 
 
-@pytest.mark.slow
 def test_what_was_done_without_a_journal_is_not_known(tmp_path: Path) -> None:
     """Whether it was before the journal began, or in between."""
 
@@ -138,7 +135,6 @@ def test_what_was_done_without_a_journal_is_not_known(tmp_path: Path) -> None:
     assert "n3" not in text
 
 
-@pytest.mark.slow
 def test_a_journal_that_is_full_ends_and_the_node_goes_on(tmp_path: Path) -> None:
     """Nobody is blamed for messages that the node has sent later.  The next start begins a new journal."""
     most = 20_000
@@ -191,7 +187,6 @@ def test_journals_of_different_versions_are_not_judged_together(tmp_path: Path) 
         explain(journals, None)
 
 
-@pytest.mark.slow
 def test_lines_that_were_cut_out_doubled_or_swapped_are_noticed(tmp_path: Path) -> None:
     """Nobody says then that the protocol was broken."""
 
@@ -250,7 +245,6 @@ def test_a_turn_has_the_number_of_its_first_line(turn: int, tmp_path: Path) -> N
     assert f"line 4 claims to be in turn {turn}" in problem.why
 
 
-@pytest.mark.slow
 def test_nonsense_in_a_journal_is_understood_or_pointed_at(tmp_path: Path) -> None:
     """Be it a whole line or a part of one, of the heading or of what follows."""
     lines = campaign(tmp_path)
@@ -301,7 +295,6 @@ def test_instances_begin_with_their_start_and_only_then(tmp_path: Path) -> None:
         assert (again.place, "starts a second time" in again.why) == (place + 1, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("effects", "explained"),
     [

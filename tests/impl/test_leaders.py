@@ -6,7 +6,6 @@ import asyncio
 from pathlib import Path
 from typing import Any
 
-import pytest
 from attrs import evolve
 
 from checker.cli.journals import explain
@@ -105,7 +104,6 @@ def test_a_node_that_comes_back_does_not_depose_the_leader(tmp_path: Path) -> No
     asyncio.run(live())
 
 
-@pytest.mark.slow
 def test_a_leader_hands_over(tmp_path: Path) -> None:
     """It refuses requests, and another one leads without any timer."""
 
@@ -131,7 +129,6 @@ def hosts_journals(folder: Path) -> list[Path]:
     return [folder / name / FILE for name in NODES]
 
 
-@pytest.mark.slow
 def test_a_leader_that_is_told_to_stop_hands_over(tmp_path: Path) -> None:
     """By the signal that ends a process."""
     folder = tmp_path / "cluster"

@@ -286,7 +286,6 @@ HOSTILE = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", HOSTILE)
 def test_what_is_hostile_is_dropped_with_one_line(name: str, secured: dict[str, Security]) -> None:
     """Though it comes with a certificate of the cluster; and the links that there are go on."""

@@ -80,7 +80,6 @@ def test_a_former_node_of_an_earlier_version_holds_nothing_up(monkeypatch: pytes
     asyncio.run(run())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("me", "wanted", "there", "level", "why"),
     [

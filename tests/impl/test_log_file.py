@@ -39,7 +39,6 @@ def numbers(file: Path) -> list[int]:
     return [json.loads(line)["number"] for line in file.read_text().splitlines() if line.startswith("{")]
 
 
-@pytest.mark.slow
 def test_a_long_log_is_put_away(tmp_path: Path) -> None:
     """The last files are kept, and no line is lost between them; who moves the file away gets a new one."""
     assert process(WRITES, tmp_path, tmp_path / "log.jsonl") == 0
@@ -52,7 +51,6 @@ def test_a_long_log_is_put_away(tmp_path: Path) -> None:
     assert all(file.stat().st_size < 700 for file in files)
 
 
-@pytest.mark.slow
 def test_a_log_that_leads_elsewhere_is_left_alone(tmp_path: Path) -> None:
     """In the foreground it belongs to whoever has started the node."""
     (tmp_path / "log.jsonl").write_text("")
@@ -62,7 +60,6 @@ def test_a_log_that_leads_elsewhere_is_left_alone(tmp_path: Path) -> None:
     assert (tmp_path / "log.jsonl").read_text() == ""
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="this system has no disk that is always full")
 def test_a_full_disk_takes_lines_and_nothing_else() -> None:
     """The process goes on, and ends as it would have."""

@@ -29,7 +29,6 @@ NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)
 
 
-@pytest.mark.slow
 def test_nothing_is_lost_with_a_disk() -> None:
     """The others do not hear the node, and the clients go on or wait."""
     subject, wrong = load_checked_subject("store")
@@ -37,7 +36,6 @@ def test_nothing_is_lost_with_a_disk() -> None:
         assert wrong(play(subject, schedule(subject, seed, LOST, 4))) is None, f"seed {seed}"
 
 
-@pytest.mark.slow
 def test_a_write_is_lost_if_nobody_minds(monkeypatch: pytest.MonkeyPatch) -> None:
     """And with the same faults nothing is lost, if the others mind."""
     subject, wrong = load_checked_subject("store")
@@ -84,7 +82,6 @@ def statuses(folder: Path) -> dict[str, dict[str, Any]]:
     }
 
 
-@pytest.mark.full
 def test_a_node_whose_disk_was_replaced_is_refused(folder: Path) -> None:
     """By a node that has missed the write, too.  With the old disk the node comes back."""
     cluster, why = settings.read(folder), "n2 has lost its data: quorate cluster replace n2"

@@ -37,7 +37,6 @@ def fails(number: int) -> Callable[..., Any]:
     return refused
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("number", "says"),
     [
@@ -63,7 +62,6 @@ def test_what_keeps_a_node_from_starting_is_no_fault_of_ours(
     assert (code, "`n2` failed to start" in text, says in text) == (2, True, True), text
 
 
-@pytest.mark.slow
 def test_a_file_where_a_folder_is_needed_is_named(tmp_path: Path) -> None:
     """And the other way round."""
     (tmp_path / "file").touch()
@@ -114,7 +112,6 @@ def careless() -> Iterator[None]:
     os.umask(before)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("careless")
 def test_only_its_owner_can_read_what_a_node_has(tmp_path: Path) -> None:
     """Data, keys, journals and logs; also where an earlier version has let others in."""
@@ -134,7 +131,6 @@ def test_only_its_owner_can_read_what_a_node_has(tmp_path: Path) -> None:
                 file.chmod(0o777 if file.is_dir() else 0o644)
 
 
-@pytest.mark.slow
 def test_a_port_that_is_taken_is_named_with_its_setting(tmp_path: Path) -> None:
     """By whichever program."""
     make(tmp_path / "cluster", ["n1"], "store")
@@ -154,7 +150,6 @@ def ports_of(folder: Path) -> list[int]:
     ]
 
 
-@pytest.mark.slow
 def test_clusters_get_ports_that_nobody_else_gets(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Also if they are made at the same time, and do not run; until they are deleted."""
     monkeypatch.setattr(ports, "SPAN", 200)

@@ -61,7 +61,6 @@ def members(folder: Path) -> dict[str, bool]:
         return {label: member["votes"] for label, member in operator.fetch_membership().members.items()}
 
 
-@pytest.mark.full
 def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
     """One node loses its disk and is replaced, two join, two leave, one of which may lead."""
     with cluster_in(tmp_path / "cluster") as folder:
@@ -106,7 +105,6 @@ def test_nodes_come_and_go_while_clients_write(tmp_path: Path) -> None:
         assert code == 0, text
 
 
-@pytest.mark.slow
 def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
     """And changes nothing."""
     with cluster_in(tmp_path / "cluster", nodes=2) as folder:
@@ -127,7 +125,6 @@ def test_what_cannot_be_done_is_refused_with_the_reason(tmp_path: Path) -> None:
         assert members(folder) == {"n1": True}
 
 
-@pytest.mark.slow
 def test_a_removed_node_says_so_and_ends(tmp_path: Path) -> None:
     """Also if it was away when it was removed, and its machine knows nothing of that."""
     with cluster_in(tmp_path / "cluster") as folder:
@@ -146,7 +143,6 @@ def test_a_removed_node_says_so_and_ends(tmp_path: Path) -> None:
         assert members(folder) == {"n1": True, "n2": True, "n3.4": True}
 
 
-@pytest.mark.slow
 def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
     """From wherever it was interrupted: a node has joined, and nobody knows its folder."""
     with cluster_in(tmp_path / "cluster") as folder:
@@ -162,7 +158,6 @@ def test_an_interrupted_change_goes_on(tmp_path: Path) -> None:
         assert "n4: removed. 3 nodes, 2 are a majority" in run(folder, "remove n4")
 
 
-@pytest.mark.full
 def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None:
     """The learner starts late, and then it alone has to tell what the store holds."""
     with cluster_in(tmp_path / "cluster", journal=False) as folder, StoreClient(folder) as store:
@@ -189,7 +184,6 @@ def test_a_new_node_takes_over_a_snapshot_and_a_long_log(tmp_path: Path) -> None
         run(again, "stop")
 
 
-@pytest.mark.full
 def test_clients_that_run_on_follow_new_nodes_and_a_new_authority(tmp_path: Path) -> None:
     """None of the nodes that they began with is left."""
     with (

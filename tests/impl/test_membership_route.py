@@ -40,7 +40,6 @@ async def asked(leader: Any, method: str, path: str, body: Any) -> httpx.Respons
         return await client.request(method, f"/v1/members{path}", content=json.dumps(body))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("change", "method", "path"),
     [(ADDED, "POST", ""), (REMOVED, "DELETE", "/n3"), (REMOVED, "GET", "")],

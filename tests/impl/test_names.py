@@ -111,20 +111,17 @@ def is_alone(store: StoreClient, name: str) -> None:
     assert store.delete(name).is_success
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ODD, ids=[ascii(name)[:20] for name in ODD])
 def test_an_odd_name_is_a_name(store: StoreClient, name: str) -> None:
     is_alone(store, name)
 
 
-@pytest.mark.slow
 @settings(max_examples=25, deadline=None, derandomize=True, database=None)
 @given(some.text(min_size=1, max_size=20))
 def test_any_text_is_a_name(store: StoreClient, name: str) -> None:
     is_alone(store, name)
 
 
-@pytest.mark.slow
 @settings(max_examples=10, deadline=None, derandomize=True, database=None)
 @given(some.text(min_size=1, max_size=20))
 def test_counters_and_locks_have_names_of_the_same_kind(store: StoreClient, name: str) -> None:
@@ -192,7 +189,6 @@ def test_a_name_that_is_too_long_is_told_by_the_server(store: StoreClient) -> No
     assert (answer.status_code, "64,000 bytes" in answer.text) == (414, True)
 
 
-@pytest.mark.slow
 @settings(derandomize=True, database=None)
 @given(some.text(max_size=30), some.text(alphabet=":abYSBi", max_size=12))
 def test_no_two_names_share_a_register(one: str, other: str) -> None:

@@ -104,7 +104,6 @@ FIRES: Mapping[str, Mapping[str, float]] = {
 """What makes each alert fire."""
 
 
-@pytest.mark.slow
 def test_no_alert_fires_without_a_reason_and_each_with_one(cluster: Path) -> None:
     """On the metrics of real nodes, of which a few numbers are changed."""
     for name in NODES:
@@ -127,7 +126,6 @@ def test_a_cluster_of_which_no_node_runs_has_no_leader() -> None:
     assert fires(rules()["QuorateHasNoLeader"], silent, silent)
 
 
-@pytest.mark.slow
 def test_every_metric_of_the_page_exists(cluster: Path) -> None:
     found = " ".join(sample(cluster, "n1"))
     told = {*re.findall(r"quorate_\w+", PAGE.read_text())} - {"quorate_requests_refused_total"}
@@ -140,7 +138,6 @@ def shown(folder: Path, name: str) -> str:
     return ssl.get_server_certificate((address.host, address.port))
 
 
-@pytest.mark.slow
 def test_a_running_node_shows_its_new_certificate(cluster: Path) -> None:
     """Within seconds, or at once upon SIGHUP, which ends no node."""
     pid, before = local.running(cluster, "n1"), shown(cluster, "n1")
@@ -155,7 +152,6 @@ def test_a_running_node_shows_its_new_certificate(cluster: Path) -> None:
         assert client.status("n1")["role"] in {"leader", "follower"}
 
 
-@pytest.mark.slow
 def test_the_last_node_alone_raises_the_alert(cluster: Path) -> None:
     """Also if it led: then it steps down.  With the others, all is well again."""
     with StoreClient(cluster) as client:

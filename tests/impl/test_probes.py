@@ -74,7 +74,6 @@ def written(folder: Path, version: int, monkeypatch: pytest.MonkeyPatch) -> Path
     return folder / journal.FILE
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("version", "other"), [(3, 4), (4, 3)])
 def test_a_journal_is_explained_by_the_protocol_of_its_version(
     version: int, other: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -98,7 +98,6 @@ def test_a_new_certificate_is_taken_over_once_it_is_whole(tmp_path: Path) -> Non
     asyncio.run(renew())
 
 
-@pytest.mark.slow
 def test_an_authority_is_replaced_while_nodes_talk(tmp_path: Path) -> None:
     """In the end the old one counts no more, also on connections that there are; and the cluster is the same."""
     folder = tmp_path / "cluster"

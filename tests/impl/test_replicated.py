@@ -111,7 +111,6 @@ def test_a_leader_compacts_when_nobody_lacks_anything() -> None:
     assert due(alone, Receive(TWO, AppendReply(1, True, 4))) == [Timeout(Compaction.COMPACTION)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("keys", "same", "compacts"),
     [(1, False, False), (100, False, False), (1000, False, True), (1000, True, False)],
@@ -137,7 +136,6 @@ def leading_with(connected: list[str], transactions: int, patience: int = 16, ma
     return parts
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("connected", "waits"), [("n3", True), ("n2", False)])
 def test_many_changed_keys_end_only_the_wait_for_a_server_that_is_away(connected: str, waits: bool) -> None:
     """A server that takes over the store would otherwise need one snapshot after the other."""
@@ -156,7 +154,6 @@ def after_many_keys(
     return parts, due(parts, *[Receive(other, AppendReply(1, True, 11)) for other in (TWO, THREE)])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("end", [Receive(TWO, RequestVote(2, 11, 1)), Timeout(Transfer.PATIENCE)], ids=str)
 def test_a_leader_tries_once_to_hand_over_before_a_long_compaction(end: Any, monkeypatch) -> None:
     """The others serve the clients meanwhile."""

@@ -106,7 +106,6 @@ def test_no_service_overrides_a_rule(service: str) -> None:
         assert overridden_rules(protocol_of(service, journal)) == set(), f"journal version {journal}"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_a_library_model_checks_what_a_service_runs(service: str) -> None:
     specs = [cls for cls in type(protocol_of(service)).__mro__ if cls.__module__.startswith("quorate.specs.")]
@@ -173,7 +172,6 @@ def methods_added_to_specs(source: str) -> Iterator[str]:
                     yield f"{cls.name}.{method.name}"
 
 
-@pytest.mark.slow
 def test_no_class_in_impl_adds_methods_to_a_spec() -> None:
     files = sorted((ROOT / "impl").rglob("*.py"))
     assert len(files) > 50
@@ -218,7 +216,6 @@ def replaced_in_specs(package: str) -> set[str]:
     return found
 
 
-@pytest.mark.slow
 def test_impl_replaces_nothing_in_a_spec() -> None:
     for module in pkgutil.walk_packages(impl.__path__, "impl."):
         if not module.name.endswith("__main__"):
@@ -336,7 +333,6 @@ def run_in_lockstep(seed: int) -> Iterator[str]:
         yield from (name for name in reached if reached[name])
 
 
-@pytest.mark.slow
 def test_the_store_takes_the_steps_of_the_model() -> None:
     """The model's server has whole logs, total maps and no fast paths."""
     reached = {name for seed in range(6) for name in run_in_lockstep(seed)}
@@ -385,7 +381,6 @@ def test_a_table_reads_like_the_small_table_of_the_models() -> None:
         assert table.set_after(older) == small.set_after(small_older)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     "model", [keys.StoreTransactions, keys.StoreLeases, locks.StoreLocks, sessions.StoreSessions]
 )

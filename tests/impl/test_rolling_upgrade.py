@@ -25,6 +25,8 @@ from impl.torture.clients import Clients
 from impl.torture.workloads import StoreWorkload
 from specs.store.operations import Fence
 
+pytestmark = pytest.mark.external
+
 ROOT = Path(__file__).parents[2]
 FIRST = "ae7fa3a"
 """The release that knows neither pre-votes, transactions nor membership changes."""
@@ -88,10 +90,9 @@ def mixed(folder: Path, released: Path) -> Iterator[Mixed]:
         cluster.stop(*NODES)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("released", "is_first"),
-    [pytest.param(FIRST, True, marks=pytest.mark.full), (LATEST, False)],
+    [(FIRST, True), (LATEST, False)],
     indirect=["released"],
 )
 def test_nodes_are_upgraded_while_clients_write(tmp_path: Path, released: Path, is_first: bool) -> None:
@@ -121,7 +122,6 @@ def wait_for_answers(clients: Clients) -> None:
             assert store.get("k0").status_code in {200, 404}  # or the cluster is stuck
 
 
-@pytest.mark.full
 def test_a_server_that_gets_no_pre_vote_from_a_released_one_leads_all_the_same(
     tmp_path: Path, released: Path
 ) -> None:
@@ -141,7 +141,6 @@ def test_a_server_that_gets_no_pre_vote_from_a_released_one_leads_all_the_same(
         assert cluster.knows("n2")
 
 
-@pytest.mark.full
 def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path) -> None:
     """New ones are refused while it is connected, and it goes on without those that it lacks; after its upgrade it has them."""
     with mixed(tmp_path / "cluster", released) as cluster:
@@ -164,7 +163,6 @@ def test_a_released_node_never_gets_a_transaction(tmp_path: Path, released: Path
             assert store.get("a").content == b"1"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("released", [LATEST], indirect=True)
 def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, released: Path) -> None:
     """It greets like a current node. It lags from that entry on, stays connected, and catches up once upgraded."""
@@ -194,7 +192,6 @@ def test_a_released_node_never_gets_a_fenced_transaction(tmp_path: Path, release
             assert store.get("a").content == b"0"
 
 
-@pytest.mark.full
 def test_members_do_not_change_while_a_node_runs_the_released_version(tmp_path: Path, released: Path) -> None:
     """It could not read the entry.  Whoever leads, the node is named."""
     with mixed(tmp_path / "cluster", released) as cluster:

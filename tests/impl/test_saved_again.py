@@ -37,7 +37,6 @@ def journal(tmp_path_factory: pytest.TempPathFactory) -> str:
     return "\n".join(campaign(tmp_path_factory.mktemp("node"))) + "\n"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", SAVED)
 def test_a_journal_that_was_saved_again_tells_the_same(form: str, journal: str, tmp_path: Path) -> None:
     plain, file = tmp_path / "plain.jsonl", tmp_path / "journal.jsonl"
@@ -59,7 +58,6 @@ def test_a_journal_that_was_laid_out_anew_is_refused_as_one(journal: str, tmp_pa
     assert "error[journal/unreadable]" in found.stderr
 
 
-@pytest.mark.slow
 @seed(1)
 @how(max_examples=150, deadline=None, database=None)
 @given(data=st.data())
@@ -133,7 +131,6 @@ PARTS = st.sampled_from([
 ])  # fmt: skip
 
 
-@pytest.mark.slow
 @seed(1)
 @how(max_examples=400, deadline=None, database=None)
 @given(text=st.lists(PARTS, max_size=12).map("".join))

@@ -18,8 +18,6 @@ from impl.services.bank.client import BankClient
 from impl.services.store.client import StoreClient
 from impl.storage.journal import FILE
 
-pytestmark = pytest.mark.slow
-
 NODES = ("n1", "n2", "n3")
 
 
@@ -77,7 +75,6 @@ def test_a_causal_store_answers_from_the_last_node(tmp_path: Path) -> None:
     assert explained(folder)
 
 
-@pytest.mark.full
 def test_a_register_has_another_primary_when_one_is_gone(tmp_path: Path) -> None:
     """With what was acknowledged."""
     folder = tmp_path / "cluster"
@@ -180,7 +177,6 @@ def test_a_journal_with_one_event_altered_is_not_explained(tmp_path: Path) -> No
     assert text.startswith(f"{folder}/n")
 
 
-@pytest.mark.full
 def test_torture_for_a_while(tmp_path: Path) -> None:
     """By the command: faults of every kind, then both judgements."""
     from click.testing import CliRunner

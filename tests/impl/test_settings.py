@@ -22,7 +22,6 @@ def run(*arguments: str, cluster: Path) -> tuple[int, str]:
     return done.exit_code, " ".join((done.stdout + done.stderr).split())
 
 
-@pytest.mark.slow
 def test_nodes_may_have_addresses_with_colons(tmp_path: Path) -> None:
     """Those of version 6 of the internet protocol."""
     folder, host = tmp_path / "cluster", "::1"

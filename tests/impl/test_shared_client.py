@@ -14,8 +14,6 @@ from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.services.store.client import StoreClient
 
-pytestmark = pytest.mark.slow
-
 FORKED_WORKERS = """
 import multiprocessing, sys
 from pathlib import Path

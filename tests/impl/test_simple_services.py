@@ -35,9 +35,6 @@ from impl.torture.proxies import Proxies
 from impl.torture.run import create_links
 from impl.torture.workloads import MODELS, RegisterWorkload
 from tests.impl.test_services import NODES, explained, until
-from tests.tiers import sample
-
-pytestmark = pytest.mark.slow
 
 FAST_ELECTIONS = {"ELECTION": (0.4, 0.8), "HEARTBEAT": (0.08, 0.1)}
 
@@ -79,7 +76,7 @@ def wait_for_operations(clients: Clients, count: int) -> None:
 ALL_SERVICES = [*SIMPLE, "causal-store", "failover"]
 
 
-@pytest.mark.parametrize("service", sample(ALL_SERVICES, "paxos", "causal-store"))
+@pytest.mark.parametrize("service", ALL_SERVICES)
 def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service: str, tmp_path: Path) -> None:
     folder = tmp_path / "cluster"
     with running(folder, service) as proxies:
@@ -108,7 +105,6 @@ def test_a_service_keeps_its_guarantees_through_crashes_and_a_partition(service:
     assert explained(folder)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("service", ["zab", "quorum-register"])
 def test_a_node_without_a_quorum_is_not_healthy(service, tmp_path):
     with running(tmp_path, service):
@@ -271,7 +267,7 @@ def read_export(file):
     return {key: entry.value for key, entry in state.entries.items()} | dict(state.counters.items())
 
 
-@pytest.mark.parametrize("service", sample(ALL_SERVICES, "quorum-register"))
+@pytest.mark.parametrize("service", ALL_SERVICES)
 def test_export_has_the_writes_that_a_node_missed(service, tmp_path):
     folder, file = tmp_path / "cluster", tmp_path / "export.jsonl"
     is_counter, needs_all = (

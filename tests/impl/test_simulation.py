@@ -29,7 +29,7 @@ from specs.consensus.raft.membership import Configuration, RaftLearnerRefusesVot
 from specs.consensus.raft.reads import RaftReadsLed
 from specs.consensus.raft.snapshots import SnapshotServer
 from specs.store import operations as op
-from tests.tiers import AUXILIARY, sample
+from tests.manifest import AUXILIARY
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
 
@@ -116,14 +116,12 @@ def first_caught(
     return None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=False))
 def test_what_a_right_protocol_does_is_explained_by_it(cls: type[Any], right: type[Any]) -> None:
     """Whatever goes wrong around it."""
     assert first_caught(cls, right, 4) is None
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("cls", "right"), nodes(broken=True)[::2])
 def test_a_broken_protocol_is_caught(cls: type[Any], right: type[Any]) -> None:
     """By what its nodes write down, within a thousand schedules."""
@@ -147,13 +145,12 @@ def stands(service: str, seeds: range) -> None:
     assert finished > len(seeds) / 2
 
 
-@pytest.mark.parametrize("service", sample(SUBJECTS, "store", "two-phase-bank"))
+@pytest.mark.parametrize("service", SUBJECTS)
 def test_a_service_stands_many_schedules(service: str) -> None:
     """Whatever goes wrong around it."""
     stands(service, range(40))
 
 
-@pytest.mark.slow
 def test_three_phases_go_wrong_where_the_network_is_divided() -> None:
     """Some decide one thing, some another, and money comes from nowhere."""
     subject, wrong = load_checked_subject("three-phase-bank")
@@ -203,7 +200,6 @@ class CommitsAlone(SnapshotServer):
         return True
 
 
-@pytest.mark.slow
 def test_clients_notice_what_is_not_committed() -> None:
     """A state machine that applies entries too early; the schedule that shows it is made small."""
     store = SimulatedStore(CommitsAlone)

@@ -6,7 +6,6 @@ import time
 from pathlib import Path
 from typing import Any
 
-import pytest
 from attrs import evolve
 
 from impl.cluster import local, settings
@@ -34,7 +33,6 @@ def until(condition: Any) -> None:
         time.sleep(0.1)
 
 
-@pytest.mark.full
 def test_a_snapshot_that_takes_long_deposes_no_leader(tmp_path: Path) -> None:
     """It takes several times as long as servers wait for a leader."""
     folder = tmp_path / "cluster"

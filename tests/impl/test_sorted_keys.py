@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 from unittest.mock import patch
 
-import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -37,7 +36,6 @@ class Store:
         return await self.keys.listed(machine.perform(state, op.List())[1], *asked)
 
 
-@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(st.lists(st.tuples(WRITES, PAGES, st.sampled_from([1, 1, 2]), st.integers(0, 9)), max_size=10))
 def test_a_page_is_the_same_however_it_was_found(rounds):

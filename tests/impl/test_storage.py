@@ -48,7 +48,6 @@ EVENTS = st.one_of(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.lists(EVENTS, min_size=1, max_size=3), max_size=12))
 def test_a_restart_finds_the_durable_fields_of_the_last_turn(turns: list[list[Any]]) -> None:
@@ -88,7 +87,6 @@ ASKED = st.one_of(
 )
 
 
-@pytest.mark.slow
 @settings(max_examples=200, deadline=None)
 @given(st.lists(st.tuples(st.lists(ASKED, max_size=5), st.integers(0, 3)), max_size=8))
 def test_a_snapshot_is_stored_in_pieces(rounds: list[tuple[list[op.Operation], int]]) -> None:

@@ -50,7 +50,6 @@ def elsewhere(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(tmp_path), str(root), *filter(None, [known])]))
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("elsewhere")
 def test_a_cluster_elects_a_leader_without_what_only_linux_has(tmp_path: Path) -> None:
     folder, nodes = tmp_path / "cluster", ("n1", "n2")

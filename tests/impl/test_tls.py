@@ -72,7 +72,6 @@ CASES: dict[str, tuple[Callable[[Path], Security | None], str, str | None]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", CASES)
 def test_nodes_that_cannot_talk_say_why_once(
     case: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -46,7 +46,6 @@ def tortured(folder: Path) -> Iterator[subprocess.Popen[str]]:
             process.kill()
 
 
-@pytest.mark.slow
 def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
     """It had no time to stop them."""
     with tortured(tmp_path / "torture") as process:
@@ -56,7 +55,6 @@ def test_nodes_do_not_outlive_a_torture_that_is_killed(tmp_path: Path) -> None:
         assert psutil.wait_procs(nodes, timeout=60)[1] == []
 
 
-@pytest.mark.full
 def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
     """And what clients saw is kept."""
     with tortured(tmp_path / "torture") as process:
@@ -70,7 +68,6 @@ def test_a_torture_that_is_interrupted_is_judged(tmp_path: Path) -> None:
     assert (tmp_path / "torture" / "kv.jsonl").read_text()
 
 
-@pytest.mark.full
 def test_a_node_that_has_joined_suffers_like_the_first_ones(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -118,7 +115,6 @@ def fails_on_an_empty_disk(nemesis: Nemesis, monkeypatch: pytest.MonkeyPatch) ->
     nemesis.wipes("n2")
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("fault", "why"),
     [

@@ -273,7 +273,6 @@ def half_done(rules: Machine, state: machine.State, asked: op.Transact) -> machi
     return after, answer
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wrong", [without_conditions, half_done])
 def test_clients_see_a_wrong_transaction(
     wrong: Callable[[Machine, machine.State, op.Transact], machine.Outcome], monkeypatch: pytest.MonkeyPatch

@@ -39,7 +39,6 @@ def alone(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
     local.stop(folder, ["n1"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "command"),
     [
@@ -63,7 +62,6 @@ def test_a_file_that_is_missing_is_named(file: str, command: str, tmp_path: Path
     assert (code, f"{file}` cannot be read" in text) == (2, True), text
 
 
-@pytest.mark.slow
 def test_a_node_in_the_foreground_says_what_is_missing(tmp_path: Path) -> None:
     """In its log, which is all that whoever looks after it can see."""
     make(tmp_path / "cluster", ["n1"], "store")
@@ -83,7 +81,6 @@ def test_certificates_that_are_none_are_named(tmp_path: Path) -> None:
     assert (code, "authority.pem` holds no certificate" in text) == (2, True), text
 
 
-@pytest.mark.slow
 def test_the_files_of_another_cluster_are_named(alone: Path, tmp_path: Path) -> None:
     """Its authority, and its token."""
     make(tmp_path / "other", ["n1"], "causal-store")
@@ -100,7 +97,6 @@ def test_the_files_of_another_cluster_are_named(alone: Path, tmp_path: Path) -> 
     assert "certificate" in run("cluster", "status", cluster=copy)[1]
 
 
-@pytest.mark.slow
 def test_what_was_never_sent_was_not_done(tmp_path: Path) -> None:
     """Where no node runs, nobody has to wonder."""
     make(tmp_path / "cluster", ["n1", "n2", "n3"], "store")
@@ -116,7 +112,6 @@ class Hangs(BaseRequestHandler):
         self.request.recv(1 << 16)
 
 
-@pytest.mark.slow
 def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
     """Nobody knows whether the session was opened; but what was to be asked in it was not done."""
     folder = tmp_path / "cluster"
@@ -134,7 +129,6 @@ def test_without_a_session_nothing_is_sent(tmp_path: Path) -> None:
     assert (opening.value.done, unanswered.value.done) == (None, False)
 
 
-@pytest.mark.full
 def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
     """It may run on another machine."""
     folder = tmp_path / "cluster"
@@ -149,7 +143,6 @@ def test_who_does_not_run_is_not_said_to_be_stopped(tmp_path: Path) -> None:
         local.stop(folder, ["n1"])
 
 
-@pytest.mark.slow
 def test_a_node_ends_when_its_cluster_is_deleted(tmp_path: Path) -> None:
     """It could go on to write, in vain."""
     folder = tmp_path / "cluster"

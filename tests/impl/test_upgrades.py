@@ -27,7 +27,6 @@ def unpacked(name: str, folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "says"), [("store-5-closed", b"hello"), ("store-5-killed", b"hello again")])
 def test_a_store_goes_on_with_what_an_earlier_version_has_written(
     name: str, says: bytes, tmp_path: Path

@@ -63,7 +63,6 @@ while True:
 """
 
 
-@pytest.mark.slow
 def test_who_is_killed_finds_all_that_was_written(tmp_path: Path) -> None:
     """Whenever it happens: while it opens the file, writes, or puts the log into the database."""
     acknowledged = 0
@@ -85,7 +84,6 @@ def test_who_is_killed_finds_all_that_was_written(tmp_path: Path) -> None:
     assert {file.name for file in tmp_path.iterdir()} == {"node.db", WRITE_COUNT}
 
 
-@pytest.mark.slow
 def test_a_power_cut_is_no_damage(disk: SQLiteDisk) -> None:
     """Of the last write any sectors may be there, and others not, also where the log has begun anew."""
     log = disk.path.with_name(LOG)
@@ -105,7 +103,6 @@ def test_a_power_cut_is_no_damage(disk: SQLiteDisk) -> None:
     assert anew > 1
 
 
-@pytest.mark.slow
 def test_damage_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
     """Wherever one bit is another one, but in the last write, also if nobody has seen how far the log goes."""
     disk._in_log = -1 << 30  # all of it stays in the log
@@ -124,7 +121,6 @@ def test_damage_is_noticed(disk: SQLiteDisk, tmp_path: Path) -> None:
     assert log.read_bytes().startswith(right)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("harm", ["header", "early", "last write", "cut", "empty", "gone"])
 def test_a_node_whose_log_is_not_right_does_not_run(harm: str, disk: SQLiteDisk, tmp_path: Path) -> None:
     """However often it is started; and it leaves everything as it is."""

@@ -50,7 +50,6 @@ def random_request(chance: Random) -> op.Operation:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(30))
 def test_watchers_get_every_change_once(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     """Those who read often, and those who do not, whenever they began."""
@@ -133,7 +132,6 @@ def repeats(self: Changes, before: machine.State, after: machine.State) -> list[
     return new
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("wrong", [loses_one, repeats])
 def test_a_wrong_change_is_seen(wrong: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
     """In simulated time, by what watchers and writers were told."""

@@ -35,7 +35,6 @@ def asked(service: str, method: str, path: str, host: Any = None, **request: Any
     return asyncio.run(ask())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_the_document_of_a_service_is_openapi(service: str) -> None:
     document = asked(service, "GET", "/openapi.json").json()
@@ -46,7 +45,6 @@ def test_the_document_of_a_service_is_openapi(service: str) -> None:
         Draft202012Validator.check_schema(schema)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("method", "path", "headers", "body", "status"),
     [

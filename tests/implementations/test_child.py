@@ -138,7 +138,6 @@ def test_an_interrupt_kills_the_child(monkeypatch: pytest.MonkeyPatch) -> None:
         assert not psutil.pid_exists(pid)
 
 
-@pytest.mark.slow
 def test_a_stuck_child_does_not_outlive_a_killed_checker() -> None:
     script = (
         "from checker.implementations.child_process import ChildProcess\n"

@@ -59,7 +59,6 @@ def check_paxos(port: Path, constants: str) -> Conformance:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "constants", ["acceptors=1", f"{ONE_BALLOT} duplicating=true", TWO_BALLOTS, TWO_NODES]
 )
@@ -69,7 +68,6 @@ def test_the_example_conforms(constants: str) -> None:
     assert result.covered == result.transitions > 10
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "constants", "path"),
     [
@@ -105,7 +103,6 @@ def test_a_seeded_bug_is_found(old: str, new: str, constants: str, path: str, tm
     assert result.covered < result.transitions
 
 
-@pytest.mark.slow
 def test_the_command_reports_json_and_its_exit_code() -> None:
     arguments = ["test", "--command", shlex.join(["node", str(PAXOS)]), "--conforms", "paxos-nodes"]
     run = CliRunner().invoke(
@@ -349,7 +346,6 @@ class Diarists(Cluster[Node, Diary, Hello, None, bool]):
         return diary, ()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("word", "exit_code"), [("restarted", 0), ("asked", 1)])
 def test_a_spec_may_change_plain_values_in_place(word: str, exit_code: int) -> None:
     members = {
@@ -364,7 +360,6 @@ def test_a_spec_may_change_plain_values_in_place(word: str, exit_code: int) -> N
     assert check(members, Diarists()).exit_code == exit_code
 
 
-@pytest.mark.slow
 def test_what_cannot_be_compared_is_an_error() -> None:
     ticks = count()
     for code, members, model in [

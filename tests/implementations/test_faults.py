@@ -19,7 +19,6 @@ from checker.lang import always
 from checker.lang.errors import CallError
 from tests.implementations import toys
 
-slow = pytest.mark.slow
 QUICK = 0.01
 AHEAD = "backup_is_not_ahead"
 
@@ -62,7 +61,6 @@ def test_a_step_that_syncs_before_it_sends_is_not_split():
     assert list_crash_points(Disk(), [Write("a", 1), Sync(None, 0), Reply(1)]) == []
 
 
-@slow
 @pytest.mark.parametrize(
     ("adapter", "label"),
     [
@@ -81,14 +79,12 @@ def test_a_crash_loses_what_is_not_synced(adapter, label, tmp_path):
     assert check_implementation(adapter, effort=QUICK, restarts=False)
 
 
-@slow
 def test_writes_need_a_restart_that_reads_them():
     adapter = type("Forgetful", (toys.Backup,), {"restart": lambda self: None})
     with pytest.raises(CallError, match="needs the parameter `files`"):
         check_implementation(adapter, effort=QUICK)
 
 
-@slow
 @pytest.mark.parametrize("network", ["fifo", "unordered"])
 def test_only_a_duplicating_network_duplicates(network, tmp_path):
     plain = type("Plain", (toys.CountsMessages,), {"network": network})
@@ -124,14 +120,12 @@ class Collects(toys.Toy):
         return views[1] > 0
 
 
-@slow
 def test_the_unbounded_network_holds_any_number_of_messages():
     result = check_implementation(Collects, effort=0.1)
     assert len(result["is_incomplete"].trace.steps) == 22
     assert any(note.startswith("found by unbounded network") for note in result.notes)
 
 
-@slow
 def test_a_step_may_send_more_messages_than_the_engine_takes_at_once():
     def request(self, id, operation, value):
         for number in range(40):
@@ -161,7 +155,6 @@ def test_the_model_follows_any_trace_that_the_player_amends(network):
         assert len(list(follow_trace(model, player))) == len(list(list_steps(system, player.taken))) > 3
 
 
-@slow
 @pytest.mark.parametrize("state", ["", '"fingerprint": "dead", "view": 7, '])
 def test_an_exception_without_a_view_is_a_finding(state):
     script = f"""
@@ -180,7 +173,6 @@ for line in sys.stdin:
     assert "index out of range" in violated.why[0]
 
 
-@slow
 def test_a_python_node_may_be_unreadable_after_an_exception():
     def receive(self, sender, message):
         del self.count
@@ -189,7 +181,6 @@ def test_a_python_node_may_be_unreadable_after_an_exception():
     assert check_implementation(type("Broken", (toys.Backup,), {"receive": receive}))["no_exception"].trace
 
 
-@slow
 def test_the_user_raises_a_bound():
     assert check_implementation(toys.WrapsAround, effort=0.05)
     assert check_implementation(toys.WrapsAround, effort=0.05, bounds={"requests": 50}).violated
@@ -224,14 +215,12 @@ class HasUnusedInputs(toys.Backup):
     backup_catches_up = None
 
 
-@slow
 def test_the_report_lists_what_was_exercised():
     notes = check_implementation(HasUnusedInputs, effort=QUICK, bounds={"timeouts": 0}).notes
     expected = "messages received: count; timers fired: heartbeat (never: reset); requests made: write"
     assert any(note.startswith(expected) for note in notes)
 
 
-@slow
 def test_a_stage_without_a_leader_is_no_evidence():
     result = check_implementation(toys.ToyRaft, nodes=5, effort=0.02, bounds={"in_flight": 1, "timeouts": 1})
     assert any("exhaustive, but no evidence: no leader was elected" in note for note in result.notes)
@@ -264,7 +253,6 @@ class TimedLease(Lease):
         return node == 1 or views[1] == "free"
 
 
-@slow
 @pytest.mark.parametrize("network", ["fifo", "unordered"])
 def test_a_timing_assumption_rules_out_traces(network):
     assert check_implementation(Lease, effort=QUICK).violated
@@ -286,7 +274,6 @@ class BootsInTwoWrites(toys.Toy):
         self.state = files["log"] if "meta" in files else 0
 
 
-@slow
 def test_a_node_may_crash_during_its_first_boot():
     (violated,) = check_implementation(BootsInTwoWrites, effort=QUICK).violated
     assert "KeyError" in "\n".join(violated.why)
@@ -317,7 +304,6 @@ class CountsChanges(toys.Toy):
         return views[0] < 2
 
 
-@slow
 @pytest.mark.parametrize("changes", [1, 2])
 def test_no_stage_exceeds_the_bound_on_changes(changes):
     result = check_implementation(

@@ -2,14 +2,11 @@
 
 import pickle
 
-import pytest
 from quorate import Adapter
 
 from checker.implementations.api import check_implementation
 from checker.implementations.progress import Progress
 from tests.implementations.toys import build_system
-
-pytestmark = pytest.mark.slow
 
 
 class Reconfigures(Adapter):
@@ -125,7 +122,6 @@ class OverlapsChanges(Reconfigures):
         return True
 
 
-@pytest.mark.full
 def test_removing_nodes_one_at_a_time_is_no_violation():
     assert not check_implementation(Reconfigures, effort=0.1).violated
 

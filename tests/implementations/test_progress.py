@@ -11,7 +11,6 @@ from checker.lang.errors import CallError
 from specs.consensus import raft
 from tests.implementations import toys
 
-pytestmark = pytest.mark.slow
 QUICK = 0.01
 
 
@@ -125,7 +124,6 @@ class Floods(PassesToken):
         self.timeout("heartbeat")
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("adapter", "goal", "reason"),
     [

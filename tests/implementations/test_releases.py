@@ -19,6 +19,8 @@ from attrs import frozen
 
 from tests.conftest import ROOT
 
+pytestmark = pytest.mark.external
+
 EXAMPLES = ROOT / "docs" / "examples" / "adapters"
 PASS, FAIL, INCONCLUSIVE = 0, 1, 3
 
@@ -113,7 +115,6 @@ def find_violation(release: Release, trace: Path, *options: str) -> str:
     return violated
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "faulty", "fixed", "options", "violated"),
     [
@@ -133,7 +134,6 @@ def find_violation(release: Release, trace: Path, *options: str) -> str:
             ["--property", "election_safety"],
             "election_safety",
             id="forgotten-vote",
-            marks=pytest.mark.full,
         ),
         pytest.param(
             "etcd-raft",
@@ -142,7 +142,7 @@ def find_violation(release: Release, trace: Path, *options: str) -> str:
             ["--effort", "0.4"],
             "linearizable",
             id="stale-read",
-            marks=[needs_go, pytest.mark.full],
+            marks=needs_go,
         ),
     ],
 )
@@ -158,7 +158,6 @@ def test_a_faulty_release_fails_and_its_fix_passes(
     release.run(*options, "--effort", "0.02", expected=(PASS,))
 
 
-@pytest.mark.full
 @needs_cargo
 def test_a_stall_of_pre_vote_ends_with_its_fix(tmp_path: Path) -> None:
     trace = tmp_path / "trace.json"
@@ -170,13 +169,11 @@ def test_a_stall_of_pre_vote_ends_with_its_fix(tmp_path: Path) -> None:
     release.run(*PRE_VOTE, "--effort", "0.05", expected=(PASS,))
 
 
-@pytest.mark.full
 def test_replicas_of_a_text_diverge(tmp_path: Path) -> None:
     release = install(tmp_path, "pycrdt", "0.14.13")
     assert find_violation(release, tmp_path / "trace.json", "--effort", "0.1") == "strong_convergence"
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("name", "version", "options", "violated"),
     [
@@ -204,7 +201,6 @@ def test_the_default_plan_finds_a_bug(
     assert find_violation(install(tmp_path, name, version), tmp_path / "trace.json", *options) == violated
 
 
-@pytest.mark.full
 def test_a_deep_bug_is_found_before_the_large_searches(tmp_path: Path) -> None:
     release, trace, report = (
         install(tmp_path, "vsr-trio", "0.3.2"),
@@ -217,7 +213,6 @@ def test_a_deep_bug_is_found_before_the_large_searches(tmp_path: Path) -> None:
     assert json.loads(report.read_text())["states"]["distinct"] < 3_000_000
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("name", "version", "options"),
     [

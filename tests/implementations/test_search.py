@@ -36,8 +36,6 @@ from checker.report.lanes import step_label
 from tests.implementations import toys
 from tests.implementations.toys import build_system
 
-pytestmark = pytest.mark.slow
-
 TOYS = toys.__file__
 QUICK = 0.01
 
@@ -413,13 +411,11 @@ def test_every_broken_variant_has_a_stored_schedule() -> None:
     assert [scenario.variant for scenario in load_scenarios()] == list(map(identify, list_variants()))
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("variant", list_variants(), ids=identify)
 def test_a_stored_schedule_is_that_of_the_counterexample(variant: Any) -> None:
     assert derive_scenario(variant) in load_scenarios()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("is_complete", [True, False])
 def test_a_pass_names_what_it_has_not_covered(is_complete):
     skipped = [] if is_complete else ["linearizable"]

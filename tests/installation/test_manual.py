@@ -6,12 +6,9 @@ import runpy
 import shutil
 from pathlib import Path
 
-import pytest
-
 ROOT = Path(__file__).parents[2]
 
 
-@pytest.mark.slow
 def test_messages_name_existing_pages_through_the_constant():
     pages = set()
     for file in (file for package in ("checker", "impl") for file in (ROOT / package).rglob("*.py")):

@@ -31,7 +31,6 @@ def test_an_unknown_name_is_an_import_error():
         from quorate import Modell  # noqa: F401
 
 
-@pytest.mark.slow
 def test_every_name_loads():
     assert all(getattr(quorate, name) is not None for name in SOURCES)
 

@@ -43,7 +43,6 @@ def test_every_requirement_has_a_lower_bound() -> None:
     assert [line for line in lines if ">=" not in line] == []
 
 
-@pytest.mark.slow
 def test_every_imported_package_is_declared() -> None:
     imported = set()
     for package in ("checker", "impl", "specs"):
@@ -111,7 +110,6 @@ def test_an_install_from_pypi_is_recognised(line: str, from_pypi: bool) -> None:
     assert bool(FROM_PYPI.search(line.replace("NAME", "quorate"))) == from_pypi
 
 
-@pytest.mark.slow
 def test_nothing_installs_quorate_from_pypi() -> None:
     files = [*ROOT.glob("*.md")]
     for folder in ("checker", "docs", "impl", "specs", "tests"):

@@ -37,7 +37,6 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return tmp_path / "project"
 
 
-@pytest.mark.slow
 def test_a_node_starts_and_stops(project: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     plant(tmp_path / "on-path", OURS)
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "on-path"))
@@ -72,7 +71,6 @@ def test_other_commands_are_not_taken_for_ours() -> None:
     assert not parse_module_command([])
 
 
-@pytest.mark.slow
 def test_the_second_solver_runs(project: Path) -> None:
     (project / "query.smt2").write_text("(set-logic ALL) (assert false) (check-sat)")
     assert recheck(Path("query.smt2"), "z3").status == "unsat"
@@ -83,7 +81,6 @@ def test_the_compiler_from_pypi_runs(project: Path) -> None:
     assert "clang" in result.stdout, result.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("entry", ["script", "module"])
 def test_the_command_and_its_worker_processes_run(project: Path, entry: str) -> None:
     script = [str(Path(sys.executable).with_name("quorate"))]
@@ -93,7 +90,6 @@ def test_the_command_and_its_worker_processes_run(project: Path, entry: str) -> 
     assert (result.returncode, result.stderr) == (0, "")
 
 
-@pytest.mark.slow
 def test_dash_m_checker_prefers_installed_modules(tmp_path: Path) -> None:
     plant(tmp_path, ("click.py", "attrs.py", "secrets.py"))
     command = [sys.executable, "-m", "checker", "show", "mutex"]

@@ -95,7 +95,6 @@ def test_compiled_program(spec: Spec, style: Style, tmp_path: Path) -> None:
     assert (compiled.distinct, compiled.generated) == (spec.counts.represented, python.generated)
 
 
-@pytest.mark.slow
 @cases(last_style_only=True)
 def test_native_engine(spec: Spec, style: Style, tmp_path: Path) -> None:
     assert_verdicts(spec, style.load(tmp_path, spec.text)(), "native")

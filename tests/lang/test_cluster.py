@@ -197,7 +197,6 @@ class Punctual(Post):
         return all(Letter.A in w.nodes[n].got for n in w.nodes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("faults", [{}, {"lossy": True}, {"crashes": 1, "restarts": False}], ids=str)
 def test_a_model_may_say_when_timers_fire(faults: dict[str, bool]) -> None:
     """Also those that fire in a step of which something is lost."""

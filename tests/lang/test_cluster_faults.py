@@ -82,7 +82,6 @@ class Asking(Asks, Cluster[Node, Waiter, Question, None, Go]):
         return self.restarts or (all(p.to not in w.down for p in w.in_flight) and all(x == () for x in links))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     "faults", [{}, {"crashes": 1}, {"crashes": 1, "lossy": True}, {"duplicating": True}], ids=str
@@ -98,7 +97,6 @@ def test_a_fault_beyond_its_budget_is_no_way_out_of_a_deadlock(
     assert all(waiter.waits for waiter in trace.steps[-1].state.nodes.values())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("faults", [{}, {"crashes": 1}], ids=str)
 def test_a_cluster_that_waits_for_clients_is_not_dead(engine: Engine, faults: dict[str, Any]) -> None:
@@ -107,7 +105,6 @@ def test_a_cluster_that_waits_for_clients_is_not_dead(engine: Engine, faults: di
     assert result["deadlock_freedom"].holds
 
 
-@pytest.mark.slow
 def test_a_proof_knows_that_a_fault_is_no_way_out() -> None:
     """The prover agrees with the search, on what is dead and on what waits for clients."""
     stuck = prove(Asking(crashes=1), properties=["deadlock_freedom"])
@@ -190,7 +187,6 @@ class CopyingOverQueues(Copying):
         return frozenset()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_crash_may_come_between_receiving_and_writing(engine: Engine) -> None:
     """The message is off the link, and nothing of it is on disk."""

@@ -52,7 +52,6 @@ def test_a_lambda_that_takes_the_state_alone(tmp_path: Path) -> None:
     assert caught.value.problem.instead == "Add self as the first parameter: lambda self, s: ..."
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("choice", ["range(s.n, 4)", "range(s.n + self.least, 4)"])
 def test_both_engines_read_it(tmp_path: Path, choice: str) -> None:
     """The compiler knows the state that a lambda takes without an annotation."""

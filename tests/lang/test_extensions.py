@@ -53,7 +53,6 @@ def extended(old: str = "", new: str = "") -> str:
     return text.replace(old, new, 1) if old else text
 
 
-@pytest.mark.slow
 def test_an_extended_protocol_runs_on_both_engines(tmp_path: Path) -> None:
     """In a file of its own it would look the same."""
     model = declared(tmp_path, extended()).model
@@ -64,7 +63,6 @@ def test_an_extended_protocol_runs_on_both_engines(tmp_path: Path) -> None:
     assert results[0].states == results[1].states
 
 
-@pytest.mark.slow
 def test_an_extended_protocol_is_proved(tmp_path: Path) -> None:
     """The prover reads the same program."""
     text = extended(

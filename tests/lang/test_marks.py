@@ -57,7 +57,6 @@ def test_a_mark_without_effect_is_refused(tmp_path: Path, body: str, code: str, 
     assert mistake(tmp_path, counter(body)) == (code, at)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("order", ["@{0}\n@{1}", "@{1}\n@{0}"])
 @pytest.mark.parametrize("wrapper", ["functools.cache", "functools.lru_cache(maxsize=9)", "typing.final"])
 @pytest.mark.parametrize("engine", ["python", "native"])
@@ -156,7 +155,6 @@ class Made(Common[Bits]):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_the_domain_of_a_parameter_takes_the_state_of_a_generic_model(tmp_path: Path, engine: str) -> None:
     """Its type is a type parameter there, as in the action itself."""

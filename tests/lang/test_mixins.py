@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated, Generic, Protocol, TypeVar
 
-import pytest
-
 from checker import check
 from checker.lang import Between, Model, action, always, frozen, initial
 
@@ -47,7 +45,6 @@ class Flip(Small[Bit]):
         return Bit(1 - s.count)
 
 
-@pytest.mark.slow
 def test_a_property_over_a_type_parameter_is_one_over_the_states_of_each_model() -> None:
     """On both engines."""
     assert [check(Flip(), engine=engine)["is_small"].holds for engine in ("python", "native")] == [True, True]

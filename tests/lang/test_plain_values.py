@@ -96,7 +96,6 @@ def short_probe(monkeypatch: pytest.MonkeyPatch) -> None:
 # -- first drafts --
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("file", "constants", "names"),
     [("outbox.py", [], ["charged_once"]), ("outbox.py", ["crashes=0"], []), ("lease.py", [], ["in_order"])],
@@ -246,7 +245,6 @@ class TwoPhase(Model[Commit]):
         return tuple(node for node in s.rm if isinstance(s.rm[node], str))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_two_phase_commit_has_the_states_that_tlc_finds(symmetry: bool) -> None:
     result = run(TwoPhase(), symmetry=symmetry)
@@ -363,7 +361,6 @@ class Counting(Model[Count]):
         return s.number >= 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("engine", "goal"), [("python", 100), ("native", 101)])
 def test_counts_do_not_depend_on_a_guess(engine: str, goal: int) -> None:
     declaration = declare(Counting(goal))
@@ -397,7 +394,6 @@ def test_a_simulation_restarts() -> None:
     assert violated(simulate(Overflowing(90), behaviours=1, deadlock=False)) == ["stays_low"]
 
 
-@pytest.mark.slow
 def test_a_proof_does_not_stop_at_a_guess() -> None:
     assert violated(prove(Overflowing(70), deadlock=False)) == ["stays_low"]
 
@@ -444,7 +440,6 @@ def test_saved_guesses_give_the_same_types(forget_guesses: Any) -> None:
     )
 
 
-@pytest.mark.full
 def test_a_search_on_disk_resumes_after_a_widening(forget_guesses: Any, tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(probe, "CALLS", 1)  # or a probe would see all states before the search
 
@@ -467,7 +462,6 @@ class Alarmed(Late):
         return s.event != Alarm("second")
 
 
-@pytest.mark.slow
 def test_a_saved_trace_replays_under_new_guesses(forget_guesses: Any) -> None:
     (prop,) = simulate(Alarmed(), behaviours=1, depth=100, deadlock=False, engine="python").violated
     recorded = read_trace(json.loads(trace_file("alarmed", (), prop.name, prop.trace)))
@@ -506,7 +500,6 @@ class Naming(Model[Names]):
         s.name = str(int(s.name) + 1)
 
 
-@pytest.mark.full
 def test_strings_have_a_cap_too() -> None:
     result = run(Naming())
     assert (result.states.distinct, len(result.bounds_reached)) == (255, 1)
@@ -750,7 +743,6 @@ class NotWaiting(Replacing):
         until(lambda: s.backup)
 
 
-@pytest.mark.slow
 def test_an_action_cannot_call_a_service_or_wait() -> None:
     assert refusal(NotAwaiting()) == ("process/not-awaited", "s.store.add()")
     assert refusal(NotWaiting()) == ("process/not-awaited", "until(lambda: s.backup)")
@@ -814,7 +806,6 @@ def test_the_frozen_form_of_a_node_has_the_same_durable_fields() -> None:
     assert durability(record_class(Peer)) == {"heard": True, "count": False}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("fifo", [False, True])
 def test_a_handler_may_change_its_node(fifo: bool) -> None:
     assert run(Talking(lossy=True, crashes=1, fifo=fifo)).holds
@@ -854,7 +845,6 @@ class Announcing(Announcer, Cluster[Node, Replica, Alarm | Ack, None, None, None
     lossy: bool = True
 
 
-@pytest.mark.full
 def test_both_engines_agree_on_a_broadcast_with_plain_types() -> None:
     python, native = (
         run(Announcing(), engine=engine, larger_bounds=False) for engine in ("python", "native")

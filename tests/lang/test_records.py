@@ -45,7 +45,6 @@ def test_an_inherited_field_gets_the_value_that_is_set_without_a_type() -> None:
     assert [field.name for field in attrs.fields(Further)] == ["first", "second", "third"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "line", ["top = 5", "top: ClassVar[int] = 5", "top: Annotated[int, Between(0, 9)] = 5"]
 )

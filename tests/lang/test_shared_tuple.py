@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -34,7 +33,6 @@ def after(log: tuple[int, ...], kind: str, place: int, items: tuple[int, ...]) -
             return log[:place] + items
 
 
-@pytest.mark.slow
 @given(steps)
 def test_it_does_what_a_tuple_does(taken: Steps) -> None:
     """Each step begins with any earlier value, which stays as it was."""

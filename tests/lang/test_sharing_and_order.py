@@ -93,7 +93,6 @@ def test_changing_a_shared_object_is_refused(parts, tmp_path):
     assert refusal(build_model(tmp_path, **parts)) == "state/shared-object"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [natively, partial(prove, deadlock=False)], ids=["native", "prove"])
 def test_the_compiler_finds_sharing_that_cpython_has_not_met(command, monkeypatch, tmp_path):
     monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
@@ -102,7 +101,6 @@ def test_the_compiler_finds_sharing_that_cpython_has_not_met(command, monkeypatc
     )
 
 
-@pytest.mark.slow
 def test_the_compiler_finds_a_stored_global(monkeypatch, tmp_path):
     monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
     model = build_model(tmp_path, "s.log = EMPTY", "s.log.append(1)", "not EMPTY")
@@ -152,7 +150,6 @@ class Spec(Cluster[Node, Disk, bool, None, None, None, None]):
 """
 
 
-@pytest.mark.slow
 def test_the_compiler_finds_sharing_in_a_handler(monkeypatch, tmp_path):
     monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
     assert refusal(load(CLUSTER.format(saved="s.log"), tmp_path).Spec(), natively) == "state/shared-object"

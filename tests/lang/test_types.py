@@ -78,7 +78,6 @@ def _build(inner: st.SearchStrategy[Any]) -> st.SearchStrategy[Any]:
 KINDS = st.recursive(LEAVES, _build, max_leaves=4)
 
 
-@pytest.mark.slow
 @given(KINDS)
 @settings(max_examples=300, deadline=None)
 def test_there_are_as_many_members_as_counted(kind: FiniteType) -> None:
@@ -91,7 +90,6 @@ def test_there_are_as_many_members_as_counted(kind: FiniteType) -> None:
     assert [kind.fault(member) for member in members] == [None] * count
 
 
-@pytest.mark.slow
 @given(KINDS)
 @settings(max_examples=100, deadline=None)
 def test_members_come_in_the_same_order_every_time(kind: FiniteType) -> None:

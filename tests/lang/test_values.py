@@ -65,7 +65,6 @@ VALUES = st.recursive(
 # -- maps against dict --
 
 
-@pytest.mark.slow
 @given(TABLES)
 def test_a_map_holds_what_the_dict_holds(table: dict[int, int]) -> None:
     """Lookup, membership, length, and content are those of the dict."""
@@ -80,7 +79,6 @@ def test_a_map_holds_what_the_dict_holds(table: dict[int, int]) -> None:
     assert 99 not in made
 
 
-@pytest.mark.slow
 @given(TABLES, KEYS, st.integers())
 def test_setting_a_key_is_setting_it_in_a_copy(table: dict[int, int], key: int, value: int) -> None:
     """The old map stays as it was; a key that is not there cannot be set."""
@@ -157,7 +155,6 @@ def test_adding_and_subtracting_bags(one: list[int], other: list[int]) -> None:
         assert hash(Bag(one)) == hash(Bag(other))
 
 
-@pytest.mark.slow
 @given(MEMBERS, KEYS, st.integers(0, 3))
 def test_adding_and_removing_copies(members: list[int], member: int, copies: int) -> None:
     """Removing undoes adding; more than there are cannot be removed."""
@@ -236,7 +233,6 @@ def test_what_a_collection_gives_away_does_not_change_it(collection: Any) -> Non
 # -- copies --
 
 
-@pytest.mark.slow
 @given(VALUES)
 def test_copies_are_equal_and_hash_alike(value: Any) -> None:
     """Copied, deeply copied or pickled and back: the same value."""
@@ -252,7 +248,6 @@ def test_a_sort_survives_copies_as_the_same_object() -> None:
     assert pickle.loads(pickle.dumps(Node(2))) is Node(2)
 
 
-@pytest.mark.slow
 def test_pickles_do_not_carry_hashes_of_another_process() -> None:
     """A map that was hashed under one hash seed is found in a set under another."""
     make = (
@@ -275,7 +270,6 @@ def test_pickles_do_not_carry_hashes_of_another_process() -> None:
 # -- canonical order --
 
 
-@pytest.mark.slow
 @given(st.lists(VALUES, max_size=5), st.randoms())
 def test_the_canonical_order_is_total(values: list[Any], chance: Any) -> None:
     """Any values can be sorted, and the outcome does not depend on where they stood before."""
@@ -285,7 +279,6 @@ def test_the_canonical_order_is_total(values: list[Any], chance: Any) -> None:
     assert keys == [order(value) for value in sorted(shuffled, key=order)]
 
 
-@pytest.mark.slow
 @given(VALUES, VALUES)
 def test_the_canonical_order_tells_values_apart(one: Any, other: Any) -> None:
     """Values are equal exactly when they stand at the same place."""

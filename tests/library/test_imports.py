@@ -89,7 +89,6 @@ def python(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", PROJECTS)
 def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_path: Path) -> None:
     """By the name that no folder of the user's has."""
@@ -97,7 +96,6 @@ def test_the_command_finds_the_library_and_the_users_own_modules(name: str, tmp_
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("mode", ["prepend", "importlib"])
 @pytest.mark.parametrize("name", PROJECTS)
 def test_pytest_finds_both(name: str, mode: str, tmp_path: Path) -> None:
@@ -120,7 +118,6 @@ def test_one_file_has_one_module(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.slow
 def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
     """With the same functions and classes."""
     code = (
@@ -133,7 +130,6 @@ def test_quorate_is_another_name_of_checker(tmp_path: Path) -> None:
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.full
 def test_mypy_finds_both(tmp_path: Path) -> None:
     """With the library as it is installed, and the names that the documentation gives."""
     project(tmp_path, "other packages")

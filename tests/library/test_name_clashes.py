@@ -14,8 +14,6 @@ import pytest
 
 from checker.library.imports import NESTED, PACKAGES, ROOT
 
-pytestmark = pytest.mark.slow
-
 COPY = "specs/transactions/two_phase_commit.py"
 CORRECT = Path(ROOT, COPY).read_text()
 BROKEN = CORRECT.replace("return all(rm in s.heard for", "return any(rm in s.heard for")
@@ -212,7 +210,7 @@ def test_quorate_never_runs_a_module_of_the_projects_checker() -> None:
 
 @pytest.mark.parametrize(
     "before",
-    [{}, pytest.param({COPY: CORRECT, "specs/__init__.py": ""}, marks=pytest.mark.full)],
+    [{}, {COPY: CORRECT, "specs/__init__.py": ""}],
     ids=["added", "edited"],
 )
 def test_diff_sees_a_change_of_the_copy(before: dict[str, str]) -> None:
@@ -224,7 +222,6 @@ def test_diff_sees_a_change_of_the_copy(before: dict[str, str]) -> None:
     assert "commit_validity" in output
 
 
-@pytest.mark.full
 def test_workers_and_nodes_run_the_projects_module() -> None:
     auction = Path(ROOT, "tests/released/3cd727d6/auction.py").read_text()
     write(

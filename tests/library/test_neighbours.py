@@ -66,7 +66,6 @@ def project(tmp_path, monkeypatch):
     remove_modules(["vendored", "vendored.core", "relay"])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("command", "top", "inner"),
     [
@@ -83,7 +82,6 @@ def test_a_neighbour_wins_and_is_recorded(command, top, inner):
     assert describe("new", 2) in json.loads(result.stdout)["packages"]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("folder", ["old", "site-packages"])
 def test_each_version_of_a_diff_has_its_own_package(folder):
     install(folder, 1)
@@ -95,7 +93,6 @@ def test_each_version_of_a_diff_has_its_own_package(folder):
     }
 
 
-@pytest.mark.slow
 def test_workers_import_the_neighbour():
     write({"new/spec.py": SPEC.format(top=f"{IMPORT}; assert N == 2; N = 1", inner="s.n = 0")})
     assert "2 mutants" in run("mutate new/spec.py --jobs 2").stdout

@@ -43,7 +43,6 @@ ONE_ANSWER = {
 """Each with what to write instead."""
 
 
-@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore::SyntaxWarning")
 @pytest.mark.parametrize(("test", "instead"), ONE_ANSWER.items())
 def test_one_answer(test: str, instead: str, tmp_path: Path) -> None:
@@ -53,7 +52,6 @@ def test_one_answer(test: str, instead: str, tmp_path: Path) -> None:
     assert warning.endswith(instead)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "test", ["s.log[0].newer", "(e.term for e in s.log)", "s.flag and self.chosen", "not double"]
 )
@@ -105,7 +103,6 @@ EITHER = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("test", EITHER)
 def test_either_answer(test: str, tmp_path: Path) -> None:
     """No word about what may be true in one state and false in another."""

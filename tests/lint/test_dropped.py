@@ -33,7 +33,6 @@ DROPPED = {
 }  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("statement", "instead"), DROPPED.values(), ids=DROPPED)
 def test_a_value_that_nobody_keeps(statement: str, instead: str | None, tmp_path: Path) -> None:
     """Each is named with its line, and what to write instead; a mere name may be there on purpose."""
@@ -70,7 +69,6 @@ FINE = {
 }  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("body", FINE.values(), ids=FINE)
 def test_what_changes_in_place_is_fine(body: str, tmp_path: Path) -> None:
     """Mutable locals are ordinary Python, in loops, comprehensions and functions inside."""

@@ -96,7 +96,6 @@ def _lint(body: str, folder: Path, head: str = "def tried(self, s: State) -> boo
     return lint(declaration("\n".join([head, *("    " + line[indent:] for line in lines)]), folder))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("body", "begins"), LESS.items())
 def test_less_than_it_seems(body: str, begins: str, tmp_path: Path) -> None:
     """One warning, with its line."""
@@ -105,7 +104,6 @@ def test_less_than_it_seems(body: str, begins: str, tmp_path: Path) -> None:
     assert "(tried_spec.py, line " in warning
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("body", ALL)
 def test_as_much_as_it_seems(body: str, tmp_path: Path) -> None:
     """No word about what can be meant."""

@@ -14,13 +14,7 @@ from checker.lint.walk import findings
 ENTRIES, _ = library()
 
 
-def marked(entry: Entry) -> object:
-    """Each family has its original in CI; the variants differ in a method or two."""
-    return pytest.param(entry, id=entry.id, marks=[pytest.mark.full] if entry.variant_of else [])
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("entry", [marked(entry) for entry in ENTRIES])
+@pytest.mark.parametrize("entry", ENTRIES, ids=lambda entry: entry.id)
 def test_a_spec_of_the_library_is_clean(entry: Entry) -> None:
     """Neither a warning nor an error; and no fault of the lint itself, which `lint` would keep to itself."""
     declared = declare(entry.cls())

@@ -140,7 +140,7 @@ def compared(
     questions = questions_of(letters)
     system, meter = ReferenceSystem(declaration), Meter(budget or Budget())
     reduction = reduction_of(declaration, system, [], [])[0] if symmetry else None
-    library = compiled(declaration, reduction.group.sorts if reduction else (), letters)
+    library = compiled(declaration, reduction.group.sorts if reduction else (), letters, quick=True)
     options = CheckOptions(search=order, workers=workers, keep_going=True)
     with NativeSearch(library, system, Checks(), meter, options, reduction) as search:
         found = search.run()

@@ -27,14 +27,13 @@ def audit(
     native: Model[Any], python: Model[Any], lie: Callable[[Predicate], Predicate] | None = None
 ) -> Audit:
     """An audit of the code of one model by the functions of another; `lie` changes what those say."""
-    model = compiled(declare(native))
+    model = compiled(declare(native), quick=True)
     system = ReferenceSystem(declare(python))
     asked = [p if lie is None else lie(p) for p in system.predicates(model.always)]
     questions = Predicates(tuple(enumerate(asked)), (), ())
     return Audit(Host(model.library, model.codec, model.bounds, system, questions), None)
 
 
-@pytest.mark.slow
 def test_code_that_means_the_same_passes() -> None:
     """As many states as must be."""
     auditor = audit(TwoPhaseCommit(), TwoPhaseCommit())

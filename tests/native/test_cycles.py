@@ -53,7 +53,6 @@ def ring(states: int, marks: int = 1) -> Steps:
 # -- against the other search, and the definition -------------------------------------------------
 
 
-@pytest.mark.slow
 @settings(max_examples=800, deadline=None, suppress_health_check=list(HealthCheck))
 @given(st.integers(1, 9), st.integers(0, 4), st.integers(0, 2**32))
 def test_finds_a_lasso_just_where_there_is_one(states: int, depth: int, seed: int) -> None:
@@ -68,7 +67,6 @@ def test_finds_a_lasso_just_where_there_is_one(states: int, depth: int, seed: in
         assert path is None or wrong(path, made, formula, fair) == ""
 
 
-@pytest.mark.full
 def test_is_hardly_ever_longer_than_the_other_search() -> None:
     """Over many graphs it finds shorter lassos, not longer ones."""
     ours, theirs, longest = 0, 0, 0
@@ -287,7 +285,6 @@ def test_an_automaton_that_accepts_nothing_finds_nothing() -> None:
     assert search(graph(ring(3)), automaton_of(FALSE)) is None
 
 
-@pytest.mark.slow
 def test_a_deep_graph_needs_no_stack() -> None:
     """A chain of 300,000 states that ends in a loop, and a ring as long."""
     deep = [[(state + 1, 1)] for state in range(300_000)] + [[(299_999, 1)]]
@@ -351,7 +348,6 @@ def test_bits_that_the_graph_does_not_have_are_our_own_fault() -> None:
             search(graph([[]]), automaton_of(Bit(kind, 64, False)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("error", [OutOfBudget("time is over"), KeyboardInterrupt()])
 def test_what_poll_raises_ends_the_search(error: BaseException) -> None:
     """A search of many seconds is over at once, and its thread with it."""
@@ -374,7 +370,6 @@ def test_what_poll_raises_ends_the_search(error: BaseException) -> None:
 # -- the C itself ---------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_compiles_without_a_warning(tmp_path: Path) -> None:
     """As standard C, with all warnings."""
     flags = ["-std=c11", "-O2", "-Wall", "-Wextra", "-Werror", "-shared", "-fPIC"]

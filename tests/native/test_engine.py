@@ -54,7 +54,6 @@ def seen(result: Result) -> tuple[Any, ...]:
     return result.verdict, result.states, bounds, properties, taken, result.stopped
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [Detour(), Judges(), Fenced(), Marking(), Passing(), Returning(), TwoPhaseCommit(), Paxos()],
@@ -69,7 +68,6 @@ def test_both_engines_say_the_same(model: Any, symmetry: bool, keep_going: bool)
     assert (python.engine, native.engine) == ("python", "native")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Stumbles(), Misjudges()], ids=["action", "property"])
 def test_what_raises_in_python_is_the_same_error_from_native_code(model: Any) -> None:
     """The very message of the reference engine: code, place and text."""
@@ -95,7 +93,6 @@ def test_a_violation_in_the_last_level_leaves_nothing_open() -> None:
         }
 
 
-@pytest.mark.slow
 def test_states_are_counted_where_permutations_are_countless() -> None:
     """Thirty-six nodes have more permutations than 128 bits count, and few states in every orbit."""
     found = check(Passing(nodes=36), engine="native")
@@ -103,7 +100,6 @@ def test_states_are_counted_where_permutations_are_countless() -> None:
     assert found.states.represented == sum(comb(36, held) * held for held in range(1, 37))
 
 
-@pytest.mark.slow
 def test_more_states_than_can_be_counted_are_no_fault() -> None:
     """The verdicts stand; how many states the orbits stand for is not known."""
     found = check(Queueing(), engine="native")
@@ -125,7 +121,6 @@ def problem_of(run: Callable[[], Result]) -> tuple[Any, ...]:
     return problem.code, problem.what, problem.at, problem.why, problem.instead
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_an_initial_state_outside_its_types_is_an_error(search: Any) -> None:
     """The very error of the reference engine, and no bound that was reached."""
@@ -137,7 +132,6 @@ def test_an_initial_state_outside_its_types_is_an_error(search: Any) -> None:
     assert "an initial state puts 4" in python[1]
 
 
-@pytest.mark.slow
 def test_random_behaviours_from_outside_their_types_are_an_error() -> None:
     """All of them begin with the initial states, so none is walked."""
     model = Overfull(most=2)
@@ -147,7 +141,6 @@ def test_random_behaviours_from_outside_their_types_are_an_error() -> None:
     assert python[0] == "state/outside-bounds"
 
 
-@pytest.mark.slow
 def test_any_number_of_workers_finds_the_same() -> None:
     """Distinct, generated, depth, taken, bounds and traces' lengths."""
     model = TwoPhaseCommit(rms=6)
@@ -156,7 +149,6 @@ def test_any_number_of_workers_finds_the_same() -> None:
     assert one.states.distinct == 50_816
 
 
-@pytest.mark.slow
 def test_a_violation_is_as_short_with_many_workers() -> None:
     """The shortest counterexample, whoever finds it."""
     for workers in (1, 3):
@@ -166,7 +158,6 @@ def test_a_violation_is_as_short_with_many_workers() -> None:
         assert len(trace.steps) - 1 == 9
 
 
-@pytest.mark.slow
 def test_depth_first_visits_the_same_states() -> None:
     """All of them, though by other paths."""
     found = check(TwoPhaseCommit(rms=5), engine="native", symmetry=False, search="dfs")
@@ -174,7 +165,6 @@ def test_depth_first_visits_the_same_states() -> None:
     assert str(found.verdict) == "exhaustive for this size"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("budget", "stopped"),
     [
@@ -193,7 +183,6 @@ def test_a_budget_that_runs_out_is_unknown(budget: dict[str, Any], stopped: str)
     assert found.states.distinct > 0
 
 
-@pytest.mark.slow
 def test_memory_that_runs_out_is_unknown() -> None:
     """A clean end within the budget, not the process's."""
     import psutil
@@ -207,7 +196,6 @@ def test_memory_that_runs_out_is_unknown() -> None:
     assert found.states.distinct > 1_000_000
 
 
-@pytest.mark.slow
 def test_a_search_can_be_interrupted() -> None:
     """What `stopped` asks for is done soon, and the result says so."""
     told: list[int] = []
@@ -221,7 +209,6 @@ def test_a_search_can_be_interrupted() -> None:
     assert found.states.generated > 0
 
 
-@pytest.mark.slow
 def test_progress_is_reported_while_it_runs() -> None:
     """Often enough for a live line, and growing."""
     told: list[int] = []
@@ -234,7 +221,6 @@ def test_progress_is_reported_while_it_runs() -> None:
     assert told == sorted(told)
 
 
-@pytest.mark.slow
 def test_compaction_states_its_probability_and_never_calls_itself_exhaustive() -> None:
     """The same counts here, but evidence within bounds."""
     found = check(TwoPhaseCommit(rms=6), engine="native", symmetry=False, compact_bits=48)
@@ -249,7 +235,6 @@ def test_compaction_states_its_probability_and_never_calls_itself_exhaustive() -
     assert len(trace.steps) - 1 == 9
 
 
-@pytest.mark.slow
 def test_the_engine_is_chosen_by_the_size_of_the_model() -> None:
     """Small ones never see a compiler."""
     assert check(TwoPhaseCommit()).engine == "python"
@@ -264,7 +249,6 @@ def test_what_only_native_code_has_is_refused_by_the_reference_engine() -> None:
         check(TwoPhaseCommit(), engine="python", workers=2)
 
 
-@pytest.mark.slow
 def test_without_a_compiler_the_reference_engine_does_it_and_says_so(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Any
 ) -> None:
@@ -288,7 +272,6 @@ def test_a_compiler_that_is_not_there_is_told(monkeypatch: pytest.MonkeyPatch) -
         check(TwoPhaseCommit(), engine="native")
 
 
-@pytest.mark.slow
 def test_a_parameter_may_range_over_very_many_values() -> None:
     """Nobody numbers them: there is a loop for each of their parts."""
     python, native = both(Writing(nodes=3), symmetry=False, max_depth=2)
@@ -307,7 +290,6 @@ def test_a_state_that_is_too_wide_is_told_at_its_field() -> None:
     assert check(TooWide()).engine == "python"
 
 
-@pytest.mark.slow
 def test_random_behaviours_do_not_depend_on_the_number_of_workers() -> None:
     """The same seed, the same walks; another seed, others."""
 
@@ -321,7 +303,6 @@ def test_random_behaviours_do_not_depend_on_the_number_of_workers() -> None:
     assert walked(1, 1) != walked(2, 1)
 
 
-@pytest.mark.slow
 def test_random_behaviours_find_violations() -> None:
     """With a real behaviour to show for it."""
     found = simulate(TwoPhaseCommitUnilateralAbort(), behaviours=5000, depth=40, engine="native")
@@ -331,7 +312,6 @@ def test_random_behaviours_find_violations() -> None:
     assert trace.steps[0].action is None
 
 
-@pytest.mark.slow
 def test_many_random_behaviours_are_native_code_s_to_walk() -> None:
     """A few are not worth a compiler."""
     assert simulate(Paxos(), behaviours=10).engine == "python"
@@ -344,7 +324,6 @@ def test_calls_that_make_no_sense_are_told() -> None:
         check(TwoPhaseCommit(), engine="native", search="dfs", compact_bits=40)
 
 
-@pytest.mark.slow
 def test_what_is_violated_is_asked_no_more() -> None:
     """Though it would raise in another state of the same level: both engines show the violation."""
     python, native = both(FailsAndRaises())
@@ -364,7 +343,6 @@ def replayed(model: Any, result: Result, name: str) -> list[Any]:
     return [step.state for step in trace.steps]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
 @pytest.mark.parametrize("wide", [1, 10**9], ids=["native", "escapes"])
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
@@ -392,7 +370,6 @@ def late_after_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Outcome, "violations", violations_when_late)
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("late_after_the_search")
 def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
     monkeypatch: pytest.MonkeyPatch,
@@ -410,7 +387,6 @@ def test_a_witness_that_takes_too_long_is_left_out_and_the_verdict_stays(
     assert "is omitted" in " ".join(render(found).split())
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("late_after_the_search")
 def test_a_counterexample_is_rebuilt_when_the_time_is_over() -> None:
     """What refutes a property is wanted, whatever is left of the time."""
@@ -420,7 +396,6 @@ def test_a_counterexample_is_rebuilt_when_the_time_is_over() -> None:
     assert len(trace.steps) == 19
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("act", [check, simulate], ids=["check", "simulate"])
 def test_no_initial_state_is_the_same_error_from_both_engines(act: Callable[..., Result]) -> None:
     """No verdict on nothing, and no talk of a boundary that is not there."""
@@ -433,7 +408,6 @@ def test_no_initial_state_is_the_same_error_from_both_engines(act: Callable[...,
     assert problems[0].code == "model/no-initial-state"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_an_exception_without_text_ends_the_sentence(engine: Any) -> None:
     """No colon with nothing behind it."""

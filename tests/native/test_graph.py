@@ -22,11 +22,11 @@ from checker.native.finished_search import FinishedSearch
 from checker.native.generate import generate_code
 from checker.native.graph import NativeGraph, native_graph
 from checker.temporal.alphabet import Letters
+from tests.manifest import PYTHON_ONLY
 from tests.native.emit.harness import WARNINGS
 from tests.native.graphs import Compared, compared, everything, letters_of, symmetric
 from tests.native.lettered import Counters, Lamps, Leapfrog, Node, around, members
 from tests.native.specs import Detour, Fenced, Judges, Ladder, Passing, Returning, Writing
-from tests.tiers import PYTHON_ONLY, tiered
 
 SMALL: dict[str, dict[str, Any]] = {
     "raft": {"nodes": 2},
@@ -48,13 +48,12 @@ def same(found: Compared) -> Compared:
     return found
 
 
-@pytest.mark.parametrize("spec", tiered(SPECS))
+@pytest.mark.parametrize("spec", SPECS)
 def test_the_graph_of_a_spec_is_that_of_cpython(spec: str) -> None:
     """Every spec of the library: atoms, enabled and taken steps, initial states, of some hundred states."""
     same(compared(find(spec)(**SMALL.get(spec, {})), everything, budget=Budget(max_states=400)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Lamps(), Counters()], ids=lambda m: type(m).__name__)
 @pytest.mark.parametrize("choose", [members, around], ids=lambda c: c.__name__)
 @pytest.mark.parametrize("order", ["bfs", "dfs"])
@@ -65,7 +64,6 @@ def test_lambdas_with_members_and_conditions(model: Any, choose: Any, order: Any
     assert len({mark for steps in found.native.steps for _, mark in steps}) > 4
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [Detour(), Judges(), Fenced(), Ladder(wide=10**9, most=20), Returning()],
@@ -76,7 +74,6 @@ def test_escapes_bounds_and_boundary(model: Any) -> None:
     same(compared(model))
 
 
-@pytest.mark.slow
 def test_actions_that_generated_code_cannot_run_are_answered() -> None:
     """The test above means something: CPython was asked, about actions and about atoms."""
     assert compared(Detour()).escapes > 0
@@ -91,7 +88,6 @@ def around_escaping(model: Any, letters: Letters) -> None:
     letters.mark(taken(model.back, where=lambda s, after: s.count * 10**30 > 4 * 10**30))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Passing(nodes=4), Lamps(), Ladder(wide=10**9, nodes=3, most=14)],
                          ids=lambda m: type(m).__name__)  # fmt: skip
 def test_with_symmetry_states_are_forms(model: Any) -> None:
@@ -100,7 +96,6 @@ def test_with_symmetry_states_are_forms(model: Any) -> None:
     assert len(found.native.states) < len(compared(model, symmetric).native.states)
 
 
-@pytest.mark.slow
 def test_what_cpython_offers_is_stored_as_a_form() -> None:
     """With symmetry, where generated code cannot run an action."""
     found = same(compared(Leapfrog(), symmetric, symmetry=True))
@@ -108,7 +103,6 @@ def test_what_cpython_offers_is_stored_as_a_form() -> None:
     assert [len(steps) for steps in found.native.steps] == [1] * 28 + [0]
 
 
-@pytest.mark.slow
 def test_states_are_numbered_in_the_order_of_their_words() -> None:
     """All of them depth first, each level of its own breadth first."""
     deep = same(compared(Counters(most=40), around, order="dfs"))
@@ -118,14 +112,12 @@ def test_states_are_numbered_in_the_order_of_their_words() -> None:
     assert wide.native.initial == list(range(len(wide.native.initial)))
 
 
-@pytest.mark.slow
 def test_a_step_within_an_orbit_is_a_step() -> None:
     """It changes the state, though not its form."""
     found = same(compared(Lamps(), symmetric, symmetry=True))
     assert any(target == number for number, steps in enumerate(found.native.steps) for target, _ in steps)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("symmetry", [False, True], ids=["whole", "symmetry"])
 def test_the_arrays_do_not_depend_on_the_workers(symmetry: bool) -> None:
     """Numbers of states and of labels, and the order of edges."""
@@ -141,7 +133,6 @@ def compared_arrays(model: Any, choose: Any, symmetry: bool, workers: int) -> tu
     return compared(model, choose, symmetry=symmetry, workers=workers).arrays
 
 
-@pytest.mark.slow
 def test_escapes_do_not_disturb_the_numbers() -> None:
     """What CPython adds is sorted in like the rest."""
     found = [same(compared(Ladder(wide=10**9, most=40), members_of_hands, workers=n)) for n in (1, 3)]
@@ -156,7 +147,6 @@ def members_of_hands(model: Any, letters: Letters) -> None:
         letters.mark(taken(model.climbs, node))
 
 
-@pytest.mark.slow
 def test_a_search_that_ended_at_a_budget_has_a_graph_of_what_it_stored() -> None:
     """Steps to states that are not stored enable, and are no edges."""
     found = same(compared(Counters(most=30), around, budget=Budget(max_states=100)))
@@ -167,7 +157,6 @@ def test_a_search_that_ended_at_a_budget_has_a_graph_of_what_it_stored() -> None
     )
 
 
-@pytest.mark.slow
 def test_more_marks_and_atoms_than_a_word_holds() -> None:
     """Bits beyond 64."""
     found = same(compared(Counters(), many))
@@ -188,7 +177,6 @@ def numbered(n: int) -> Any:
     return lambda s, by: (s.x + by + n) % 5 == 0
 
 
-@pytest.mark.slow
 def test_memory_counts_against_the_budget() -> None:
     """A graph that does not fit ends with a reason, wherever it notices, and keeps to what it was given."""
     refused: list[tuple[str, bool]] = []
@@ -214,7 +202,6 @@ def test_memory_counts_against_the_budget() -> None:
     assert all(kept and reason.startswith("the memory budget") for reason, kept in refused)
 
 
-@pytest.mark.slow
 def test_a_graph_can_be_stopped() -> None:
     """What the meter says ends it; nothing of C runs on."""
 
@@ -228,7 +215,6 @@ def test_a_graph_can_be_stopped() -> None:
     same(compared(Counters(most=30), around, work=work))
 
 
-@pytest.mark.slow
 def test_what_an_atom_does_wrong_is_the_error_of_cpython() -> None:
     """A predicate that raises somewhere ends with the message of the reference engine."""
     with pytest.raises(SpecError) as raised:
@@ -236,7 +222,6 @@ def test_what_an_atom_does_wrong_is_the_error_of_cpython() -> None:
     assert "ZeroDivisionError" in raised.value.problem.what or "raise" in raised.value.problem.what
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("predicate", "code"),
     [
@@ -261,7 +246,7 @@ def test_a_method_of_another_model_is_refused() -> None:
     assert raised.value.problem.code == "subset/call"
 
 
-@pytest.mark.full
+@pytest.mark.external
 @pytest.mark.parametrize(
     "model", [Lamps(), Counters(), Ladder(wide=10**9, most=20)], ids=lambda m: type(m).__name__
 )
@@ -284,7 +269,6 @@ def test_the_code_has_no_warnings(model: Any, compiler: str, tmp_path: Path) -> 
     assert done.stderr == ""
 
 
-@pytest.mark.slow
 def test_a_large_universe_of_choices() -> None:
     """Arguments that are records with members of sorts inside."""
 

@@ -29,7 +29,6 @@ def rungs(model: Any, letters: Letters) -> None:
     letters.mark(taken(where=lambda s, after: any(after.at[node] % 2 == 0 for node in s.at)))
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("sanitizer", SANITIZERS)
 @pytest.mark.parametrize(
     ("model", "choose"),

@@ -55,7 +55,6 @@ def told(seen: Exploration) -> dict[str, Any]:
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", WAITING, ids=lambda m: f"{type(m).__name__}{'Wide' * (m.wide > 1)}")
 @pytest.mark.parametrize("symmetry", [True, False], ids=["symmetry", "whole"])
 def test_both_engines_know_what_waits_for_ever(model: Any, symmetry: bool) -> None:
@@ -67,7 +66,6 @@ def test_both_engines_know_what_waits_for_ever(model: Any, symmetry: bool) -> No
         assert bool(native.left_to_python) == (model.wide == WIDE)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Polling(), Polling(wide=WIDE), Unanswered(wide=WIDE)])
 def test_depth_first_knows_the_same_of_states_that_are_never_left(model: Any) -> None:
     """All but the depth, which is that of some path."""
@@ -77,7 +75,6 @@ def test_depth_first_knows_the_same_of_states_that_are_never_left(model: Any) ->
         assert (one and (one.states, one.actions)) == (other and (other.states, other.actions))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [Fenced(), Unanswered(crashes=3, wide=WIDE), TwoPhaseCommitUnilateralAbort(rms=3)]
 )
@@ -93,7 +90,6 @@ def test_a_budget_of_states_ends_both_at_the_same_level(model: Any) -> None:
         assert native.complete_depth - python.complete_depth in ((0, 1) if full else (0,))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Detour(), Fenced(), Unanswered(crashes=3, wide=WIDE)])
 def test_a_depth_budget_ends_both_with_the_same(model: Any) -> None:
     """Bounds, actions and levels, also of what CPython did for generated code."""
@@ -103,7 +99,6 @@ def test_a_depth_budget_ends_both_with_the_same(model: Any) -> None:
         assert told(found(model, "native", keep_going=True, budget=budget)) == python
 
 
-@pytest.mark.slow
 def test_an_interrupted_search_has_counted_what_it_met() -> None:
     """The levels up to the complete depth are those of any search."""
     asked = iter([False] * 3)
@@ -115,7 +110,6 @@ def test_an_interrupted_search_has_counted_what_it_met() -> None:
     assert again.levels == seen.levels[: seen.complete_depth]
 
 
-@pytest.mark.slow
 def test_what_cpython_was_asked_is_counted_before_a_budget_ends_the_search() -> None:
     """The only bound is met by an action that generated code could not run."""
     model, budget = Unanswered(crashes=0, wide=WIDE), Budget(max_states=2)
@@ -125,7 +119,6 @@ def test_what_cpython_was_asked_is_counted_before_a_budget_ends_the_search() -> 
     assert seen.actions["crashes_once_more"].taken == sum(times for _, times in seen.left_to_python) > 0
 
 
-@pytest.mark.slow
 def test_a_budget_that_runs_out_in_cpython_leaves_what_was_found(monkeypatch: pytest.MonkeyPatch) -> None:
     """The level that was expanded is known, and the search ends without the answer."""
 
@@ -138,7 +131,6 @@ def test_a_budget_that_runs_out_in_cpython_leaves_what_was_found(monkeypatch: py
     assert (seen.levels, seen.complete_depth) == ((1, 2), 1)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", [1, 2, 3])
 def test_whole_levels_are_the_same_for_every_engine(workers: int) -> None:
     """A budget that ends with a level leaves nothing to chance: which states were seen, and what is violated."""

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 import checker
 from checker.lang import Map, Model, action, always, frozen, initial
 
@@ -36,7 +34,6 @@ class Opposites(Model[Pair]):
         return not any(s.of[side] and s.of[not side] for side in s.of)
 
 
-@pytest.mark.slow
 def test_a_map_is_asked_for_the_opposite_of_a_parameter() -> None:
     """`s.of[not side]` is the other entry in generated code as it is in CPython."""
     python, native = (

@@ -43,7 +43,6 @@ def finish(build: BackgroundBuild) -> None:
     build.poll()
 
 
-@pytest.mark.slow
 def test_the_result_does_not_depend_on_the_build(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     supervise = NativeSearch._supervise
     builds: list[str] = []

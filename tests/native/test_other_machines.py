@@ -15,12 +15,10 @@ from checker.native.cache import RUNTIME
 from checker.native.quick_build import model_unit, runtime_unit
 from specs.consensus.paxos import Paxos
 from specs.transactions.two_phase_commit import TwoPhaseCommit
+from tests.manifest import PYTHON_ONLY
 from tests.native.other_machines import MACHINES, WARNINGS, c_of, complaints
 from tests.native.runtime.harness import MODELS
 from tests.native.specs import Ladder
-from tests.tiers import PYTHON_ONLY
-
-pytestmark = pytest.mark.slow
 
 CYCLES = RUNTIME.parent / "cycles"
 
@@ -49,7 +47,6 @@ def test_clang_takes_generated_code(
         assert complaints(source, machine, warnings=[*WARNINGS, *signs]) == ""
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     "spec", [entry.id for entry in library()[0] if not entry.variant_of and entry.id not in PYTHON_ONLY]
 )
@@ -75,6 +72,7 @@ def on_arm(source: Path, program: Path) -> list[str]:
     return done.stdout.splitlines()
 
 
+@pytest.mark.external
 def test_escapes_land_where_they_should_on_arm(tmp_path: Path) -> None:
     """Searches of every order over a graph with escapes; the program compares one thread with several."""
     printed = on_arm(MODELS / "driver.c", tmp_path / "driver")
@@ -82,6 +80,7 @@ def test_escapes_land_where_they_should_on_arm(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("model", [TwoPhaseCommit(), Paxos()], ids=lambda m: type(m).__name__)
+@pytest.mark.external
 def test_arm_finds_what_python_finds(model: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """All states, with one thread and with four."""
     source = tmp_path / "model.c"

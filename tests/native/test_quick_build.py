@@ -31,7 +31,6 @@ def summarise(spec: str):
     return [(result.states, result.properties, result.actions, result.bounds_reached) for result in results]
 
 
-@pytest.mark.slow
 def test_models_share_a_runtime_and_agree_with_a_single_unit(tmp_path: Path, monkeypatch) -> None:
     specs = "two-phase-commit-decides-early", "paxos"
     quick = [summarise(spec) for spec in specs]
@@ -41,7 +40,6 @@ def test_models_share_a_runtime_and_agree_with_a_single_unit(tmp_path: Path, mon
     assert len([*tmp_path.glob("runtime-*.o")]) == 1
 
 
-@pytest.mark.slow
 def test_a_model_beyond_the_capacities_gets_a_larger_runtime(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setitem(quick_build.CAPACITIES, "ACTIONS", 1)
     result = check(find("paxos")(), engine="native", symmetry=False, temporal=False)

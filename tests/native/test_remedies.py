@@ -38,7 +38,6 @@ def picky(folder: Path, refused: str, name: str = "picky") -> Compiler:
     return Compiler((str(script),), str(script))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("refused", ["-march=native", "-fpeel-loops", "-m*=native|-f*-loops"])
 def test_a_refused_flag_is_left_out(tmp_path: Path, refused: str) -> None:
     """The other flags stay; the next model is compiled without a question."""
@@ -87,7 +86,6 @@ def test_nobody_is_sent_to_the_wheel_that_has_failed(tmp_path: Path, monkeypatch
     assert "xcode-select --install" in advice
 
 
-@pytest.mark.slow
 def test_text_that_does_not_compile_is_reported_with_its_first_errors(tmp_path: Path) -> None:
     """A compiler that works is not blamed."""
     assert "Small programs compile here" in told(

@@ -46,7 +46,6 @@ def test_what_is_the_same_compiles() -> None:
     compiled(mirror(X, Y, Z), RED=1, BLUE=2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("fields", "said"),
     [
@@ -63,7 +62,6 @@ def test_a_field_that_differs_is_named(fields: Any, said: str) -> None:
     assert said in str(raised.value)
 
 
-@pytest.mark.slow
 def test_a_number_that_differs_is_named() -> None:
     """One of an enumeration."""
     with pytest.raises(CallError, match="Colour has another BLUE"):
@@ -95,7 +93,6 @@ print(len(simulate(model, engine="native", behaviours=20).violated))
 """
 
 
-@pytest.mark.full
 def test_searches_break_no_rule_of_the_runtime(tmp_path: Path) -> None:
     """With symmetry and without, in every order, with lassos and refinements."""
     environment = {**os.environ, "CFLAGS": f"{CHECKED} -O1", "QUORATE_CACHE": str(tmp_path)}
@@ -106,7 +103,6 @@ def test_searches_break_no_rule_of_the_runtime(tmp_path: Path) -> None:
     assert done.stdout.split() == ["0"] * 5
 
 
-@pytest.mark.slow
 def test_a_broken_rule_ends_the_process(tmp_path: Path) -> None:
     """A runtime that stores a state without asking for room; unchecked builds do not look."""
     shutil.copytree(RUNTIME.parent, tmp_path / "native", ignore=shutil.ignore_patterns("*.py", "__pycache__"))

@@ -24,8 +24,6 @@ from tests.network.pings import (
     write_spec,
 )
 
-pytestmark = pytest.mark.slow
-
 FAILS, HOLDS = write_property(BELOW_TWO, "below_two"), write_property(BELOW_THREE, "below_three")
 REACHED = write_property(f"not {BELOW_TWO}", "two", "sometimes")
 NEVER = write_property(f"not {BELOW_THREE}", "three", "sometimes")
@@ -185,7 +183,6 @@ def test_limit_is_inconclusive(limit, reason):
     assert (result.exit_code, result.stop_reason) == (3, reason)
 
 
-@pytest.mark.full
 def test_progress_and_interruption():
     with subprocess.Popen(LARGE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         try:
@@ -217,7 +214,6 @@ def test_endless_loop_on_an_impossible_input_is_no_error(run, monkeypatch):
     assert any("does not return" in warning for warning in result.warnings)
 
 
-@pytest.mark.full
 def test_endless_loop_on_a_reachable_input_is_an_error(run):
     with pytest.raises(SpecError, match="never returns"):
         run(write_loop("message == 1", "pass"))

@@ -17,8 +17,6 @@ from tests.network.pings import (
     write_spec,
 )
 
-pytestmark = pytest.mark.slow
-
 FAILS, HOLDS = write_property(BELOW_TWO), write_property(BELOW_THREE)
 RECEIVE, REMEMBER = "receive(self, me, node, sender, message)", "remember(self, h, me, before, after)"
 INHERITED = "super().receive(me, node, sender, message)"

@@ -3,8 +3,6 @@
 import pytest
 from quorate import SpecError, WarningCode
 
-pytestmark = pytest.mark.slow
-
 TEMPLATE = """
 import json, re
 from dataclasses import dataclass, field, replace
@@ -93,7 +91,7 @@ CASES = {
     ("name", "bare"),
     [*((name, False) for name in CASES), ("union", True), ("tuple", True), ("optional", True)],
 )
-@pytest.mark.parametrize(("limit", "exit_code"), [(1, 1), pytest.param(2, 0, marks=pytest.mark.full)])
+@pytest.mark.parametrize(("limit", "exit_code"), [(1, 1), (2, 0)])
 def test_verdict(run, name, bare, limit, exit_code):
     *parts, measure = CASES[name]
     result = run(write_spec(*parts, f"{measure} > {limit}", bare=bare))
@@ -114,7 +112,6 @@ def test_effect_outgrows_its_guess(run, effect, bad):
     assert (result.exit_code, result.engine) == (1, "tables"), result.notes
 
 
-@pytest.mark.full
 def test_endless_counter_is_cut_with_a_warning(run):
     result = run(write_spec("int", "0", "v += 1", "v < 0"), max_states=500)
     assert result.engine == "tables"

@@ -10,7 +10,6 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import declare
 from tests.network.generated import generate_hidden_faults
 from tests.network.oracle import assert_replays, load
-from tests.network.test_generated import list_seeds
 
 WALKS, DEPTH, FAULTS = 30, 12, 6
 
@@ -41,7 +40,7 @@ def check_seed(folder, seed):
     return model, check_unbounded(model, options).result
 
 
-@pytest.mark.parametrize("seed", list_seeds([], range(14), range(14, 140)))
+@pytest.mark.parametrize("seed", range(140))
 def test_no_fault_is_missed(tmp_path, seed):
     model, result = check_seed(tmp_path, seed)
     assert result.properties == result.violated

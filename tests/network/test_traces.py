@@ -1,6 +1,5 @@
 """The engine's candidates become traces of models that restrict their network."""
 
-import pytest
 from quorate import check, evolve, frozen
 
 from specs.consensus.paxos_register import PaxosRegister
@@ -12,7 +11,6 @@ class CountsOldReports(PaxosRegister):
         return super().on_report(me, local, sender, evolve(m, id=local.pending or m.id))
 
 
-@pytest.mark.slow
 def test_second_copy_is_sent_after_the_first_is_delivered():
     """The model drops a message that is already in flight, and the bug needs two equal reports."""
     result = check(CountsOldReports(ids=3, requests=3), properties=["no_stale_read"], unbounded_network=True)

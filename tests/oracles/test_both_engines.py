@@ -41,7 +41,6 @@ NATIVE = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("model", "states", "orbits"), BOTH)
 def test_both_engines_count_as_tlc_does(
@@ -51,7 +50,6 @@ def test_both_engines_count_as_tlc_does(
     _compare(model, states, orbits, engine)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("model", "states", "orbits"), NATIVE)
 def test_the_native_engine_counts_as_tlc_does(
     model: Model[Any], states: tuple[int, int, int], orbits: tuple[int, int, int]
@@ -60,7 +58,6 @@ def test_the_native_engine_counts_as_tlc_does(
     _compare(model, states, orbits, "native", workers=2)
 
 
-@pytest.mark.slow
 def test_paxos_commit_with_two_resource_managers() -> None:
     """TLC counts its orbits in two minutes."""
     found = check(PaxosCommit(), deadlock=False, engine="native").states

@@ -25,8 +25,6 @@ from tests.oracles.models.tickets import Tickets
 from tests.oracles.models.views import Views
 from tests.oracles.models.window import Window
 
-pytestmark = pytest.mark.slow
-
 # TLC without deadlock checking, as `-deadlock` has it.
 COUNTS = [
     pytest.param(Courier(), "nobody_is_buried", 528, 3_233, 16, id="bag"),

@@ -12,8 +12,6 @@ from checker.lang.errors import SpecError
 from checker.lang.guesses import restart_if_outgrown
 from tests.processes.comparisons import load
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 class Rival(Sort): ...
 

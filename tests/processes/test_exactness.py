@@ -214,7 +214,7 @@ def build_model(body, folder):
     return spec(timeouts=int("wait_for" in body or "timeout" in body))
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.full)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize(("code", "body"), [(code, body) for code in ERRORS for body in ERRORS[code]])
 def test_the_lowered_search_reports_the_last_line(code, body, engine, monkeypatch, tmp_path):
     monkeypatch.setattr("checker.explore.twin.coverage.MAX_TRANSITIONS", 0)
@@ -225,7 +225,6 @@ def test_the_lowered_search_reports_the_last_line(code, body, engine, monkeypatc
         assert (problem.code, problem.at.line) == (code, len((HEADER + SURROUNDINGS + body).splitlines()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("body", [*COMPILED, *INTERPRETED])
 def test_the_translation_is_exact(body, tmp_path):
     graph = state_graph(build_model(body, tmp_path), limit=50)

@@ -181,10 +181,7 @@ COMMANDS = {
 }
 
 
-@pytest.mark.parametrize(
-    "command",
-    [pytest.param(name, marks=[] if "python" in name else pytest.mark.slow) for name in COMMANDS],
-)
+@pytest.mark.parametrize("command", COMMANDS)
 def test_a_fault_is_no_way_out_of_a_deadlock(command, tmp_path):
     result = COMMANDS[command](load(FAULTS, tmp_path).Stuck())
     assert [prop.name for prop in result.violated] == ["deadlock_freedom"]

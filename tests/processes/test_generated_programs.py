@@ -21,15 +21,7 @@ REFUSED = {51: "a timeout could cancel this `gather`", 134: "has only its class"
 """The seeds whose programs hit a limit that docs/processes.md states, with a part of the error."""
 
 
-def seeds(quick, slow, full):
-    return [
-        *quick,
-        *(pytest.param(seed, marks=pytest.mark.slow) for seed in slow),
-        *(pytest.param(seed, marks=pytest.mark.full) for seed in full if seed not in (*quick, *slow)),
-    ]
-
-
-@pytest.mark.parametrize("seed", seeds([2, 4], [3, 46], sorted(set(range(150)) - REFUSED.keys())))
+@pytest.mark.parametrize("seed", sorted(set(range(150)) - REFUSED.keys()))
 def test_the_model_has_exactly_the_moves_of_the_coroutines(seed, tmp_path):
     try:
         compare_everywhere(state_graph(load(generate(seed), tmp_path).Program(), limit=100))
@@ -38,7 +30,6 @@ def test_the_model_has_exactly_the_moves_of_the_coroutines(seed, tmp_path):
             raise
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", REFUSED)
 def test_a_program_beyond_a_documented_limit_is_refused(seed, tmp_path):
     with pytest.raises(SpecError, match=REFUSED[seed]):
@@ -76,7 +67,7 @@ class Separate(Merged): ...
 
 
 @pytest.mark.parametrize("crashes", [0, 1])
-@pytest.mark.parametrize("seed", seeds([], [24, 48], range(50)))
+@pytest.mark.parametrize("seed", range(50))
 def test_merging_replies_loses_no_behaviour(seed, crashes, monkeypatch, tmp_path):
     module = load(generate(seed) + VARIANTS, tmp_path)
     merged = state_graph(module.Merged(crashes=crashes), limit=MERGED_STATES)

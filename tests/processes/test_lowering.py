@@ -145,7 +145,6 @@ def violated(result):
     return [prop.name for prop in result.properties if prop.verdict.evidence is Evidence.VIOLATED]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "counts"), [("Peterson", (42, 77)), ("Counter", (41, 65)), ("Cache", (466, 1652))]
 )
@@ -284,7 +283,6 @@ class Users(Model[State]):
 '''
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("bug", [None, "delete_keeps_lease", "invalidate_first", "timeout_skips_invalidate"])
 def test_a_repository_that_knows_nothing_of_the_checker(bug, tmp_path):
     module = load(REPOSITORY, tmp_path)
@@ -561,9 +559,7 @@ with suppress(StopIteration):
 }
 
 
-@pytest.mark.parametrize(
-    "faults", [pytest.param(False, marks=pytest.mark.slow), pytest.param(True, marks=pytest.mark.full)]
-)
+@pytest.mark.parametrize("faults", [False, True])
 @pytest.mark.parametrize("case", ACCEPTED)
 def test_code_means_what_it_does_in_cpython(case, faults, tmp_path):
     """Without `faults`, a case has only those that it is about."""

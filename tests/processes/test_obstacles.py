@@ -15,8 +15,6 @@ from checker.library.discovery import find
 from tests.processes import test_exactness, test_lowering
 from tests.processes.comparisons import load
 
-pytestmark = pytest.mark.slow
-
 ENDING = """
 
     @at_end

@@ -127,7 +127,6 @@ def test_awaits_that_only_a_fault_reaches_need_not_be_taken() -> None:
     assert [warning.code for warning in result.warnings] == [WarningCode.FAULT_NOT_INJECTED]
 
 
-@pytest.mark.slow
 def test_a_proof_warns_only_about_awaits_of_the_source() -> None:
     result = prove(specs.Stuck(), deadlock=False, method="induction")
     (warning,) = [one for one in result.warnings if one.code is WarningCode.ACTION_NOT_TAKEN]
@@ -171,7 +170,6 @@ def test_files_hold_plain_strings_and_only_present_keys(render: Any) -> None:
     "render", [as_json.render_trace, as_json.render_run, as_itf.render_trace], ids=["json", "run", "itf"]
 )
 @pytest.mark.parametrize("cls", [specs.Notebook, specs.Long, specs.Asserting, specs.Retry, specs.Broadcast])
-@pytest.mark.slow
 def test_a_saved_trace_loads_under_narrower_guesses(cls: Any, render: Any, narrow: Any) -> None:
     recorded = read_trace(saved(cls(), render))
     narrow()
@@ -239,7 +237,6 @@ def test_the_stepper_outgrows_its_guesses(narrow: Any) -> None:
     assert "<td>5</td>" in stepper.children[1].value
 
 
-@pytest.mark.slow
 def test_values_of_a_plain_class_are_python_values() -> None:
     @settings(derandomize=True, database=None, deadline=None, max_examples=10)
     @given(values(specs.Notebook(), specs.Notes), values(specs.LostUpdate(), specs.Stored))
@@ -251,7 +248,6 @@ def test_values_of_a_plain_class_are_python_values() -> None:
     inspect()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cls", "name"), [(specs.Long, "is_small"), (specs.LostUpdate, "none_is_lost")])
 def test_a_state_machine_finds_a_violation_beyond_its_first_guesses(cls: Any, name: str, narrow: Any) -> None:
     narrow()

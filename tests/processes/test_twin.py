@@ -108,7 +108,6 @@ def seed_fault(monkeypatch, old, new):
     monkeypatch.setattr(assembly, "_tidy", lambda line: tidy(line).replace(old, new))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("old", "new", "message"),
     [
@@ -130,7 +129,6 @@ def test_a_fault_in_generated_code_is_found(old, new, message, monkeypatch, tmp_
         compare_everywhere(state_graph(load(ACCOUNT, tmp_path).Account()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [check_lowered, prove])
 def test_no_command_passes_a_model_that_differs(command, monkeypatch, tmp_path):
     seed_fault(monkeypatch, "old = reply", "old = 0")
@@ -140,7 +138,6 @@ def test_no_command_passes_a_model_that_differs(command, monkeypatch, tmp_path):
     assert (raised.value.problem.code, raised.value.problem.at.file) == ("process/inexact", module.__file__)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [check, simulate])
 def test_the_coroutines_are_run_if_the_model_differs(command, monkeypatch, tmp_path):
     seed_fault(monkeypatch, "old = reply", "old = 0")
@@ -160,9 +157,7 @@ LIVENESS = """
 """
 
 
-@pytest.mark.parametrize(
-    "engine", [pytest.param("python", marks=pytest.mark.slow), pytest.param("native", marks=pytest.mark.full)]
-)
+@pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("prop", [SAFETY, LIVENESS], ids=["trace", "lasso"])
 def test_every_counterexample_is_replayed(prop, engine, monkeypatch, tmp_path):
     monkeypatch.setattr("checker.explore.twin.coverage.MAX_TRANSITIONS", 0)

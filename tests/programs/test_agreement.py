@@ -47,22 +47,14 @@ GENERATORS = {
 """Each returns two versions of a spec."""
 
 SEEDS = {
-    "plain": ([1], [10, 14, *range(20, 40)]),
-    "frozen": ([1, 10], [2, 4, 5, 6, 9, 11, 12, 14, 15, *range(18, 24)]),
-    "processes": ([48], [1, 2, 4, 24, 46]),
-    "mutating": ([3], [1, 4, 7, 8, 11, 13, 14, 17, 18]),
+    "plain": [1, 10, 14, *range(20, 40)],
+    "frozen": [1, 2, 4, 5, 6, 9, 10, 11, 12, 14, 15, *range(18, 24)],
+    "processes": [1, 2, 4, 24, 46, 48],
+    "mutating": [1, 3, 4, 7, 8, 11, 13, 14, 17, 18],
 }
-"""For the slow and the full tier: seeds whose programs are small, compile and raise nothing."""
+"""Seeds whose programs are small, compile and raise nothing."""
 
 
-@pytest.mark.parametrize(
-    ("generator", "seed"),
-    [
-        pytest.param(generator, seed, marks=mark)
-        for generator, tiers in SEEDS.items()
-        for seeds, mark in zip(tiers, (pytest.mark.slow, pytest.mark.full), strict=True)
-        for seed in seeds
-    ],
-)
+@pytest.mark.parametrize(("generator", "seed"), [(name, seed) for name in SEEDS for seed in SEEDS[name]])
 def test_the_tools_agree(generator: str, seed: int, tmp_path: Path) -> None:
     compare_tools(*GENERATORS[generator](seed), tmp_path)

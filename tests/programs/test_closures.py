@@ -57,7 +57,6 @@ def compared(seed: int, folder: Path) -> bool:
     return True
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("block", range(2))
 def test_lambdas_ask_about_what_was_around_them(block: int, tmp_path: Path) -> None:
     """Parameters, variables of loops, and those of enclosing functions."""

@@ -11,7 +11,6 @@ from tests.processes.comparisons import load
 from tests.programs.first_drafts import DRAFTS, draft_source
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", DRAFTS)
 def test_a_draft_raises_no_false_alarm(name: str, tmp_path: Path) -> None:
     result = check(load(draft_source(name), tmp_path).Draft(), engine="python")
@@ -20,7 +19,6 @@ def test_a_draft_raises_no_false_alarm(name: str, tmp_path: Path) -> None:
     assert result.states.represented is not None
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("name", DRAFTS)
 def test_a_draft_compiles_and_is_proved(name: str, tmp_path: Path) -> None:
     model = load(draft_source(name), tmp_path).Draft()

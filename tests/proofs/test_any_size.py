@@ -26,7 +26,6 @@ from tests.proofs.first_order.test_soundness import Party
 from tests.proofs.locks import TestAndSet
 
 
-@pytest.mark.slow
 def test_two_phase_commit_is_proved_for_any_number() -> None:
     result = prove(find("two-phase-commit")(), properties=["consistency"], any_size=True)
     assert (str(result.verdict), result.exit_code) == ("proved for any size", 0)
@@ -47,7 +46,6 @@ def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:
     assert result["mutual_exclusion"].trace is not None
 
 
-@pytest.mark.slow
 def test_lemmas_are_found_at_one_size_and_proved_for_any() -> None:
     """Without them nothing is proved; a lemma that is found is one of a proof for any size, or is left out."""
     assert prove(TestAndSet(), any_size=True, deadlock=False, find_lemmas=False).exit_code == 3
@@ -136,7 +134,6 @@ class ReadByConstant(Rises):
     spare: Annotated[int, Between("top - 2", 9)] = 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model", [Rises, ReadByHelper, ReadByEvery, ReadByKeys, ReadByParameter, ReadByConstant]
 )
@@ -158,7 +155,6 @@ class NearlyAll(Vote):
     quorum: Annotated[int, Between(1, 9), Provided("quorum <= nodes and quorum >= nodes - 1")] = 2
 
 
-@pytest.mark.slow
 def test_every_admissible_quorum_is_tried() -> None:
     result = prove(NearlyAll(), any_size=True, deadlock=False)
     assert (result.exit_code, result.constants) == (1, (("nodes", 2), ("quorum", 1)))
@@ -189,7 +185,6 @@ class LoudParty(Model[Guests]):
         return len(s.inside) <= 4
 
 
-@pytest.mark.slow
 def test_the_evidence_names_the_other_constants_that_were_tried() -> None:
     evidence = prove(LoudParty(), any_size=True, deadlock=False)["four_fit"].evidence
     assert evidence.startswith(
@@ -209,7 +204,6 @@ def test_the_result_says_what_was_cross_checked() -> None:
     )
 
 
-@pytest.mark.slow
 def test_the_cross_check_has_a_budget_of_states() -> None:
     (note,) = prove(Vote(nodes=4, quorum=3), any_size=True, deadlock=False).notes
     assert note.endswith("nodes=6 quorum=4 (the first 300 states).")
@@ -367,7 +361,6 @@ class Retrying(Model[Attempts]):
         return s.count <= 5
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("any_size", [False, True])
 def test_the_headline_says_that_steps_can_leave_the_bounds(any_size: bool) -> None:
     result = prove(Retrying(), any_size=any_size, deadlock=False)

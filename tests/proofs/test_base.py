@@ -108,7 +108,6 @@ def proved_without_search(model: Line, k: int, *, guess: bool = False) -> set[st
     return set(prover.run().proved)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("k", [2, 3, 4])
 def test_what_the_first_states_violate_is_not_proved(k: int) -> None:
     """Each is violated within k states that nothing else leads to, some before and some after another."""
@@ -120,7 +119,6 @@ def test_a_found_lemma_is_not_assumed_before_the_first_states_satisfy_it() -> No
     assert proved_without_search(Line(), 2, guess=True) == {"small", "deadlock_freedom"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("k", [2, 3, 4])
 def test_a_deadlock_among_the_first_states_is_found(k: int) -> None:
     """The second state has no successor, and only the first leads to it."""

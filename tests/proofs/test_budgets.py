@@ -37,7 +37,6 @@ def flat(result: Result) -> str:
     return " ".join(render(result).split())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("late", ["__init__", "learn"])
 def test_time_that_ends_the_search_for_lemmas_loses_nothing(
     late: str, monkeypatch: pytest.MonkeyPatch
@@ -84,7 +83,6 @@ def test_the_timeout_ends_the_encoding_for_any_size(monkeypatch: pytest.MonkeyPa
     assert (result.exit_code, result.stopped) == (3, out_of_time(1e-9))
 
 
-@pytest.mark.slow
 def test_the_fixed_size_prover_leaves_time_for_the_general_one(monkeypatch: pytest.MonkeyPatch) -> None:
     def use_all_time(self: Prover, *_: Any, **__: Any) -> None:
         self.session.began -= self.session.seconds_left() or 0

@@ -9,8 +9,6 @@ from checker.diagnostics import WarningCode
 from checker.lang import Model, Shared, Size, Sort, action, always, frozen, tolerates
 from checker.result.result import Result
 
-pytestmark = pytest.mark.slow
-
 
 class Node(Sort): ...
 

@@ -37,7 +37,6 @@ def proved(folder: Path, *, again: bool = False) -> Result:
     return prove(RingWithLemma(), method="induction", emit=str(folder), recheck=again)
 
 
-@pytest.mark.slow
 def test_every_verification_condition_is_a_file_that_both_solvers_refute(tmp_path: Path) -> None:
     """One for each conjunct and action; read afresh by each, with what they claim at their head."""
     result = proved(tmp_path)
@@ -52,7 +51,6 @@ def test_every_verification_condition_is_a_file_that_both_solvers_refute(tmp_pat
         assert [file for file in files if f"; claim: {conjunct}, {where}\n" in file.read_text()]
 
 
-@pytest.mark.slow
 def test_the_result_names_the_solvers_that_agreed(tmp_path: Path) -> None:
     """Both, on every obligation that was asked of them."""
     proof = proved(tmp_path, again=True).proof
@@ -70,7 +68,6 @@ def agreed(result: Result) -> dict[tuple[str, str], int]:
     return {(one.conjunct, one.action): len(one.solvers) for one in met}
 
 
-@pytest.mark.slow
 def test_what_was_not_asked_again_is_not_agreed_on() -> None:
     """A behaviour that was found is run by CPython; the second solver is asked about its absence alone."""
     names = ["x_is_2", "y_stays_below_x"]
@@ -78,7 +75,6 @@ def test_what_was_not_asked_again_is_not_agreed_on() -> None:
     assert found == {("x_is_2", ""): 1, ("y_stays_below_x", ""): 2}
 
 
-@pytest.mark.slow
 def test_the_first_states_of_several_in_a_row_are_asked_again_too(tmp_path: Path) -> None:
     """One file for each depth, beside those of the step, and both solvers agree on all of it."""
     result = prove(Ring(), method="k-induction", depth=5, emit=str(tmp_path), recheck=True)
@@ -88,7 +84,6 @@ def test_the_first_states_of_several_in_a_row_are_asked_again_too(tmp_path: Path
     assert len([file for file in written(tmp_path) if "depth" in file.name]) == 4
 
 
-@pytest.mark.slow
 def test_a_condition_that_can_be_satisfied_is_a_fault_of_ours(tmp_path: Path) -> None:
     """The question of a true claim, without the lemma that it rests on."""
     theory = Theory(compile_model(declare(RingWithLemma())))

@@ -21,8 +21,6 @@ from tests.proofs import locks
 from tests.proofs.blind import prove_blindly
 from tests.proofs.locks import FencedLease, Peterson, TestAndSet, TicketLock
 
-pytestmark = pytest.mark.slow
-
 
 def without_lemmas(folder: Path) -> Model[Any]:
     """Two-phase commit from a file in which no lemma is declared."""

@@ -22,7 +22,6 @@ def program_of(spec: str, *constants: str) -> Program:
     return compile_model(declare(instantiate(find(spec), list(constants))))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "most"),
     [
@@ -79,13 +78,12 @@ def shortest(program: Program, name: str, most: int) -> int | None:
     return None
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("spec", "constants", "name", "steps"),
     [
         ("raft-first-vote-leads", ("crashes=0",), "election_safety", 2),
         ("raft-votes-twice", ("crashes=0",), "election_safety", 6),
-        pytest.param("raft-forgets-vote", (), "election_safety", 8, marks=pytest.mark.slow),
+        ("raft-forgets-vote", (), "election_safety", 8),
     ],
 )
 def test_the_shortest_violation_is_found(
@@ -95,7 +93,6 @@ def test_the_shortest_violation_is_found(
     assert shortest(program_of(spec, *constants), name, steps) == steps
 
 
-@pytest.mark.slow
 def test_what_holds_is_not_violated() -> None:
     """Raft itself has no two leaders where the variant that votes twice does."""
     assert shortest(program_of("raft", "crashes=0"), "election_safety", 6) is None

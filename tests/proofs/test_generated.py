@@ -26,8 +26,6 @@ from tests.programs.models import ModelMaker, load
 from tests.programs.statements import Lines
 from tests.proofs.blind import prove_blindly
 
-pytestmark = pytest.mark.slow
-
 AT_ONCE = 20
 """Programs in one test."""
 
@@ -134,13 +132,7 @@ def compiled(model: Model[Any], truth: Result) -> list[Result]:
     return attempts(model, truth)
 
 
-@pytest.mark.parametrize(
-    "begin",
-    [
-        pytest.param(n, marks=pytest.mark.full if n else pytest.mark.slow)
-        for n in range(0, AT_ONCE + 50, AT_ONCE)
-    ],
-)  # fmt: skip
+@pytest.mark.parametrize("begin", range(0, AT_ONCE + 50, AT_ONCE))
 def test_no_verdict_contradicts_a_search(begin: int, tmp_path: Path) -> None:
     """For every property of every program, by every method."""
     seen: Counter[str] = Counter()

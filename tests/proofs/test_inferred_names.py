@@ -12,8 +12,6 @@ from checker.proofs.first_order.induction import InductionProver
 from checker.report.text import render
 from tests.proofs.locks import TestAndSet
 
-pytestmark = pytest.mark.slow
-
 
 def test_inferred_lemmas_that_fail_for_any_size_are_only_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     encode, dropped = InductionProver._encode_claims, set()

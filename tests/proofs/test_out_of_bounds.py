@@ -80,7 +80,6 @@ class BadLemma(Pool):
         return s.used <= 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("options", METHODS, ids=lambda options: options["method"])
 @pytest.mark.parametrize("model", [Pool, LongLog, FullSet, BadStep, BadLemma])
 def test_a_violation_out_of_bounds_is_found(model: type[Pool], options: dict[str, Any]) -> None:

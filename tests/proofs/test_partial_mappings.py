@@ -8,8 +8,6 @@ from checker.api import prove
 from checker.lang import Between, Model, action, frozen, initial, refines
 from checker.lang.errors import SpecError
 
-pytestmark = pytest.mark.slow
-
 Number = Annotated[int, Between(0, 2)]
 
 

@@ -26,8 +26,6 @@ from checker.result.result import Evidence, Result
 from tests.benchmarks.cache_aside import AsProcesses
 from tests.processes.pluscal.locks import Peterson, PetersonState, Side
 
-pytestmark = pytest.mark.slow
-
 
 class Node(Sort):
     pass
@@ -257,7 +255,6 @@ def test_a_counterexample_to_induction_says_where_each_process_waits() -> None:
     assert all("waits at `await " in line and "locks.py:" in line for line in places)
 
 
-@pytest.mark.full
 def test_lemmas_about_calls_and_locals_use_public_names() -> None:
     result = prove(AsProcesses(), deadlock=False)
     assert evidence(result, "fresh_when_quiet") is Evidence.PROVED

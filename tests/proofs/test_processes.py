@@ -27,8 +27,6 @@ from checker.result.proof import WELL_DEFINED
 from checker.result.result import Evidence
 from tests.processes.comparisons import load
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 from typing import Annotated, Any
 from attrs import field

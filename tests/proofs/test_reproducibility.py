@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     "spec", ["two-phase-commit", f"{Path(__file__).parent}/locks.py:FencedLease"], ids=["own", "found"]
 )

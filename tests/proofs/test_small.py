@@ -140,7 +140,6 @@ def test_a_state_in_which_what_is_assumed_fails_is_a_fault_of_ours() -> None:
 # -- several states in a row ----------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("k", "expected"), [(2, UNKNOWN), (3, UNKNOWN), (4, PROVED)])
 def test_the_odd_tail_is_as_long_as_the_k_that_proves_it(k: int, expected: str) -> None:
     """7, 5 and 3 lead to 6, and nothing leads to 7; so four states in a row are needed."""
@@ -156,7 +155,6 @@ def test_a_lemma_does_what_more_states_do() -> None:
     assert set(verdicts(result).values()) == {PROVED}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("k", [2, 4, 6, 8])
 def test_what_is_violated_is_never_proved_by_more_states(k: int) -> None:
     """The violation at the sixth state is seen by the base case, or the step fails."""

@@ -9,8 +9,6 @@ import pytest
 from checker.api import prove
 from checker.lang import Model, Shared, Size, Sort, action, each, frozen
 
-pytestmark = pytest.mark.slow
-
 
 class Account(Sort): ...
 

@@ -11,8 +11,6 @@ from checker.frontend.declarations import declare
 from checker.proofs.termination import always_terminates
 from tests.proofs.test_processes import spec
 
-pytestmark = pytest.mark.slow
-
 RETRY = "for _ in range(3):\n await s.store.read()"
 POLL = "async def poll(self, s):\n while await s.store.read() == 0:\n  pass"
 ACTION = "@action\ndef idle(self, s: State) -> None:\n s.bad = False"

@@ -17,8 +17,6 @@ from checker.result.result import Evidence
 from tests.processes.comparisons import load
 from tests.programs.thresholds import generate, hide, run_in_python
 
-pytestmark = pytest.mark.slow
-
 IMPORTS = "import abc, attrs, copy, enum, errno, sys\n"
 LOOSE = "@dataclass(frozen=True)\nclass R:\n    a: int\n    b: int = field(compare=False)"
 RECORD = "@dataclass\nclass R:\n    a: int = 0\n    "
@@ -302,9 +300,7 @@ def test_the_order_of_sends_matters_only_on_a_fifo_link(effects, fifo, tmp_path)
     assert is_proved(load(text, tmp_path).Program(fifo=fifo, crashes=0), any_size=False) != fifo
 
 
-@pytest.mark.parametrize(
-    "seed", [*range(6), *(pytest.param(n, marks=pytest.mark.full) for n in range(6, 150))]
-)
+@pytest.mark.parametrize("seed", range(150))
 def test_generated_code_is_proved_only_to_do_what_python_does(seed, tmp_path):
     text = generate(seed)
     outcomes = {run_in_python(load(text, tmp_path), size) for size in range(1, 8)} - {-1}

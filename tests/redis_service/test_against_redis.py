@@ -13,8 +13,9 @@ import pytest
 from checker.redis_service.server import Server
 from checker.redis_service.service import RedisServer
 
+pytestmark = pytest.mark.external
+
 redis = pytest.importorskip("redis")
-pytestmark = pytest.mark.slow
 
 TEMPLATES = """
     SET k v; SET k v NX; SET k v XX GET; SET k v EX t; SET k v PX t NX; SET k v KEEPTTL; SET k v EX t PX t; SET k

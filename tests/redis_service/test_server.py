@@ -15,6 +15,8 @@ from checker.lang.errors import CallError, SpecError
 from checker.redis_service import server
 from checker.redis_service.server import Server, use_server
 
+pytestmark = pytest.mark.external
+
 ROOT = Path(__file__).parents[2]
 START = """
 import os, sys
@@ -52,7 +54,6 @@ def test_a_missing_server_says_how_to_install_it(tmp_path, monkeypatch, script, 
         Server()
 
 
-@pytest.mark.slow
 def test_a_missing_package_says_how_to_install_it() -> None:
     source = (
         "import sys; sys.modules['redis'] = None; from checker.redis_service.service import *; RedisServer()"
@@ -60,7 +61,6 @@ def test_a_missing_package_says_how_to_install_it() -> None:
     assert '"redis>=5.0.1"' in run_python(source).stderr
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ending", ["", "os.kill(os.getpid(), 9)"])
 def test_the_server_ends_with_python(ending: str) -> None:
     result = run_python(f"{START}print(server.process.pid, server.folder, flush=True)\n{ending}")
@@ -71,7 +71,6 @@ def test_the_server_ends_with_python(ending: str) -> None:
     assert (is_running(int(pid)), os.path.exists(folder), result.stderr) == (False, False, "")
 
 
-@pytest.mark.slow
 def test_a_forked_process_has_its_own_server() -> None:
     result = run_python(f"""{START}
 if child := os.fork():
@@ -82,7 +81,6 @@ with use_server() as server:
     assert (result.stdout, result.stderr) == ("None\nparent\n", "")
 
 
-@pytest.mark.slow
 def test_an_endless_script_is_an_error_and_the_server_is_replaced(monkeypatch) -> None:
     server.stop_server()
     monkeypatch.setattr(server, "TIMEOUT_S", 2.0)

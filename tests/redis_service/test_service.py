@@ -14,6 +14,8 @@ from checker.lang.processes import limit_sink, scheduler
 from checker.redis_service import commands
 from checker.redis_service.service import RedisServer
 
+pytestmark = pytest.mark.external
+
 redis = pytest.importorskip("redis")
 
 

@@ -51,7 +51,7 @@ class Both(TwoPhaseCommit):
         return len(s.heard) <= self.rms
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_an_override_of_the_former_name_replaces_the_property(engine):
     result = check(Stricter(rms=1), engine=engine)
     assert [(prop.name, prop.title) for prop in result.violated] == [("no_disagreement", "consistency")]
@@ -232,7 +232,7 @@ def test_a_class_that_defines_both_names_has_both_properties():
 
 
 @pytest.mark.parametrize("name", ["no_disagreement", "consistency"])
-@pytest.mark.parametrize("run_model", [check, simulate, pytest.param(prove, marks=pytest.mark.slow)])
+@pytest.mark.parametrize("run_model", [check, simulate, prove])
 def test_either_name_selects_and_programs_get_the_former(run_model, name):
     result = run_model(Stricter(rms=1), properties=[name])
     assert {prop.name for prop in result.violated} == {"no_disagreement"}
@@ -249,14 +249,12 @@ def test_json_has_the_former_name_and_text_the_current():
     assert 'name="no_disagreement' in run(group, [*arguments, "--format", "junit"]).stdout
 
 
-@pytest.mark.slow
 def test_tables_are_keyed_by_the_former_name():
     options = ["-c", "rms=2", "--property", "no_disagreement", "--format", "json"]
     (model,) = json.loads(run(group, ["matrix", BROKEN, *options]).stdout)["models"]
     assert list(model["verdicts"]) == ["no_disagreement"]
 
 
-@pytest.mark.slow
 def test_a_former_name_of_a_fairness_assumption_can_be_dropped():
     assumption = "whoever_can_end_it_does: weak tm_aborts"
     done = run(group, ["check", "two-phase-commit", "-c", "rms=1", "--without", assumption])
@@ -264,7 +262,6 @@ def test_a_former_name_of_a_fairness_assumption_can_be_dropped():
     assert "renamed" not in done.stdout
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("command", [["mutate", BROKEN], ["diff", "two-phase-commit", BROKEN]])
 def test_other_commands_find_the_violation_by_the_former_name(command):
     done = run(group, [*command, "-c", "rms=2", "--property", "no_disagreement"])
@@ -272,7 +269,6 @@ def test_other_commands_find_the_violation_by_the_former_name(command):
     assert done.exit_code != 0
 
 
-@pytest.mark.slow
 def test_lowering_a_subclass_adds_no_property():
     @frozen
     class Mine(CacheAside): ...
@@ -285,7 +281,6 @@ def test_a_renamed_helper_keeps_its_former_name():
     assert FailureDetector.time_goes_on is FailureDetector.clocks_keep_ticking
 
 
-@pytest.mark.slow
 def test_every_former_name_is_an_attribute_of_a_class_in_its_module():
     library()
     for module, names in FORMER_NAMES.items():

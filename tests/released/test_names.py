@@ -109,7 +109,6 @@ def test_a_function_of_that_file_can_be_what_a_program_imports_first() -> None:
     assert (done.stdout, done.stderr) == ("checker.library.discovery\n", "")
 
 
-@pytest.mark.slow
 def test_a_program_of_a_user_says_what_it_said() -> None:
     """The program calls what the documentation named; this is what the released version made it print."""
     done = subprocess.run([sys.executable, HERE / "program.py"], capture_output=True, text=True, check=False)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import Any, Generic, Never
 
-import pytest
 from quorate import Cluster, Receive, Request, Send, Start, Timeout, Volatile, check, evolve, extend, frozen
 from specs.consensus.raft_server import (
     Answers,
@@ -156,7 +155,6 @@ def test_the_type_parameters_keep_their_meaning() -> None:
     assert Next[Server] == Next[Server, Never, Never]
 
 
-@pytest.mark.slow
 def test_a_released_layer_has_the_same_states() -> None:
     sizes: dict[str, Any] = {"nodes": 2, "max_term": 1, "max_log": 1, "requests": 1, "crashes": 0}
     options: dict[str, Any] = {"properties": ["election_safety"], "engine": "python"}

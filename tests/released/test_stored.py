@@ -59,7 +59,6 @@ def has_all_routes(client: Client, service: str) -> None:
     assert gone == []
 
 
-@pytest.mark.slow
 def test_a_store(tmp_path: Path) -> None:
     """Keys with their revisions, a counter, a lock that is still held, and a session that knows what was done."""
     with (
@@ -78,7 +77,6 @@ def test_a_store(tmp_path: Path) -> None:
         has_all_routes(store, "store")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("service", ["two-phase-bank", "three-phase-bank"])
 def test_banks(service: str, tmp_path: Path) -> None:
     """Balances, and the outcome of a transfer, whoever asks again."""
@@ -92,7 +90,6 @@ def test_banks(service: str, tmp_path: Path) -> None:
             has_all_routes(banks, service)
 
 
-@pytest.mark.slow
 def test_a_causal_store(tmp_path: Path) -> None:
     """The last write to each key."""
     with (
@@ -124,7 +121,6 @@ def test_journals(name: str, spec: str, tmp_path: Path) -> None:
     assert code == 0
 
 
-@pytest.mark.slow
 def test_a_journal_goes_on_in_a_new_file(tmp_path: Path) -> None:
     """The node runs another protocol from its next start on, and each part is explained by its own."""
     folder = tmp_path / "c"

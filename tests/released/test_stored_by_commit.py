@@ -39,9 +39,6 @@ SERVICES = {
 }
 """For each service: the spec of its journals, a command that reads the stored data, and part of its output."""
 
-IN_CI = {"3cd727d6": ("store", "paxos", "zab", "timestamp-store", "auction"), "1e4bb2c7": ("store", "zab")}
-"""One service of each type: without a schema, with a library spec's, with one that has changed, and with a user's."""
-
 
 @pytest.fixture(autouse=True, params=RELEASES)
 def release(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -63,14 +60,9 @@ def succeed(*arguments: object) -> str:
     return output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("release", "service"),
-    [
-        pytest.param(commit, name, marks=() if name in IN_CI[commit] else pytest.mark.full)
-        for commit in RELEASES
-        for name in SERVICES
-    ],
+    [(commit, name) for commit in RELEASES for name in SERVICES],
     indirect=["release"],
 )
 def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -94,7 +86,6 @@ def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.Monk
         quorate("cluster", "stop")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_journals_validate(service: str) -> None:
     unpack(service)
@@ -115,7 +106,6 @@ def test_write_ahead_log_recovers() -> None:
         assert log.append(b"five") == 5
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("suffix", ["result", "trace", "itf", "run"])
 @pytest.mark.parametrize("model", ["ExpiringLock", "Oversell", "EarlyAlarm", "DoubleCharge"])
 def test_process_trace_replays_to_its_violation(model: str, suffix: str) -> None:
@@ -124,7 +114,6 @@ def test_process_trace_replays_to_its_violation(model: str, suffix: str) -> None
     assert "`safe` is false in the last state" in output
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "options",
     [("--replay", "implementation-trace.json"), ("--effort", 0.01)],
@@ -136,7 +125,6 @@ def test_adapter_and_its_trace_show_the_violation(options: tuple[object, ...]) -
     assert code == 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "code", "expected"),
     [("search", 0, "1,568"), ("search-guessed", 0, "2,583"), ("search-service", 1, "safe is violated")],
@@ -150,11 +138,8 @@ def test_suspended_search_finishes(name: str, code: int, expected: str) -> None:
     assert done.returncode == code
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES[1:], indirect=True)
-@pytest.mark.parametrize(
-    "suffix", ["trace", *(pytest.param(each, marks=pytest.mark.full) for each in ("result", "itf", "run"))]
-)
+@pytest.mark.parametrize("suffix", ["trace", "result", "itf", "run"])
 @pytest.mark.parametrize("model", ["LostUpdate", "WithTasks", "Overwrite"])
 def test_trace_of_a_later_service_replays_to_its_violation(model: str, suffix: str) -> None:
     unpack("traces")

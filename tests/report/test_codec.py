@@ -120,7 +120,6 @@ def values(kind):
 TYPED = TYPES.flatmap(lambda kind: st.tuples(st.just(kind), values(kind)))
 
 
-@pytest.mark.slow
 @given(TYPED, st.booleans())
 def test_what_is_written_is_read_back(typed, itf):
     kind, value = typed
@@ -130,7 +129,6 @@ def test_what_is_written_is_read_back(typed, itf):
     assert kind.fault(found) is None
 
 
-@pytest.mark.slow
 @given(TYPED)
 def test_equal_values_are_written_alike(typed):
     kind, value = typed
@@ -217,7 +215,6 @@ def test_what_is_no_value_is_refused_with_its_path(data, kind, code, named):
     assert named in raised.value.problem.what + raised.value.problem.why
 
 
-@pytest.mark.slow
 @given(TYPES, st.recursive(st.none() | st.booleans() | st.integers() | st.text(max_size=3), lambda inner: (
     st.lists(inner, max_size=3)
     | st.dictionaries(st.sampled_from(["#set", "#map", "#tup", "tag", "value", "term"]), inner, max_size=2)

@@ -6,8 +6,6 @@ import ast
 import re
 from pathlib import Path
 
-import pytest
-
 from checker.lang.errors import Location, Problem
 from checker.report.errors import render_problem
 
@@ -97,7 +95,6 @@ def _texts(node: ast.expr) -> set[str]:
     return {n.value for n in ast.walk(node) if isinstance(n, ast.Constant) and "/" in str(n.value)}
 
 
-@pytest.mark.slow
 def test_every_code_is_documented_with_its_remedy():
     listed = set(re.findall(r"^\| `([a-z-]+/[a-z-]+)` \|", (ROOT / "docs/errors.md").read_text(), re.M))
     used = codes()

@@ -108,7 +108,6 @@ def test_markdown_shows_the_text_of_users_as_it_is():
     assert "\n````text\n```\n</details>\n````\n" in text
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("number", [1, 3000])
 def test_markdown_fits_into_a_comment_and_says_what_it_leaves_out(number):
     long = Finding("s", "p", "error", "violated", "m" * 3000, details="→" * 30_000)

@@ -121,7 +121,7 @@ fn main() {
 """
 
 
-@pytest.mark.full
+@pytest.mark.external
 def test_rust_reads_a_trace(trace: Path, tmp_path: Path) -> None:
     cargo = shutil.which("cargo")
     if cargo is None:

@@ -19,8 +19,6 @@ from checker.report import junit
 from checker.result.result import Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
-pytestmark = pytest.mark.slow
-
 SPECS = Path(__file__).parents[1] / "cli" / "specs"
 COUNTS = {"name", "tests", "failures", "errors", "time"}
 SAYS = ({"type", "message"}, set(), set())

@@ -63,7 +63,6 @@ def test_a_violation_has_its_reason_and_its_run_as_a_picture() -> None:
     assert str(BROKEN) == "two-phase-commit-unilateral-abort: violated: consistency"
 
 
-@pytest.mark.slow
 def test_what_holds_and_what_was_only_sampled_differ_in_colour() -> None:
     holds, sampled = read(check(TwoPhaseCommit(rms=1)))[0], read(simulate(TwoPhaseCommit(rms=1)))[0]
     assert "#24803c" in holds
@@ -90,7 +89,6 @@ def test_histories_traces_and_properties_are_shown() -> None:
     assert "consistency" in read(prop)[0]
 
 
-@pytest.mark.slow
 def test_a_difference_shows_both_versions_and_what_is_lost() -> None:
     old, new = (Version(cls.__name__, cls) for cls in (TwoPhaseCommit, TwoPhaseCommitUnilateralAbort))
     found = compare_versions(old, new, ComparisonRequest(("rms=2",), ["consistency"]))

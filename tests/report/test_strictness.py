@@ -47,7 +47,6 @@ def test_only_zero_becomes_three(ended: Ended, strict: bool, strict_bounds: bool
 RIGHT, WRONG = TwoPhaseCommit(rms=2), TwoPhaseCommitUnilateralAbort(rms=2)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "judge",
     [

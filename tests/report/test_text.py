@@ -57,7 +57,6 @@ def test_a_deadlock(counter, golden):
     golden("report/deadlock.txt", render(still(check(counter(paces=frozenset())))))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", [60, 80, 100, 140])
 def test_the_report_keeps_its_width(width, ping_pong):
     for model, symmetry in ((TwoPhaseCommitUnilateralAbort(), True), (ping_pong(nodes=4, rallies=8), False)):
@@ -130,7 +129,6 @@ def test_sections_are_wrapped_and_nothing_is_cut(width):
     assert " ".join(drawn.split()) == " ".join(f"family x {doc} indented paxos {remark} a {row}".split())
 
 
-@pytest.mark.slow
 def test_a_brief_report_has_the_verdict_the_reason_and_the_steps(golden):
     """Lanes where there are some; otherwise what each step changes, and no state as a whole."""
     broken = check(TwoPhaseCommitUnilateralAbort(), properties=["consistency"], engine="python")

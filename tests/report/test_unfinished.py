@@ -60,7 +60,6 @@ def test_without_a_complete_level_nothing_is_known(complete_depth: int) -> None:
     assert str(cut_off((), complete_depth)["deadlock_freedom"].verdict) == "unknown"
 
 
-@pytest.mark.slow
 def test_a_bound_that_was_reached_stands_beside_the_depth() -> None:
     """Beyond a bound nothing was found to any depth."""
     bound = BoundReached("boundary", "small", 3, "request()", 2)
@@ -126,7 +125,6 @@ def test_a_search_that_came_to_its_end_or_to_a_violation_has_no_outlook() -> Non
     assert check(TwoPhaseCommit(rms=2)).unfinished is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("budget", [{"max_states": 2}, {"max_depth": 1}])
 def test_what_is_asked_of_whole_behaviours_names_the_budget_too(engine: Any, budget: dict[str, Any]) -> None:

@@ -11,7 +11,7 @@ from checker.lang import Cluster
 from checker.lang.hints import sort_sizes
 from checker.lang.model import constants_of
 from checker.library.discovery import library
-from tests.tiers import AUXILIARY, TABLES
+from tests.manifest import AUXILIARY, TABLES
 
 Entry = dict[str, Any]
 RUNS = {entry["spec"]: entry for entry in TABLES["runs"]}

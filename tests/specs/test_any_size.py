@@ -25,23 +25,17 @@ from checker.proofs.theory import INITIAL
 from checker.result.proof import WELL_DEFINED
 from checker.temporal.refinement.step_property import prepare_refinements
 
-pytestmark = pytest.mark.slow
-
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["any_size"]
 SEEDS = (1, 2)
 
 
-def specs(*, quick: bool = True, derived: bool = False) -> list[Any]:
-    """Entries as parameters; the expensive ones, or all, are in the full tier.
+def specs(*, derived: bool = False) -> list[Any]:
+    """Entries as parameters.
 
     The prover works on a model that it derives from a cluster or from processes. Those are included only with `derived`.
     """
-    return [
-        pytest.param(one, id=one["spec"], marks=[] if quick and not one.get("slow") else [pytest.mark.full])
-        for one in PROOFS
-        if derived or not one.get("derived")
-    ]
+    return [pytest.param(one, id=one["spec"]) for one in PROOFS if derived or not one.get("derived")]
 
 
 @pytest.mark.parametrize("entry", specs(derived=True))
@@ -88,8 +82,7 @@ def goals_of(claims: Claims, names: tuple[str, ...]) -> list[str]:
     return [one for one in names if one not in claims.predicates or claims.predicates[one].kind != "lemma"]
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("entry", specs(quick=False))
+@pytest.mark.parametrize("entry", specs())
 def test_other_seeds_have_the_same_verdicts(entry: dict[str, Any]) -> None:
     """With the efforts of `quorate prove`, which bound the steps of each question."""
     claims, guesses, names = prepared(entry["spec"])
@@ -113,8 +106,7 @@ RESTATED = {"voting": {"earlier_ballots_are_blocked"}}
 """Lemmas that restate another one for the solver.  Without them, the proof succeeds only with some seeds."""
 
 
-@pytest.mark.full
-@pytest.mark.parametrize("entry", [one for one in specs(quick=False) if one.id not in MINUTES])
+@pytest.mark.parametrize("entry", [one for one in specs() if one.id not in MINUTES])
 def test_without_any_one_lemma_a_promise_is_not_proved(entry: dict[str, Any]) -> None:
     claims, guesses, names = prepared(entry["spec"])
     goals = goals_of(claims, names)

@@ -5,8 +5,6 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-import pytest
-
 from checker.lang import Map, Reply, Send, evolve
 from specs.consistency.causal_replica import (
     Answer,
@@ -139,7 +137,6 @@ class Running(CausalReplica):
         return Local(rank=RANKS[me], copies=growing, log=growing, known=known)
 
 
-@pytest.mark.slow
 def test_with_tables_that_grow_it_runs_for_long_and_keeps_only_what_is_needed() -> None:
     """Half of all messages are lost for a while; then all agree, logs are empty, and deleted keys are gone."""
     random, model = Random(1), Running(replicas=3, writes=10**18, batch=5)

@@ -4,21 +4,17 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
-
 from checker.api import check
 from specs.client.updates import merge_vector
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 
 
-@pytest.mark.slow
 def test_running_out_of_request_ids_is_no_deadlock() -> None:
     """`quorate check` tries more requests by itself, but not always with more ids."""
     result = check(QuorumReplicas(max_id=1, requests=2), engine="python", properties=["deadlock_freedom"])
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 def test_a_request_beyond_the_bound_is_explained_too() -> None:
     """Invariants are also checked on a successor that leaves the bounds, here with a third request."""
     model = QuorumReplicas(max_id=3, requests=2, values=1, crashes=0, lossy=False)

@@ -15,8 +15,8 @@ from impl.services.registry import SERVICES
 from specs.consensus.zab_server import Phase
 from specs.consistency.requests import Put
 from tests.impl.test_representation import protocol_of
+from tests.manifest import MANIFEST
 from tests.specs.test_models import name_of
-from tests.tiers import MANIFEST
 
 CLUSTERS = tomllib.loads(MANIFEST.read_text())["cluster"]
 
@@ -60,6 +60,7 @@ def two_nodes_have_proposed(w) -> bool:
 
 
 WITNESSES = {
+    "raft": {"leader-change": two_servers_have_led},
     "raft-deployed": {"conflict": "logs_conflict", "leader-change": two_servers_have_led},
     "zab-store": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
     "sequential-servers": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
@@ -95,20 +96,7 @@ def as_property(predicate):
     return is_reached
 
 
-IN_CI = {"two-phase-commit-sites", "failover-servers", "quorum-replicas", "heartbeat-nodes"}
-
-
-@pytest.mark.parametrize(
-    "entry",
-    [
-        pytest.param(
-            entry,
-            marks=pytest.mark.slow if entry["spec"] in IN_CI and not entry.get("slow") else pytest.mark.full,
-        )
-        for entry in CLUSTERS
-    ],
-    ids=name_of,
-)
+@pytest.mark.parametrize("entry", CLUSTERS, ids=name_of)
 def test_cluster_is_safe(entry):
     witnesses = [a_node_is_down, *(WITNESSES[entry["spec"]][name] for name in entry["reaches"])]
     added = {witness.__name__: as_property(witness) for witness in witnesses if callable(witness)}
@@ -132,7 +120,6 @@ def test_cluster_is_safe(entry):
     assert actual == {key: entry.get(key, []) for key in actual}, str(actual)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("service", SERVICES)
 def test_service_has_entries_with_three_nodes(service):
     rules = [cls for cls in type(protocol_of(service)).__mro__ if cls.__module__.startswith("quorate.specs.")]

@@ -44,7 +44,6 @@ def test_a_decrement_survives_what_others_have_not_heard() -> None:
         assert model.value(model.merged(down, up)) == value
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "rests_on"),
     [
@@ -126,7 +125,6 @@ def is_linearizable(history: tuple[Event, ...]) -> bool:
     )
 
 
-@pytest.mark.slow
 def test_the_judge_accepts_what_the_definition_does() -> None:
     """All histories of three clients."""
     judged = {history: is_accepted(history) for history in histories()}

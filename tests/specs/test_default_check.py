@@ -10,7 +10,6 @@ from quorate import check, frozen
 
 from checker.frontend.constants import defaults_of
 from checker.library.discovery import find, is_broken, library, variant_of
-from tests.tiers import sample
 
 MISTAKEN_CONSTANTS = {
     "majority-vote-sketch": {"runs"},
@@ -30,8 +29,6 @@ MISSED = {
     "timestamp-store-own-writes-only": THIRD_REPLICA,
 }
 """The variants that a default check does not catch, with the reasons."""
-
-IN_CI = {"paxos-register-in-memory", "quorum-replicas-no-write-back"}
 
 
 def find_protocol_constants(spec: str, cls: Any) -> dict[str, Any]:
@@ -55,7 +52,7 @@ VARIANTS = {
 }
 
 
-@pytest.mark.parametrize("spec", sample(VARIANTS, *IN_CI))
+@pytest.mark.parametrize("spec", VARIANTS)
 def test_variant_fails_at_the_constants_of_its_protocol(spec: str) -> None:
     variant = find(spec)
     cls = frozen(type(variant.__name__, (variant,), {"__module__": variant.__module__, **VARIANTS[spec]}))
@@ -63,5 +60,5 @@ def test_variant_fails_at_the_constants_of_its_protocol(spec: str) -> None:
 
 
 def test_listed_variants_exist() -> None:
-    assert {*MISSED, *IN_CI} <= set(VARIANTS)
+    assert set(MISSED) <= set(VARIANTS)
     assert all(names <= set(defaults_of(find(spec))) for spec, names in MISTAKEN_CONSTANTS.items())

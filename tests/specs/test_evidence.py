@@ -12,11 +12,9 @@ from checker.library.discovery import find
 from impl.services.registry import SERVICES
 from specs.client import lease_lock, updates, vote
 from tests.impl.test_representation import protocol_of
+from tests.manifest import MANIFEST, PROVES
 from tests.specs import evidence
 from tests.specs.evidence import REFINEMENTS, RUNS
-from tests.tiers import MANIFEST, PROVES
-
-pytestmark = pytest.mark.slow
 
 PAGE = MANIFEST.parents[1] / "docs" / "protocols" / "evidence.md"
 TABLES = {"protocols": evidence.format_protocols, "refinements": evidence.format_refinements}
@@ -72,12 +70,7 @@ def test_auxiliary_subclass_overrides_no_rule(spec):
     assert overridden <= {"begin_history", "remember", "record"}
 
 
-IN_CI = {"paxos-register", "store-locks", "three-phase-commit-sites"}
-
-
-@pytest.mark.parametrize(
-    "spec", [pytest.param(spec, marks=[] if spec in IN_CI else [pytest.mark.full]) for spec in REFINEMENTS]
-)
+@pytest.mark.parametrize("spec", REFINEMENTS)
 def test_broken_variant_violates_the_refinement(spec):
     entry = REFINEMENTS[spec]
     cls = find(entry["broken"])

@@ -17,8 +17,6 @@ from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
 from tests.specs.extensions.compaction import Compacted, RaftCompacts, RaftCompactsTooMuch
 from tests.specs.extensions.reading import RaftWithBoth
 
-pytestmark = pytest.mark.slow
-
 ROOT = Path(__file__).resolve().parents[2]
 
 

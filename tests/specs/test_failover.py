@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import action, frozen
 from checker.result.result import Evidence
@@ -93,7 +91,6 @@ def test_a_trace_shows_what_a_read_was_answered() -> None:
     assert MODEL.lane_event("client_reads", {"r": ONE}, s) == (ONE, ("answers a read with ", "an empty log"))
 
 
-@pytest.mark.full
 def test_only_reads_rest_on_clocks() -> None:
     """And only what happens in the end rests on a replica that is left."""
     found = audit(Failover(), limits=Limits(engine="native", workers=1))

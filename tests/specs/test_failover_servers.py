@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import Reply, Send
 from checker.result.result import Evidence
@@ -82,7 +80,6 @@ def test_a_primary_that_misses_a_member_calls_for_the_next_epoch() -> None:
     assert (calls.epoch, calls.members, calls.asked) == (2, frozenset({A}), False)
 
 
-@pytest.mark.full
 def test_it_holds_with_two_messages_under_way() -> None:
     """An old primary may then hear a late answer when clients have heard from the new one."""
     found = check(FailoverServers(max_in_flight=2, crashes=0), engine="native", deadlock=False)

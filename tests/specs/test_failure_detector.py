@@ -22,7 +22,6 @@ def broken(model: Model[Any]) -> dict[str, set[str]]:
     }
 
 
-@pytest.mark.full
 def test_each_guarantee_rests_on_what_it_says() -> None:
     """Accuracy needs bounds on delays, known or not; completeness needs only that time goes on."""
     assert broken(FailureDetector()) == {
@@ -33,7 +32,6 @@ def test_each_guarantee_rests_on_what_it_says() -> None:
     assert (perfect["synchronous"], perfect["timeout"]) == ({"strong_accuracy"}, {"strong_accuracy"})
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("longest", [3, 6])
 def test_how_far_timeouts_grow_changes_no_verdict(longest: int) -> None:
     """As long as it is above the bound; to the detector the bound is unknown."""

@@ -35,7 +35,6 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit
 INSTANCES = [TwoPhaseCommit(), TwoPhaseCommit(rms=5), Voting(), Voting(max_ballot=2), Paxos()]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("model", INSTANCES, ids=repr)
 def test_lemmas_hold_in_every_reachable_state(model: Model[Any], engine: Any) -> None:
@@ -90,7 +89,6 @@ def counterexamples(model: Model[Any], dropped: str | None) -> set[tuple[str, st
 SMALL = [TwoPhaseCommit(rms=2), Voting(acceptors=2, max_ballot=1)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", SMALL, ids=repr)
 def test_properties_and_lemmas_are_inductive(model: Model[Any]) -> None:
     """From no state that satisfies them all does a step lead to one that does not; nor is it a deadlock."""

@@ -49,7 +49,6 @@ def test_what_is_undone_leaves_no_trace() -> None:
     assert history("r1x r2x w1x").without(T1) == history("r2x")
 
 
-@pytest.mark.slow
 def test_tokens_make_a_resource_safe_whatever_clocks_do() -> None:
     """Mutual exclusion rests on clocks; that the resource never goes back rests on no assumption."""
     table = audit(

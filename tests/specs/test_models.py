@@ -13,7 +13,7 @@ from checker.frontend.declarations import declare
 from checker.library.discovery import Entry, library
 from checker.result.result import Result
 from checker.result.trace import Trace
-from tests.tiers import AUXILIARY, tier_of
+from tests.manifest import AUXILIARY
 
 MANIFEST = Path(__file__).resolve().parents[2] / "specs" / "models.toml"
 MODELS: list[dict[str, Any]] = tomllib.loads(MANIFEST.read_text())["model"]
@@ -37,27 +37,6 @@ WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-l
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 """Specs whose counterexample takes long to find without it."""
 
-SLOW_IN_PYTHON = (
-    "raft-",
-    "zab",
-    "outbox",
-    "saga",
-    "cache-aside",
-    "retry-client",
-    "vote-client",
-    "store-",
-    "timestamp-store-",
-    "causal-store-",
-    "pessimistic-lock-",
-    "paxos-sketch-",
-    "three-phase-commit-sites-",
-    "quorum-register-overwrites",
-    "paxos-nodes-forget-promise",
-    "two-phase-commit rms=10",
-    "voting acceptors=3 values=2 max_ballot=2",
-)
-"""Prefixes of the entries that the reference engine checks only in the full tier."""
-
 
 def entries() -> list[Entry]:
     """Every spec of the library."""
@@ -77,12 +56,9 @@ def cases() -> Iterator[Any]:
     for entry in MODELS:
         large = entry.get("slow") or entry.get("engine") == "native"
         if not large:
-            expensive = name_of(entry).startswith(SLOW_IN_PYTHON) or entry["spec"] in AUXILIARY
-            marks = [pytest.mark.full] if expensive else []
-            yield pytest.param("python", entry, id=f"python {name_of(entry)}", marks=marks)
+            yield pytest.param("python", entry, id=f"python {name_of(entry)}")
         if large or entry.get("engine") != "python":
-            marks = [pytest.mark.full] if large or entry["verdict"] == "violated" else tier_of(entry["spec"])
-            yield pytest.param("native", entry, id=f"native {name_of(entry)}", marks=marks)
+            yield pytest.param("native", entry, id=f"native {name_of(entry)}")
 
 
 def run(engine: Engine, entry: dict[str, Any], *, symmetry: bool) -> Result:
@@ -102,7 +78,6 @@ def assert_shape(entry: dict[str, Any], trace: Trace) -> None:
         assert entry["steps"] == len(trace.steps) - 1
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("engine", "entry"), [*cases()])
 def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, Any]) -> None:
     """The verdict, TLC's three numbers, or the violated property with the length of its trace."""
@@ -122,7 +97,6 @@ def test_a_model_gives_what_the_manifest_says(engine: Engine, entry: dict[str, A
         assert not result.violated
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     "entry",
     [
@@ -157,7 +131,6 @@ def test_symmetry_changes_no_verdict(entry: dict[str, Any]) -> None:
             assert (entry["distinct"], entry["generated"]) == (states.distinct, states.generated)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("spec", "prop"), TOLD_APART.items())
 def test_a_property_of_every_single_member_is_what_rules_symmetry_out(spec: str, prop: str) -> None:
     """Without it, members are exchanged, and all states are represented."""

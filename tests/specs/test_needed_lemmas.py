@@ -43,11 +43,10 @@ def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
         return solver.check([*rest, *claim.context, claim.violation]).status == "sat"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry",
     [
-        pytest.param(one, id=spec, marks=[pytest.mark.full] * ("slow" in one))
+        pytest.param(one, id=spec)
         for spec, one in FIRST.items()
         if spec not in MINUTES and "of" not in one  # the types of processes are not known without a search
     ],

@@ -118,7 +118,6 @@ class Commits(Model[Catalog]):
         return s.s3.objects["current"] is None or s.s3.objects["current"] in s.s3.objects
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("model", "engine"),
     [(Increments(), "python"), (RetriedCreate(), "native"), (Commits(), "python")],
@@ -128,7 +127,6 @@ def test_a_correct_model_passes(model, engine):
     assert check(model, engine=engine).exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [

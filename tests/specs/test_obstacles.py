@@ -23,7 +23,6 @@ MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "model
 OBSTACLES: list[dict[str, Any]] = MANIFEST["no_proof"]
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     "entry", [one for one in OBSTACLES if "conjuncts" in one], ids=lambda one: one["spec"]
 )
@@ -39,7 +38,6 @@ def test_an_action_does_not_preserve_what_the_manifest_says(entry: dict[str, Any
             assert (name, answer.status, claim.inexact) == (name, "sat", "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "entry", [one for one in OBSTACLES if "too_large" in one], ids=lambda one: one["spec"]
 )
@@ -55,7 +53,6 @@ def test_a_step_is_too_large_for_the_reason_in_the_manifest(entry: dict[str, Any
         encode_steps()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("entry", [one for one in OBSTACLES if "like" in one], ids=lambda one: one["spec"])
 def test_a_spec_inherits_its_obstacle(entry: dict[str, Any]) -> None:
     """It derives from a spec that has an entry of its own, and adds no lemma."""

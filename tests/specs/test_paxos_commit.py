@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import action, evolve, frozen, one_of
 from checker.report.text import render_brief
@@ -34,7 +32,6 @@ class SeveralValuesInABallot(PaxosCommit):
         return evolve(s, msgs=s.msgs | {Phase2a(rm, b, self.proposal(heard))})
 
 
-@pytest.mark.slow
 def test_two_values_in_one_ballot_break_agreement_and_the_trace_says_so():
     text = render_brief(check(SeveralValuesInABallot(rms=1)))
     assert "proposes PREPARED and ABORTED" in text

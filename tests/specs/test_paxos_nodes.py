@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import Formula, Map, Send, SetTimer, all_of, evolve, frozen
 from checker.result.result import Evidence
@@ -44,7 +42,6 @@ def said(*sent: OneA | OneB | TwoA | TwoB) -> State:
 # -- what choosing takes --------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_where_messages_arrive_something_is_chosen_and_learned() -> None:
     """Two nodes, no loss and no crash: no fair lasso."""
     result = check(PaxosNodesReliable(acceptors=2, max_in_flight=2, requests=1), engine="python")
@@ -52,7 +49,6 @@ def test_where_messages_arrive_something_is_chosen_and_learned() -> None:
         assert result[name].verdict.evidence is Evidence.WITHIN_BOUNDS
 
 
-@pytest.mark.slow
 def test_without_messages_that_arrive_nothing_need_be_chosen() -> None:
     """The behaviour stops with a message under way."""
     model = MessagesGetLost(acceptors=2, max_in_flight=2, requests=1)
@@ -63,7 +59,6 @@ def test_without_messages_that_arrive_nothing_need_be_chosen() -> None:
     assert violated.trace.steps[-1].state.in_flight.total() > 0
 
 
-@pytest.mark.slow
 def test_the_sketch_that_votes_once_never_chooses_two_values() -> None:
     """It is stuck, not wrong; the one that picks again is wrong, not stuck."""
     assert not check(PaxosSketch(), engine="python", properties=["agreement"]).violated

@@ -30,9 +30,6 @@ from specs.counters.cas_counter import CasCounter
 from specs.counters.tagged_counter import TaggedCounter
 from specs.transactions.two_phase_commit import RM, Prepared, TwoPhaseCommit
 from specs.transactions.two_phase_commit import State as CommitState
-from tests.tiers import tier_of
-
-pytestmark = pytest.mark.slow
 
 MANIFEST = tomllib.loads((Path(__file__).resolve().parents[2] / "specs" / "models.toml").read_text())
 PROOFS: list[dict[str, Any]] = MANIFEST["proof"]
@@ -96,20 +93,14 @@ def name_of(entry: dict[str, Any]) -> str:
 
 def instances(entries: list[dict[str, Any]]) -> list[Any]:
     """Entries as test parameters.  Raft's take minutes each and are left to tests/proofs/test_frames.py."""
-    return [
-        pytest.param(one, id=name_of(one), marks=tier_of(one["spec"]))
-        for one in entries
-        if not one["spec"].startswith("raft")
-    ]
+    return [pytest.param(one, id=name_of(one)) for one in entries if not one["spec"].startswith("raft")]
 
 
 def seeded() -> Iterator[Any]:
     """Proofs with seeds: several, where they are quick."""
     for entry in PROOFS:
-        slow = entry.get("slow", False)
-        marks = [pytest.mark.full] if slow else tier_of(entry["spec"])
-        for seed in SEEDS[:1] if slow else SEEDS:
-            yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}", marks=marks)
+        for seed in SEEDS[:1] if entry.get("slow") else SEEDS:
+            yield pytest.param(entry, seed, id=f"{name_of(entry)} seed {seed}")
 
 
 PARTS = {"as_transaction_commit": "as_transaction_commit.steps"}
@@ -145,7 +136,6 @@ def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) 
     assert proof.seed == seed
 
 
-@pytest.mark.full
 def test_whatever_has_lemmas_is_proved() -> None:
     """An original that has some, or a variant that has some of its own, is in the manifest with a proof."""
     lemmas = {spec.id: {one.function for one in declare(spec.cls()).lemmas} for spec in LIBRARY}
@@ -250,7 +240,6 @@ def test_nothing_violated_is_proved(entry: dict[str, Any]) -> None:
     assert len(prop.trace.steps) - 1 == entry["steps"]
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("entry", [one for one in BY_INDUCTION if one["spec"] not in MINUTES], ids=name_of)
 def test_the_lemmas_of_its_original_prove_no_broken_variant(entry: dict[str, Any]) -> None:
     """What it violates is no part of the largest inductive invariant, or an action raises."""

@@ -18,8 +18,6 @@ from checker.proofs.session import Session
 from specs.consensus import raft
 from specs.consensus.raft.any_size import RaftAnySize
 
-pytestmark = pytest.mark.slow
-
 
 @frozen
 class ComparesHistories(RaftAnySize):
@@ -51,12 +49,8 @@ def is_preserved(cls, lemma):
     ("rule", "lemma"),
     [
         (raft.RaftKeepsConflicts.merge, "logs_follow_leaders"),
-        pytest.param(
-            raft.RaftCommitsEarlierTerms.may_commit, "commits_have_majorities", marks=pytest.mark.full
-        ),
-        pytest.param(
-            raft.RaftHeartbeatTruncates.merge, "acceptors_keep_choosable_entries", marks=pytest.mark.full
-        ),
+        (raft.RaftCommitsEarlierTerms.may_commit, "commits_have_majorities"),
+        (raft.RaftHeartbeatTruncates.merge, "acceptors_keep_choosable_entries"),
     ],
 )
 def test_broken_rule_breaks_its_lemma(rule, lemma):

@@ -82,20 +82,17 @@ class NothingIsTimely(RaftElections):
         return ~all_of(self.answers_come_in_time(), self.timeouts_are_spread())
 
 
-@pytest.mark.slow
 def test_a_leader_is_elected_under_what_is_assumed() -> None:
     """No fair lasso."""
     assert elected(RaftElections(max_in_flight=3)).verdict.evidence is Evidence.WITHIN_BOUNDS
 
 
-@pytest.mark.slow
 def test_there_are_behaviours_as_they_are_assumed() -> None:
     """The assumptions do not contradict each other: timely behaviours are fair, and go on for ever."""
     trace = lasso(NothingIsTimely(max_in_flight=3), "nothing_is_timely")
     assert not trace.stops
 
 
-@pytest.mark.slow
 def test_without_votes_that_arrive_the_first_election_never_ends() -> None:
     """A candidate has asked, and nothing happens any more."""
     trace = lasso(VotesGetLost(max_in_flight=3))
@@ -103,7 +100,6 @@ def test_without_votes_that_arrive_the_first_election_never_ends() -> None:
     assert [step.action for step in trace.steps] == [None, "timer_fires"]
 
 
-@pytest.mark.slow
 def test_without_timers_that_fire_nobody_ever_asks() -> None:
     """The behaviour stops where it begins."""
     trace = lasso(TimersStandStill(max_in_flight=3))
@@ -111,7 +107,6 @@ def test_without_timers_that_fire_nobody_ever_asks() -> None:
     assert len(trace.steps) == 1
 
 
-@pytest.mark.slow
 def test_without_answers_in_time_one_candidate_starts_over_for_ever() -> None:
     """A single candidate raises its term, and votes of earlier terms come too late."""
     model = RaftElectionsHurry(max_in_flight=3)
@@ -120,7 +115,6 @@ def test_without_answers_in_time_one_candidate_starts_over_for_ever() -> None:
     assert nobody_leads(model, loop_of(trace))
 
 
-@pytest.mark.full
 def test_without_timeouts_that_are_spread_two_candidates_duel_for_ever() -> None:
     """At least two candidates take turns raising the term, each before the other has its votes."""
     model = RaftElectionsDuel()
@@ -172,7 +166,6 @@ def walks(seed: int) -> Iterator[tuple[State, State]]:
         w = after
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_counting_terms_anew_changes_nothing(seed: int) -> None:
     """A state and the one that stands for it have the same steps, up to those that nobody notices."""
@@ -182,7 +175,6 @@ def test_counting_terms_anew_changes_nothing(seed: int) -> None:
         assert set(successors(COUNTED_ANEW, here)) | {here} == expected | {here}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(20))
 def test_who_leads_and_who_asks_is_the_same(seed: int) -> None:
     """The predicates of the property see no difference, but for answers that are void."""
@@ -193,7 +185,6 @@ def test_who_leads_and_who_asks_is_the_same(seed: int) -> None:
             assert COUNTED_ANEW.is_asking(here, n) == COUNTED_ANEW.is_asking(tidy, n)
 
 
-@pytest.mark.slow
 def test_what_is_void_stays_void() -> None:
     """A message that would change nothing now changes nothing later."""
     seen = 0
@@ -205,7 +196,6 @@ def test_what_is_void_stays_void() -> None:
     assert seen > 100
 
 
-@pytest.mark.slow
 def test_the_walks_leave_the_terms_that_are_counted() -> None:
     """Terms as they are grow beyond any that are counted: else nothing above is tested."""
     highest = max(w.nodes[n].current_term for seed in range(20) for w, _ in walks(seed) for n in w.nodes)

@@ -76,7 +76,6 @@ def test_a_leader_that_is_removed_does_not_count_itself_and_steps_down() -> None
     assert [m.leader_commit for m in messages if isinstance(m, AppendEntries)] == [3]
 
 
-@pytest.mark.full
 def test_membership_and_snapshots_keep_their_promises_together() -> None:
     """Neither layer knows the other."""
     found = check(RaftWithSnapshots(nodes=2, max_term=1), engine="python")
@@ -84,7 +83,6 @@ def test_membership_and_snapshots_keep_their_promises_together() -> None:
     assert found["a_configuration_is_in_a_snapshot"].holds
 
 
-@pytest.mark.full
 def test_a_snapshot_without_the_configuration_lets_a_learner_win() -> None:
     """It takes itself for a voter, and lacks what the only voter commits."""
     found = check(RaftWithoutMemory(), properties=["committed_entries_are_safe"], engine="python")

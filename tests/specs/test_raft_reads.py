@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Any
 
-import pytest
-
 from checker import check
 from checker.lang import Receive, Reply, Request, Send, Start, Timeout, frozen
 from specs.consensus.raft.reads import Confirm, Read, Reader, ReadIndex, ReadServer
@@ -117,7 +115,6 @@ def test_a_single_server_answers_at_once() -> None:
     assert servers.answers == [ReadIndex(1, 1, 1)]
 
 
-@pytest.mark.slow
 def test_reads_and_snapshots_fit_on_one_server() -> None:
     """All that both promise holds, and each does its part."""
     found = check(RaftFresh(), engine="python")

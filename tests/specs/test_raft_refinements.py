@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated
 
-import pytest
-
 from checker import check
 from checker.lang import Between, frozen
 from specs.consensus.raft.refinements import RaftSnapshotsAsRaft
@@ -18,7 +16,6 @@ class WithTwoEntries(RaftSnapshotsAsRaft):
     max_log: Annotated[int, Between(2, 2)] = 2
 
 
-@pytest.mark.slow
 def test_a_snapshot_is_no_message_of_raft_where_the_log_goes_on() -> None:
     """With two entries a snapshot may bring one, where a leader of Raft sends both."""
     found = check(WithTwoEntries(), engine="native", properties=["as_raft"])["as_raft"]

@@ -152,13 +152,12 @@ def test_the_lock_imports_only_the_standard_library():
     assert [node.module for node in nodes if isinstance(node, ast.ImportFrom)] == ["typing"]
 
 
-@pytest.mark.slow
 def test_the_lock_passes_against_the_modelled_store():
     result = check(Locking(), engine="python")
     assert (str(result.verdict), result.exit_code) == ("exhaustive for this size", 0)
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_the_lock_excludes_other_clients_on_redis(socket_path):
     async def increment(client, token):
         lock = RedisLock(client, NAME, token, ttl=3600)
@@ -175,7 +174,7 @@ def test_the_lock_excludes_other_clients_on_redis(socket_path):
     assert run_against(socket_path, scenario) == "8"
 
 
-@pytest.mark.slow
+@pytest.mark.external
 def test_the_counterexample_happens_on_redis_only_with_the_broken_lock(socket_path):
     (violation,) = check(BrokenLocking(), engine="python").violated
     assert violation.name == "a_valid_lease_holds_the_key"

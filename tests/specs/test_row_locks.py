@@ -99,14 +99,13 @@ class ClaimsJobs(Model[Jobs]):
         return sorted(s.claimed) == [0, 1]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "violated"),
     [
-        pytest.param(Increments(), [], marks=pytest.mark.full),
+        (Increments(), []),
         (Increments(for_update=False), ["no_update_is_lost"]),
-        pytest.param(ClaimsJobs(), [], marks=pytest.mark.full),
-        pytest.param(ClaimsJobs(skip_locked=False), ["each_job_is_claimed_once"], marks=pytest.mark.full),
+        (ClaimsJobs(), []),
+        (ClaimsJobs(skip_locked=False), ["each_job_is_claimed_once"]),
     ],
     ids=repr,
 )
@@ -131,11 +130,10 @@ def test_an_unknown_isolation_level_is_rejected():
         LockingTable(isolation="repeatable read").transaction()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "engine", "violated"),
     [
-        pytest.param(Workers(terminates=True), "native", [], marks=pytest.mark.full),
+        (Workers(terminates=True), "native", []),
         (Workers(), "python", ["deadlock_freedom"]),
         (WaitsForItself(), "python", ["deadlock_freedom"]),
     ],

@@ -169,7 +169,6 @@ def new_store_command(simulation: Simulation) -> Any:
     return Put(simulation.new_id(), key, new_value(simulation))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", SEEDS)
 @pytest.mark.parametrize(
     ("name", "model"),

@@ -6,8 +6,6 @@ from quorate import Conflict, Model, Shared, Table, check, frozen, process
 from checker.checking.service_limits import describe_service_limits
 from checker.frontend.declarations import declare
 
-pytestmark = pytest.mark.slow
-
 
 class State(Shared):
     db: Table = Table(rows={"a": 0})
@@ -53,7 +51,6 @@ def test_a_conflict_without_a_changed_value_is_found_natively():
     assert [violation.name for violation in result.violated] == ["no_process_fails"]
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("model", [RestartsAlone(), WritesForever()], ids=repr)
 def test_sessions_stay_finite_and_harmless(model):
     result = check(model, engine="python")

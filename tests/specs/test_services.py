@@ -154,7 +154,6 @@ class PausedHolder(Lease):
         return s.acted_at is None or s.acted_at < 2
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("model", [Increments(), Consumer(crashes=1), OnCall(), Lease()], ids=repr)
 def test_a_correct_model_passes(model):
     result = check(model, engine="python")
@@ -162,7 +161,6 @@ def test_a_correct_model_passes(model):
     assert (str(result.verdict), result.exit_code) == (verdict, 0)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "model",
     [

@@ -30,7 +30,6 @@ from specs.consensus import paxos
 from specs.consensus.raft.abstract import AbstractRaft, Node, Terms
 from specs.counters.cas_counter import Phase
 from specs.transactions.two_phase_commit import Prepared
-from tests.tiers import tiered
 
 LIBRARY, _ = library()
 CLASSES = {entry.id: entry.cls for entry in LIBRARY}
@@ -227,7 +226,6 @@ def list_steps(spec: str, constants: dict[str, Any], view: View) -> set[tuple[Ha
     return set(walk(system_of(spec, **constants), view))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("tie", TIES)
 def test_a_simple_spec_has_the_steps_of_the_full_one_and_no_broken_variant_has(tie: str) -> None:
     simple, full = TIES[tie]
@@ -237,7 +235,6 @@ def test_a_simple_spec_has_the_steps_of_the_full_one_and_no_broken_variant_has(t
         assert differs(walk(system_of(variant, **simple.constants), simple.view), expected), variant
 
 
-@pytest.mark.full
 def test_simple_paxos_has_as_many_states_as_paxos_with_three_acceptors() -> None:
     """Two acceptors have only one quorum."""
     simple, full = (check(CLASSES[spec](), engine="native").states for spec in ("simple-paxos", "paxos"))
@@ -251,7 +248,6 @@ def list_results(spec: str) -> set[Hashable]:
     return {after for _, after in walk(system_of(spec), lambda s: (s.counter.value, by_name(s.results)))}
 
 
-@pytest.mark.slow
 def test_the_simple_counter_returns_what_the_full_one_does() -> None:
     """The full spec forgets a result on return. So it stops before, and any client that has swapped may return."""
 
@@ -313,8 +309,7 @@ def refines_abstract_raft(model: Any, first: Any, successors: Callable[[Any], se
     return True
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(("nodes", "max_log"), [(2, 2), pytest.param(3, 1, marks=pytest.mark.full)])
+@pytest.mark.parametrize(("nodes", "max_log"), [(2, 2), (3, 1)])
 def test_simple_raft_refines_abstract_raft(nodes: int, max_log: int) -> None:
     model = CLASSES["simple-raft"](nodes=nodes, max_log=max_log)
     system = ReferenceSystem(declare(model))
@@ -322,7 +317,6 @@ def test_simple_raft_refines_abstract_raft(nodes: int, max_log: int) -> None:
     assert refines_abstract_raft(model, next(system.initial()), successors)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("variant", variants_of("simple-raft"))
 def test_abstract_raft_follows_a_broken_variant_only_up_to_its_mistake(variant: str) -> None:
     model = CLASSES[variant]()
@@ -353,7 +347,7 @@ def test_a_simple_spec_is_short_and_imports_only_quorate(spec: str) -> None:
     assert len([line for line in source.splitlines() if line]) <= 140  # two pages
 
 
-@pytest.mark.parametrize("spec", tiered(SPECS))
+@pytest.mark.parametrize("spec", SPECS)
 def test_a_copy_of_a_simple_spec_can_be_checked(spec: str, tmp_path: Path) -> None:
     copy = shutil.copy(inspect.getfile(CLASSES[spec]), tmp_path / "mine.py")
     result = CliRunner().invoke(group, ["check", str(copy), "--no-larger-bounds", "--engine", "native"])

@@ -48,14 +48,12 @@ def test_an_image_loses_nothing(content: type, monkeypatch: pytest.MonkeyPatch) 
     assert ([*state.entries], world.measure(world.to_image(state))) == (["a"], state.size)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("spec", ["store-transactions", "store-leases", "store-locks", "store-sessions"])
 def test_the_rules_of_the_running_store_are_compiled(spec: str) -> None:
     program = compile_model(declare(find(spec)()))
     assert {"Machine.apply", "Machine.with_entry"} <= {function.title for function in program.functions}
 
 
-@pytest.mark.slow
 def test_a_bug_in_the_lock_rule_reaches_both_the_store_and_the_model(monkeypatch: pytest.MonkeyPatch) -> None:
     def holder_of(self: Machine, state: machine.State, name: str) -> None:
         return None
@@ -71,7 +69,6 @@ def test_a_bug_in_the_lock_rule_reaches_both_the_store_and_the_model(monkeypatch
 Fences = tuple[op.Fence, ...]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "weaken",
     [
@@ -94,7 +91,6 @@ def test_a_partly_checked_fenced_transaction_is_found(
     assert check(StoreLocks(), engine="python", properties=["only_the_holder_writes"]).violated
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("ignored", ["revision", "value"])
 def test_a_partly_checked_condition_is_found(ignored: str, monkeypatch: pytest.MonkeyPatch) -> None:
     holds, change = machine.holds, dict[str, Any]({ignored: None})

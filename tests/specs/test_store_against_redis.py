@@ -12,7 +12,7 @@ from specs.services.key_value_store import ResponseError
 from tests.specs.choices import finish, outcomes
 from tests.specs.servers import redis_server
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.external
 
 KEYS = "abc"
 

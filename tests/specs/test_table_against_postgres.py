@@ -10,7 +10,7 @@ import inspect
 import itertools
 import math
 import random
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass
 
 import pytest
@@ -19,9 +19,11 @@ from quorate import Conflict, LockingTable, LockNotAvailable, Service, Table, ch
 from tests.specs.choices import finish, outcomes
 from tests.specs.servers import postgres_server
 
-psycopg = pytest.importorskip("psycopg", exc_type=ImportError)  # it needs the system's libpq
+pytestmark = pytest.mark.external
 
-pytestmark = pytest.mark.slow
+with suppress(ImportError):  # it needs the system's libpq; the `address` fixture skips without it
+    import psycopg
+
 
 ROWS = {"a": 0, "b": 0}
 AUTOCOMMIT = 0
@@ -245,6 +247,7 @@ def reproduces(history):
 
 @pytest.fixture(scope="module")
 def address():
+    pytest.importorskip("psycopg", exc_type=ImportError)
     with postgres_server(deadlock_timeout="10ms") as server:
         yield server
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.result.result import Evidence
 from checker.surveys.assumptions.audit import Limits, audit
 from specs.transactions.three_phase_commit import Message, Phase, Site, State, ThreePhaseCommit
@@ -12,7 +10,6 @@ MODEL = ThreePhaseCommit()
 ONE, TWO, THREE = Site(1), Site(2), Site(3)
 
 
-@pytest.mark.slow
 def test_each_promise_rests_on_what_the_module_says() -> None:
     """Only the votes need nothing of the network; nobody needs those that have failed but these themselves."""
     found = audit(ThreePhaseCommit(sites=2), limits=Limits(engine="python"))

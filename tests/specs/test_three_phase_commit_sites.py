@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import CancelTimer, Send, SetTimer, evolve, frozen
 from checker.result.result import Evidence
@@ -47,7 +45,6 @@ def sent(step: Next) -> set[tuple[Site, Message]]:
 # -- which promise rests on what ------------------------------------------------------------------
 
 
-@pytest.mark.full
 def test_each_promise_rests_on_what_the_module_says() -> None:
     """One decision rests on timers and the network; that it is kept, and every yes, on the log alone."""
     found = audit(ThreePhaseCommitSites(sites=2, crashes=1), limits=Limits(engine="python"))
@@ -70,7 +67,6 @@ class WaitsForTheLiving(ThreePhaseCommitSites):
         return local, ()
 
 
-@pytest.mark.slow
 def test_after_a_total_failure_somebody_must_conclude_that_nobody_has_decided() -> None:
     """With a crash less, there is always one that has gone on."""
     asked = ["ac5_everyone_decides"]

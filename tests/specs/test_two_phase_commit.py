@@ -24,7 +24,6 @@ ONE, TWO = RM(1), RM(2)
 START = State(Map({ONE: Phase.WORKING, TWO: Phase.WORKING}), None, frozenset(), frozenset())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("rms", "distinct", "generated", "depth"),
     [
@@ -32,7 +31,7 @@ START = State(Map({ONE: Phase.WORKING, TWO: Phase.WORKING}), None, frozenset(), 
         (3, 288, 1_146, 11),
         (4, 1_568, 8_258, 14),
         (5, 8_832, 58_146, 17),
-        pytest.param(6, 50_816, 402_306, 20, marks=pytest.mark.slow),
+        (6, 50_816, 402_306, 20),
     ],
 )
 def test_the_counts_are_those_of_tlc(rms: int, distinct: int, generated: int, depth: int) -> None:
@@ -45,7 +44,6 @@ def test_the_counts_are_those_of_tlc(rms: int, distinct: int, generated: int, de
     assert result.exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("rms", [1, 2, 3, 4, 5])
 def test_the_closed_form(rms: int) -> None:
     """6^n + 4^n + 2^n states, in 3n + 2 levels."""

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.api import check_model as check
 from checker.lang import CancelTimer, Send, SetTimer, evolve, frozen
 from checker.result.result import Evidence
@@ -33,7 +31,6 @@ PATIENCE = Timer.PATIENCE
 # -- which promise rests on what ------------------------------------------------------------------
 
 
-@pytest.mark.full
 def test_each_promise_rests_on_what_the_module_says() -> None:
     """AC1 to AC3 on the log alone; AC5 on all that is fair; and who can ask needs nobody to come back."""
     found = audit(TwoPhaseCommitSites(sites=2), limits=Limits(engine="python"))
@@ -50,7 +47,6 @@ def test_each_promise_rests_on_what_the_module_says() -> None:
     assert breaks["only_uncertain_sites_block"] == fair
 
 
-@pytest.mark.slow
 def test_who_is_blocked_asks_for_ever_and_has_nobody_to_ask() -> None:
     """The coordinator is down, and the others are uncertain in every state of the loop."""
     asked = ["ac5_everyone_decides", "only_uncertain_sites_block"]
@@ -73,7 +69,6 @@ class NeverCommits(TwoPhaseCommitSites):
         return local.yes == self.every(Site)
 
 
-@pytest.mark.slow
 def test_a_protocol_that_always_aborts_breaks_ac4_and_nothing_else() -> None:
     """AC1, AC2, AC3 and AC5 all hold where nobody ever commits."""
     found = check(NeverCommits(sites=2), engine="python", keep_going=True, deadlock=False)

@@ -29,7 +29,6 @@ def holds(comparison: Comparison, spec: str, name: str) -> bool:
     return cell.verdict.evidence.holds
 
 
-@pytest.mark.slow
 def test_each_cell_is_what_a_check_says() -> None:
     """Verdicts and lengths; `sometimes` is left out."""
     models = [("right", TwoPhaseCommit(rms=2)), ("wrong", TwoPhaseCommitDecidesEarly(rms=3))]
@@ -46,7 +45,6 @@ def test_each_cell_is_what_a_check_says() -> None:
     assert found.exit_code == 1
 
 
-@pytest.mark.full
 def test_each_store_provides_its_model_and_fails_the_next_stronger_one() -> None:
     """The ladder of consistency models; and what is consistent is not available under a partition."""
     found = compare(
@@ -118,7 +116,6 @@ def test_a_sometimes_that_one_model_never_reaches_has_a_row_and_counts() -> None
     assert f"more on this: quorate check {ROUNDS}:Stuck --property is_full" in text
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("models", "option", "code"),
     [
@@ -151,7 +148,6 @@ def test_constants_are_given_to_each_model_that_has_them() -> None:
     assert "Did you mean `rms`?" in text
 
 
-@pytest.mark.slow
 def test_the_command() -> None:
     """Text with marks, JSON with verdicts, and the exit code of the worst."""
     run = CliRunner().invoke

@@ -32,7 +32,6 @@ def asked(spec: str, behaviours: int = 100, **options: Any) -> SimulationRequest
     return SimulationRequest(spec, (), CheckOptions(seed=3, walks=Walks(behaviours, 30)), **options)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("spec", "violated"),
     [("two-phase-commit", []), ("two-phase-commit-decides-early", ["commit_validity"])],
@@ -56,7 +55,6 @@ def test_each_behaviour_is_walked_once() -> None:
     assert len(split_request(asked("paxos", 5), 12)) == 5
 
 
-@pytest.mark.slow
 def test_what_is_cut_off_says_so() -> None:
     """A budget that is over, and a user who has had enough."""
     late = simulate_on_cluster(asked("two-phase-commit", 10**8, deadline=1.0))

@@ -40,7 +40,6 @@ def run(*arguments: str) -> tuple[int, str]:
     return done.exit_code, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("few")
 @pytest.mark.parametrize("jobs", ["1", "2"])
 def test_what_holds_holds_and_what_is_broken_fails(jobs: str) -> None:
@@ -63,7 +62,6 @@ def test_the_warnings_of_a_model_that_holds_stand_below_its_line() -> None:
     assert total([one], 1.0, interrupted=False).startswith("1 models, all as expected, 1 with warnings;")
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("few")
 def test_a_model_that_gives_something_else_is_told(monkeypatch: pytest.MonkeyPatch) -> None:
     """Exit code 1, what was expected, and what was found."""
@@ -82,7 +80,6 @@ def test_a_model_that_gives_something_else_is_told(monkeypatch: pytest.MonkeyPat
     assert "FAIL: 3 models, 3 not as expected" in text
 
 
-@pytest.mark.slow
 def test_a_verdict_that_differs_is_told_first() -> None:
     """A model that holds although it is called broken, and the other way round."""
     right, wrong = check(find(FEW[0])()), check(find(FEW[1])())
@@ -105,7 +102,6 @@ def test_a_model_that_the_manifest_lacks_is_told(monkeypatch: pytest.MonkeyPatch
     assert {one.difference for one in check_all()} == {"the model is not listed in the manifest"}
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("few")
 def test_a_model_that_cannot_be_checked_does_not_end_the_others(monkeypatch: pytest.MonkeyPatch) -> None:
     """Its error stands in its line."""
@@ -129,7 +125,6 @@ def test_once_stopped_what_was_found_is_kept() -> None:
     assert total(found, 1.0, interrupted=True).rstrip().endswith("interrupted")
 
 
-@pytest.mark.slow
 @pytest.mark.usefixtures("few")
 def test_once_stopped_what_runs_side_by_side_ends_soon() -> None:
     """What has begun gives what it has; the first ones may have been quicker than the message."""

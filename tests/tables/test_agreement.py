@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import declare
 from checker.network.symmetry import Permutations
@@ -13,7 +11,6 @@ from specs.transactions.two_phase_commit_sites import TwoPhaseCommitSites
 from tests.tables.systems import Recorder, build_engine
 
 
-@pytest.mark.slow
 def test_strategies_agree_on_two_phase_commit():
     system = ReferenceSystem(declare(TwoPhaseCommitSites(sites=3, crashes=1)))
     tables = ClusterTransitions(system, Permutations(()), any_crashes=False, skips_idle_steps=False)

@@ -12,7 +12,7 @@ import pytest
 
 from checker.tables import engine
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.external
 
 
 def require(compiler):
@@ -29,7 +29,6 @@ def test_compiles_without_warnings(compiler, tmp_path):
     assert (built.returncode, built.stderr) == (0, "")
 
 
-@pytest.mark.full
 def test_searches_have_no_undefined_behaviour(tmp_path):
     variables = {
         "CC": require("gcc"),  # clang does not link its sanitizer's runtime into a shared library

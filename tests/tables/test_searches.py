@@ -37,8 +37,6 @@ from tests.tables.systems import (
     timer,
 )
 
-pytestmark = pytest.mark.slow  # the first test compiles the engine
-
 NETWORK = Network(Transport.UNORDERED, 1)
 SEARCHES = {
     "unbounded": lambda engine, limit=None: engine.search_unbounded(max_states=limit),

@@ -127,7 +127,6 @@ def warned(result: Result) -> list[Diagnostic]:
     ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("model", "bound"), [(Retry(), "`tries: 0..3 (0 .. most)`"), (RetryWithin(), "the declared boundary")]
@@ -182,7 +181,6 @@ class Ticking(Model[Clock]):
         return infinitely_often(~enabled(self.answer))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_bound_that_hides_nothing_is_no_warning(engine: str) -> None:
     """Beyond the bound somebody would be answered as before, for fairness still asks for it."""
@@ -265,7 +263,7 @@ def doubted(result: Result) -> list[str]:
     return [warning.name for warning in warned(result)]
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("model", [Spinning(), SpinningWithin()], ids=["type", "boundary"])
 def test_a_loop_of_several_fair_steps_that_a_bound_cuts_is_named(engine: str, model: Model[Any]) -> None:
     result = run(model, engine)
@@ -323,7 +321,6 @@ class FormattingTheCounter(GivingUp):
         return None if str(s.tries) == "1000" else super().give_up(s)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [GivingUpMuchLater(), CatchingErrors(), FormattingTheCounter()])
 def test_a_counter_that_is_read_may_matter_at_any_distance(model: Model[Any]) -> None:
     result = run(model)
@@ -342,7 +339,6 @@ def test_a_model_that_is_followed_to_its_end_has_no_warning() -> None:
     assert doubted(run(StoppingByItself())) == []
 
 
-@pytest.mark.slow
 def test_a_cluster_too_large_to_unroll_has_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     """The number of crashes is an assumption; the capacity of the network is not."""
     monkeypatch.setattr("checker.temporal.cut_loops.MAX_STATES", 3)
@@ -370,7 +366,7 @@ class Climbing(Spinning):
         return evolve(s, done=True) if s.step == 0 and not s.done and s.tries % 2 == 0 else None
 
 
-@pytest.mark.parametrize("engine", ["python", pytest.param("native", marks=pytest.mark.slow)])
+@pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_cut_loop_is_found_in_a_graph_without_cycles(engine: str) -> None:
     assert doubted(run(Climbing(), engine, properties=["finishes"])) == ["finishes"]
 
@@ -406,7 +402,6 @@ def looks_ahead(tree: Tree) -> bool:
     )
 
 
-@pytest.mark.slow
 @settings(
     max_examples=250,
     deadline=None,

@@ -20,8 +20,6 @@ from checker.result.result import Evidence, Result
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.benchmarks.two_phase_waits import TwoPhaseCommitWaits
 
-pytestmark = pytest.mark.slow
-
 ROOT = Path(__file__).parents[2]
 LAST = 5
 """The last state of `Slow`."""

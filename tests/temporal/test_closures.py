@@ -175,7 +175,6 @@ def by_a_function_that_remembers(_: Late) -> Formula[Tasks]:
     return all_of(*(eventually(lru_cache(lambda s: s.done[i])) for i in range(3)))  # type: ignore[arg-type]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "made", [*COMPILED, by_a_function_as_default, by_a_partial, by_a_function_that_remembers]
 )
@@ -184,7 +183,6 @@ def test_each_round_of_a_loop_asks_about_its_own(made: Made) -> None:
     assert verdicts(asking(made)) == {"claim": False}
 
 
-@pytest.mark.slow
 def test_generated_code_asks_about_the_same() -> None:
     """All of them at once, so that one model is compiled."""
     body: dict[str, Any] = {"__module__": __name__}
@@ -223,7 +221,6 @@ class FairToTheFirstTwo(Model[Tasks]):
         return eventually(lambda s: s.done[0])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_fairness_is_about_each_round(engine: str) -> None:
     """The first task is done, since fairness is not about the last round only; the third need not be."""

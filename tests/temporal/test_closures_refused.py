@@ -67,7 +67,6 @@ def asked_of_steps(_: Late) -> Formula[Tasks]:
     return all_of(*(eventually(taken(where=test)) for test in tests))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "made",
     [all_made_before, made_in_a_list, one_of_a_list, one_of_a_map, made_in_a_loop, made_in_a_while,

@@ -133,7 +133,6 @@ WRONG: dict[str, tuple[str, Callable[[Any], Any]]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("what", WRONG)
 def test_what_is_no_formula_over_this_model_is_refused(what: str) -> None:
     """The error has its code and says where in this file it is."""
@@ -163,7 +162,6 @@ def test_a_where_that_answers_no_bool_is_an_error() -> None:
     assert error.problem.code == "property/not-a-bool"
 
 
-@pytest.mark.slow
 def test_a_formula_whose_automaton_is_too_large_is_refused() -> None:
     """A pattern of many steps ahead is refused, rather than explored for ever."""
 

@@ -62,7 +62,6 @@ def agree(case: Case, more: tuple[Tree, ...]) -> None:
 QUIET = [HealthCheck.too_slow, HealthCheck.filter_too_much, HealthCheck.data_too_large]
 
 
-@pytest.mark.full
 @settings(max_examples=4, deadline=None, suppress_health_check=QUIET)
 @given(cases, MANY)
 def test_native_code_agrees_with_the_reference_and_the_twin(case: Case, more: tuple[Tree, ...]) -> None:

@@ -4,8 +4,6 @@ import os
 import subprocess
 import sys
 
-import pytest
-
 from checker.lang.temporal import Always, Conjunction, Eventually, Fair, Formula, Pattern, Taken
 from checker.temporal.ordered import ordered
 
@@ -22,7 +20,6 @@ def test_parts_that_differ_in_arguments_are_sorted_and_others_stay() -> None:
     assert formula == Always(Eventually(Conjunction((a, b, other))))
 
 
-@pytest.mark.slow
 def test_the_report_of_a_lasso_is_the_same_in_every_run() -> None:
     """Its assumptions come from a set of messages, whose order changes with the seed of hashes."""
     command = [sys.executable, "-m", "checker", "check", "two-phase-commit-sites-stay-down", "-c", "sites=2"]

@@ -16,8 +16,6 @@ from tests.temporal.models.rings import ChangRoberts, Ewd840, Philosophers
 from tests.temporal.tableau import verdicts as twin_verdicts
 from tests.temporal.twin import fairness_of, graph_of
 
-pytestmark = pytest.mark.slow
-
 KNOWN: dict[Model[Any], dict[str, bool]] = {
     Peterson(): {
         "gets_in_if_both_go_on": True,

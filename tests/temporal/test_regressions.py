@@ -66,14 +66,12 @@ class Roundabout(Roads):
     jumps: Pairs = ((0, 1), (0, 2), (1, 3), (2, 4), (4, 0))
 
 
-@pytest.mark.slow
 @each_engine
 def test_stateright_a_path_that_joins_an_explored_state_is_not_forgotten(engine: str) -> None:
     """What one path to a state has seen is not believed of another path to it."""
     assert verdicts(Roads(), engine) == {"passes_1": False, "passes_1_or_2": True, "arrives": True}
 
 
-@pytest.mark.slow
 @each_engine
 def test_stateright_a_cycle_that_closes_at_an_explored_state_is_a_behaviour(engine: str) -> None:
     """Going round for ever by states that are all known is a behaviour that never arrives."""
@@ -83,7 +81,6 @@ def test_stateright_a_cycle_that_closes_at_an_explored_state_is_a_behaviour(engi
     assert ([s.vertex for s in states], loop) == ([0, 2, 4, 0], 0)
 
 
-@pytest.mark.slow
 @each_engine
 def test_stateright_a_cycle_off_the_way_is_found_behind_a_stem(engine: str) -> None:
     """The cycle need not go by the initial state, nor end where the search was deepest."""
@@ -127,7 +124,6 @@ class Ring(Model[Tick]):
         return infinitely_often(lambda s: s.x == 0)
 
 
-@pytest.mark.slow
 @each_engine
 def test_tla_rs_eventually_always_is_neither_dropped_nor_taken_for_eventually(engine: str) -> None:
     """`eventually_always` is false on a ring on which `eventually` is true."""
@@ -135,7 +131,6 @@ def test_tla_rs_eventually_always_is_neither_dropped_nor_taken_for_eventually(en
     assert found == {"leaves_zero_for_good": False, "leaves_zero": True, "comes_back": True}
 
 
-@pytest.mark.slow
 @each_engine
 def test_tla_rs_a_loop_has_the_steps_of_the_model_in_their_order(engine: str) -> None:
     """The loop is a way round by real steps, not the states of a component in any order."""
@@ -164,7 +159,6 @@ class Once(Model[Tick]):
         return implies(weakly_fair(self.rise), eventually(lambda s: s.x == 1))
 
 
-@pytest.mark.slow
 @each_engine
 def test_tla_rs_a_behaviour_may_stop_where_fairness_does_not_forbid_it(engine: str) -> None:
     """Without fairness the first state may stay for ever, though a step is enabled."""
@@ -203,7 +197,6 @@ class Idle(Grow):
         return Tick(s.x + by) if s.x < 3 else None
 
 
-@pytest.mark.slow
 @each_engine
 @pytest.mark.parametrize("model", [Grow(), Idle()])
 def test_tla_rs_a_step_that_changes_nothing_satisfies_no_fairness(model: Grow, engine: str) -> None:
@@ -248,7 +241,6 @@ class Driven(Counter):
         return Tick(s.x + 1)
 
 
-@pytest.mark.slow
 @each_engine
 def test_quint_1501_a_false_property_of_an_unbounded_counter_is_violated(engine: str) -> None:
     """A behaviour that never repeats a state is no reason to find nothing: it may stop."""
@@ -256,7 +248,6 @@ def test_quint_1501_a_false_property_of_an_unbounded_counter_is_violated(engine:
     assert verdicts(Counter(), engine) == expected
 
 
-@pytest.mark.slow
 @each_engine
 def test_quint_1501_what_no_behaviour_tests_is_not_said_to_hold(engine: str) -> None:
     """Where every fair behaviour leaves the bounds, nothing holds, false or true."""

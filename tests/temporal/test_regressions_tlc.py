@@ -89,7 +89,6 @@ TEAMS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("engine", "workers"), TEAMS)
 def test_tlc_971_several_workers_miss_no_violation(engine: str, workers: int | None) -> None:
     """Two states that lead to each other: whoever explores which first, the loop between them is there."""
@@ -130,7 +129,6 @@ class BothWays(Model[Tick]):
         return infinitely_often(taken(self.leap, where=lambda s, to: to == (s.x + 2) % 3))
 
 
-@pytest.mark.slow
 @each_engine
 def test_tlc_201_steps_are_told_apart_from_their_reverse(engine: str) -> None:
     """Fairness that is assumed holds, though the loop could be had from edges of another component's way."""
@@ -179,7 +177,6 @@ class Constant(Model[Tick]):
         return leads_to(lambda s: True, lambda s: False)
 
 
-@pytest.mark.slow
 @each_engine
 def test_tlc_604_constant_parts_make_no_violation_and_hide_none(engine: str) -> None:
     """A formula of constants is judged like any other."""
@@ -242,7 +239,6 @@ class Broadcast(Model[Air]):
         return eventually(lambda s: s.said is not None)
 
 
-@pytest.mark.slow
 @each_engine
 @pytest.mark.parametrize("symmetry", [False, True])
 def test_tlc_644_symmetry_invents_no_violation(engine: str, symmetry: bool) -> None:
@@ -303,7 +299,6 @@ class Watched(Juggling):
         return infinitely_often(lambda s: s.at[node] is Lit.HOT)
 
 
-@pytest.mark.slow
 @each_engine
 def test_tlc_59_symmetry_hides_no_violation(engine: str) -> None:
     """Two nodes may hand on between them for ever, and the third waits: it must not be taken for either."""
@@ -314,7 +309,6 @@ def test_tlc_59_symmetry_hides_no_violation(engine: str) -> None:
     assert result.symmetry is None
 
 
-@pytest.mark.slow
 @each_engine
 def test_tlc_816_a_lasso_under_symmetry_has_no_step_that_cannot_be(engine: str) -> None:
     """Every step that is shown is one of the model without symmetry, and the loop closes on a state."""

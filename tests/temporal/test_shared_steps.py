@@ -116,7 +116,6 @@ EXPECTED = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("model", [Both(), FairToA()])
 def test_a_step_belongs_to_all_actions_that_make_it(engine: str, model: Both) -> None:
@@ -191,7 +190,6 @@ class Lamps(Model[Room]):
         return always(taken(self.by_clock))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("symmetry", [True, False])
 def test_symmetry_keeps_apart_what_leads_to_one_orbit(engine: str, symmetry: bool) -> None:
@@ -236,7 +234,6 @@ class LargeBoth(Model[Pair]):
         return always(taken(self.simple) & taken(self.wide_one))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_what_is_left_to_cpython_is_the_same_step(engine: str) -> None:
     """All steps of such a state are."""

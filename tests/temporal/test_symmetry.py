@@ -42,8 +42,6 @@ from tests.temporal.models.mutex import TestAndSet
 from tests.temporal.tableau import refuted
 from tests.temporal.twin import fairness_of, graph_of
 
-pytestmark = pytest.mark.slow
-
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 
 

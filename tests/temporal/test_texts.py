@@ -119,7 +119,6 @@ def test_both_engines_show_the_same_place(what: str) -> None:
 # -- reasons ---------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 @each_engine
 def test_a_behaviour_that_stops_is_not_said_to_come_again(engine: str) -> None:
     """Its last state stays; nothing comes round."""
@@ -188,7 +187,6 @@ class NamedByFairness(Cats):
         return eventually(lambda s: any(s.awake.values()))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("model", "who"),
     [

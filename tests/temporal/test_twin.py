@@ -142,7 +142,6 @@ def compare(case: Case) -> bool:
     return not wrong
 
 
-@pytest.mark.slow
 @settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_the_search_agrees_with_an_exact_twin(case: Case) -> None:
@@ -150,7 +149,6 @@ def test_the_search_agrees_with_an_exact_twin(case: Case) -> None:
     compare(case)
 
 
-@pytest.mark.full
 @settings(max_examples=200, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_no_short_lasso_refutes_what_holds(case: Case) -> None:
@@ -166,7 +164,6 @@ def test_no_short_lasso_refutes_what_holds(case: Case) -> None:
         assert guesses(formula) > MOST_GUESSES or refuted(graph, formula, fairness)
 
 
-@pytest.mark.slow
 @settings(max_examples=60, deadline=None, suppress_health_check=QUIET)
 @given(cases)
 def test_the_whole_check_agrees_with_the_twin(case: Case) -> None:

@@ -178,7 +178,6 @@ EXPECTED: list[tuple[Model[Any], list[str]]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(("model", "notes"), EXPECTED, ids=lambda value: type(value).__name__)
 def test_a_note_says_of_which_values_and_parts_nothing_tests_them(

@@ -166,14 +166,12 @@ def message_of(model: Model[Any], **options: Any) -> str:
     return "\n".join([str(raised.value), *getattr(raised.value, "__notes__", [])])
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Clock(), Counter(), Graph(edges=((0, 1), (1, 0), (0, 2)))])
 def test_models_that_hold_pass(model: Model[Any]) -> None:
     """No violation is found where there is none, with bounds, final states and many starts."""
     run_state_machine_as_test(state_machine(model), settings=QUICK)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Tied(), Paxos(), Raft(nodes=2)])
 def test_parameters_need_no_alphabetical_order(model: Model[Any]) -> None:
     """Correct specs pass, whatever their parameters are called."""
@@ -186,7 +184,6 @@ def test_a_witness_is_drawn_as_a_whole() -> None:
     assert "state.go(z=3, a=1)" in message_of(TiedBelow())
 
 
-@pytest.mark.slow
 def test_arguments_are_printed_as_a_reader_would_write_them() -> None:
     """Members of an Enum by their names, also in a Map and in the initial state."""
     message = message_of(Paints())
@@ -194,7 +191,6 @@ def test_arguments_are_printed_as_a_reader_would_write_them() -> None:
     assert "state.paints(why=RED, hues={RED: BLUE, BLUE: BLUE})" in message
 
 
-@pytest.mark.slow
 def test_a_violation_shows_the_property_and_the_action_calls() -> None:
     """The message has the property, and Hypothesis prints each step as a call of an action."""
     message = message_of(TwoPhaseCommitUnilateralAbort(rms=2))
@@ -208,7 +204,6 @@ def test_a_violation_shows_the_property_and_the_action_calls() -> None:
     assert "state.rm_prepares(rm1)" in message
 
 
-@pytest.mark.slow
 def test_a_violation_shrinks_to_the_shortest_behaviour() -> None:
     """One step is enough, and its two witnesses are those that violate."""
     message = message_of(Moves())
@@ -221,7 +216,6 @@ def test_a_violation_shrinks_to_the_shortest_behaviour() -> None:
     assert "state.raises_both(a=2, b=3)" in message
 
 
-@pytest.mark.slow
 def test_a_step_property_is_checked() -> None:
     """A step that violates a property over two states is found."""
     message = message_of(Falls())
@@ -236,7 +230,6 @@ def test_actions_named_like_methods_of_the_machine_keep_working() -> None:
     assert "action_current" in vars(machine)
 
 
-@pytest.mark.slow
 def test_a_deadlock_is_found_and_a_final_state_is_none() -> None:
     """A state without successors is a deadlock, unless it is final or deadlocks do not matter."""
     stuck = Graph(edges=((0, 1),), ends=frozenset())
@@ -246,14 +239,12 @@ def test_a_deadlock_is_found_and_a_final_state_is_none() -> None:
     run_state_machine_as_test(state_machine(Graph(edges=((0, 1),))), settings=QUICK)
 
 
-@pytest.mark.slow
 def test_the_boundary_ends_a_behaviour_after_its_state_was_checked() -> None:
     """A state outside the boundary is checked, not left, and no deadlock."""
     walled = Graph(edges=((0, 1), (1, 2)), walls=frozenset({1}), ends=frozenset())
     run_state_machine_as_test(state_machine(walled, deadlock=False), settings=QUICK)
 
 
-@pytest.mark.slow
 def test_only_the_named_properties_are_checked() -> None:
     """A violated property that was not selected fails nothing."""
     run_state_machine_as_test(state_machine(Moves(), ["b_never_falls"]), settings=QUICK)

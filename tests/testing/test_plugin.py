@@ -29,7 +29,6 @@ def run(pytester: pytest.Pytester, text: str, *options: str) -> pytest.RunResult
     return pytester.runpytest_inprocess("-p", "no:cacheprovider", *options)
 
 
-@pytest.mark.slow
 def test_a_failing_check_shows_the_counterexample(pytester: pytest.Pytester) -> None:
     """The violated property, the actions of the trace and the witnesses are in the failure."""
     result = run(pytester, BROKEN)
@@ -38,14 +37,12 @@ def test_a_failing_check_shows_the_counterexample(pytester: pytest.Pytester) -> 
     assert "rm_learns_commit" in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_the_counterexample_shows_without_captured_output(pytester: pytest.Pytester) -> None:
     """Options that hide captured output or shorten tracebacks do not hide it."""
     result = run(pytester, BROKEN, "--show-capture=no", "--tb=short")
     assert "rm_learns_commit" in result.stdout.str()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("workers", ["-n2", "-n0"])
 def test_the_counterexample_survives_xdist(pytester: pytest.Pytester, workers: str) -> None:
     """A worker's failure is shown by the main process like any other."""
@@ -55,7 +52,6 @@ def test_the_counterexample_survives_xdist(pytester: pytest.Pytester, workers: s
     assert "rm_learns_commit" in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_results_of_other_tests_are_not_shown(pytester: pytest.Pytester) -> None:
     """Each test starts with nothing: a violation that was expected before is not this test's."""
     result = run(
@@ -75,7 +71,6 @@ def test_results_of_other_tests_are_not_shown(pytester: pytest.Pytester) -> None
     assert "quorate:" not in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_results_that_hold_are_not_shown(pytester: pytest.Pytester) -> None:
     """A failure beside a check that holds is left as it is."""
     result = run(
@@ -92,7 +87,6 @@ def test_results_that_hold_are_not_shown(pytester: pytest.Pytester) -> None:
     assert "quorate:" not in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_an_assertion_of_the_result_itself_fails_and_shows_the_counterexample(
     pytester: pytest.Pytester,
 ) -> None:
@@ -141,7 +135,6 @@ def test_the_warnings_of_what_holds_are_shown(pytester: pytest.Pytester) -> None
     assert "taken   added" not in text
 
 
-@pytest.mark.slow
 def test_other_errors_are_left_alone(pytester: pytest.Pytester) -> None:
     """Only a failed assertion gets a report: another exception says for itself what it is."""
     result = run(
@@ -180,7 +173,6 @@ def test_a_check_in_a_fixture_counts(pytester: pytest.Pytester) -> None:
     assert "rm_learns_commit" in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_the_last_of_many_results_is_kept(pytester: pytest.Pytester) -> None:
     """A test that checks a hundred models shows the one that failed it."""
     result = run(
@@ -198,7 +190,6 @@ def test_the_last_of_many_results_is_kept(pytester: pytest.Pytester) -> None:
     assert "rm_learns_commit" in result.stdout.str()
 
 
-@pytest.mark.slow
 def test_pytest_starts_without_loading_quorate(pytester: pytest.Pytester) -> None:
     """A project that does not use Quorate pays for one small module and nothing else."""
     pytester.makepyfile(

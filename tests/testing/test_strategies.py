@@ -127,14 +127,12 @@ def test_every_kind_of_type_has_a_row() -> None:
     assert set(get_args(FiniteType)) == set(ROWS)
 
 
-@pytest.mark.slow
 @given(values(MODEL, State))
 def test_drawn_states_belong_to_their_type(state: State) -> None:
     """Every drawn value is a value of the type it was drawn for."""
     assert TYPES.resolve(State, None).fault(state) is None  # type: ignore[arg-type]
 
 
-@pytest.mark.slow
 @given(st.data(), kinds())
 @settings(max_examples=200)
 def test_drawn_values_belong_to_any_type(data: st.DataObject, kind: Any) -> None:
@@ -145,7 +143,6 @@ def test_drawn_values_belong_to_any_type(data: st.DataObject, kind: Any) -> None
         assert kind.fault(data.draw(strategy(kind))) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "annotation",
     [
@@ -170,7 +167,6 @@ def test_every_value_can_be_drawn(annotation: Any) -> None:
         assert find(strategy(kind), lambda value, wanted=member: value == wanted) == member
 
 
-@pytest.mark.full
 def test_values_shrink_to_the_smallest() -> None:
     """A failing test shows the first members, empty collections and the lowest numbers."""
     smallest = State(

@@ -13,8 +13,6 @@ from hypothesis.stateful import run_state_machine_as_test
 from checker.testing.machine import state_machine
 from tests.unlowered import FIXED, LEARNS, load, write
 
-pytestmark = pytest.mark.slow
-
 SETTINGS = settings(max_examples=30, deadline=None, derandomize=True, database=None, phases=[Phase.generate])
 
 

@@ -16,7 +16,6 @@ from tests.traces.written import Plodder, Written, behaviour, judged, less
 MODELS = [TwoPhaseCommit(rms=4), TwoPhaseCommitSites(), Paxos()]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS, ids=lambda model: type(model).__name__)
 def test_what_a_random_behaviour_logs_is_explained_whatever_is_left_out(model: Any, tmp_path: Path) -> None:
     """Lines lose arguments and parts of states; one log in two is that of two processes."""
@@ -54,7 +53,6 @@ def altered(lines: list[Written], other: list[Written], random: Random) -> list[
     return lines
 
 
-@pytest.mark.slow
 def test_altered_logs_are_explained_just_when_some_behaviour_does(tmp_path: Path) -> None:
     """Against a search that follows every behaviour; both answers are frequent."""
     model, answers = TwoPhaseCommitUnilateralAbort(rms=2), []

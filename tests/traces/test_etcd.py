@@ -37,7 +37,6 @@ def validated(*logs: list[Event]) -> Validation:
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", ["example", "elections"])
 def test_a_trace_of_the_library_is_explained(name: str) -> None:
     trace = events(name)
@@ -94,7 +93,6 @@ ALTERED = {
 }  # fmt: skip
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("what", ALTERED)
 def test_what_was_altered_is_refused_at_its_line(what: str) -> None:
     name, line, change, guard = ALTERED[what]
@@ -116,7 +114,6 @@ def test_a_leader_needs_a_majority() -> None:
     assert "is_quorum(nodes={n2, n5}) is false" in refusal.why
 
 
-@pytest.mark.slow
 def test_two_servers_do_not_leave_at_once() -> None:
     """The library has joint consensus for that, and our Raft has not."""
     trace = events("example")[:800]

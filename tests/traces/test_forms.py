@@ -79,7 +79,6 @@ def validate(tmp_path: Path) -> Callable[[bytes], Result]:
     return run
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_the_same_log_is_explained_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
     found = validate(FORMS[form](LINES))
@@ -89,7 +88,6 @@ def test_the_same_log_is_explained_in_every_form(validate: Callable[[bytes], Res
     assert found.exit_code == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("form", FORMS)
 def test_and_the_same_line_is_not_in_every_form(validate: Callable[[bytes], Result], form: str) -> None:
     """The number is that of the line in the file, as an editor shows it."""
@@ -183,7 +181,6 @@ PIECES = st.sampled_from([
 ])  # fmt: skip
 
 
-@pytest.mark.slow
 @seed(1)
 @settings(max_examples=400, deadline=None, database=None)
 @given(st.lists(PIECES, max_size=12).map("".join))

@@ -7,8 +7,6 @@ from copy import deepcopy
 from random import Random
 from typing import Any
 
-import pytest
-
 from checker.frontend.declarations import declare
 from checker.lang.errors import CallError
 from checker.traces.events import parse_events
@@ -36,7 +34,6 @@ def spoiled(data: Any, random: Random) -> Any:
         inner = inner[step]
 
 
-@pytest.mark.slow
 def test_nonsense_in_a_line_is_understood_or_pointed_at() -> None:
     declaration = declare(TwoPhaseCommitSites())
     lines = behaviour(TwoPhaseCommitSites(), 12, 1)

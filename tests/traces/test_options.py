@@ -132,7 +132,6 @@ def test_a_violation_that_only_assumed_steps_avoid_is_reported() -> None:
     assert any("violates avoids_two" in note for note in result.notes)
 
 
-@pytest.mark.slow
 def test_strict_agrees_with_a_naive_search_that_skips_nothing() -> None:
     model = find("two-phase-commit")(rms=2)  # type: ignore[call-arg]
     naive, outcomes = Plodder(model, 0), set()
@@ -177,7 +176,6 @@ def test_final_needs_a_spec_with_a_final_state(options: str) -> None:
     assert "call/no-final-state" in result.stderr
 
 
-@pytest.mark.slow
 def test_processes_finish_by_implicit_steps() -> None:
     events = [
         {"action": name, "arguments": {"me": client}}
@@ -238,7 +236,6 @@ def test_logs_after_an_interrupt_are_inconclusive() -> None:
 # -- other inputs --
 
 
-@pytest.mark.slow
 def test_mapped_logs() -> None:
     result = run("--from etcd --each empty", ETCD, spec="raft")
     assert result.exit_code == 2
@@ -253,7 +250,6 @@ def test_mapped_logs() -> None:
         validate_log(Fork, ETCD, mapping=EtcdNode)
 
 
-@pytest.mark.slow
 def test_journals(tmp_path: Path) -> None:
     with tarfile.open(RELEASED / "bank-two-phase.tar.gz") as archive:
         archive.extractall(tmp_path, filter="data")
@@ -308,7 +304,6 @@ def test_invalid_calls_raise(spec: Any, log: Any, options: dict[str, Any], code:
     assert error.value.problem.code == code
 
 
-@pytest.mark.slow
 def test_pytest_prints_the_report_of_a_failed_assertion(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(f"""
         from quorate import validate_log

@@ -14,7 +14,6 @@ from checker.traces.replay import read_trace, replay
 from tests.checking.test_out_of_bounds import Counter, Overflowing
 
 
-@pytest.mark.slow
 def test_every_counterexample_replays() -> None:
     result = check(Overflowing(), engine="python", keep_going=True)
     assert len(result.violated) == 8

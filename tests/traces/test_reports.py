@@ -157,7 +157,6 @@ BAD_LOGS = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", BAD_LOGS)
 def test_a_line_that_is_not_understood_is_pointed_at(validate: Validate, golden: Any, name: str) -> None:
     found = validate("two-phase-commit", BAD_LOGS[name])

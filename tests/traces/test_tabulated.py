@@ -12,8 +12,6 @@ from checker.log_api import validate_log
 from checker.replay_api import replay
 from tests.unlowered import FIXED, LATE, LEARNS, LOWERED, load, run, write
 
-pytestmark = pytest.mark.slow
-
 Edits = Sequence[tuple[str, str]]
 
 POLLS = ("s.done += 1", "while await s.store.get() < 2:\n            await asyncio.sleep(1)")

@@ -40,7 +40,7 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("sync_client", "prove {} --strict", 3, "blocking calls"),
     ("mutate_or_guard", "mutate {} --jobs 1", 3, "`s.owner is None or s.expired` → `True`"),
     ("table_no_snapshot", "check {}", 0, "PASS"),
-    pytest.param("diff_longer_lease", DIFF, 3, "exclusive", marks=pytest.mark.full),
+    ("diff_longer_lease", DIFF, 3, "exclusive"),
     ("diff_retries_by_known_constant", DIFF, 3, "unconfirmed"),
     ("diff_restart_dropped", DIFF, 3, "restart"),
     ("diff_unknown_property", DIFF, 3, "is_consistent"),
@@ -72,10 +72,10 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("proof_compare_false", "check {} -c clients=5 --engine native", 2, "not compared field by field"),
     ("proof_alias_batch", "prove {} --any-size", 3, "two places"),
     ("proof_errno_small", "prove {} --any-size", 1, "no_needless_failover is violated"),
-    pytest.param("proof_errno_subclass", "prove {} --any-size", 3, "unknown", marks=pytest.mark.full),
+    ("proof_errno_subclass", "prove {} --any-size", 3, "unknown"),
     ("proof_default_factory", "prove {} --any-size --no-deadlock", 2, "error"),
     ("prove_list_of_ids_crash", "prove {}", 0, "PASS"),
-    pytest.param("prove_wal_crash", "prove {}:After --method induction", 0, "PASS", marks=pytest.mark.full),
+    ("prove_wal_crash", "prove {}:After --method induction", 0, "PASS"),
 ]
 
 
@@ -83,7 +83,6 @@ def run(*arguments):
     return CliRunner().invoke(group, list(map(str, arguments)), prog_name="quorate")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("name", "command", "exit_code", "text"), CASES)
 def test_verdict(name, command, exit_code, text):
     result = run(*(word.format(FOLDER / f"{name}.py") for word in command.split()))
@@ -91,7 +90,6 @@ def test_verdict(name, command, exit_code, text):
     assert text in " ".join(result.output.split())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "conclusion"),
     [("cap_audit_list", "`never_oversold` is false"), ("hang_polling_locks", "the last state is a deadlock")],

@@ -23,8 +23,6 @@ from tests.programs.chance import Chance
 from tests.programs.models import load, model_source, model_sources
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
 
-pytestmark = pytest.mark.slow
-
 
 def agree(source: str, folder: Path, states: int) -> bool:
     """Compare what both make of a generated model, in reached and in random states.
@@ -91,7 +89,6 @@ def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: st
     assume(agree(source, tmp_path, 8))
 
 
-@pytest.mark.full
 def test_many_programs_from_seeds_mean_the_same(tmp_path: Path) -> None:
     """Larger ones than Hypothesis likes to draw."""
     compared = [agree(model_source(Chance.seeded(seed)), tmp_path, 6) for seed in range(1000, 1000 + 100)]

@@ -30,8 +30,8 @@ from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
+from tests.manifest import PYTHON_ONLY
 from tests.programs.twins import by_cpython, by_interpreter, reachable, sampled
-from tests.tiers import PYTHON_ONLY, tier_of
 
 ENTRIES = [entry for entry in library()[0] if entry.id not in PYTHON_ONLY]
 SPECS = [entry.id for entry in ENTRIES]
@@ -61,7 +61,7 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     """An instance as the parameter of a test."""
     spec, constants = instance
     name = " ".join([spec, *map(str, constants.items())])
-    return pytest.param(instance, id=name, marks=tier_of(spec))
+    return pytest.param(instance, id=name)
 
 
 RARE_AWAITS = {"cache-aside", "lease-client", "lease-client-proof"}
@@ -113,7 +113,6 @@ def test_specs_mean_the_same_to_cpython_and_to_the_interpreter(instance: tuple[s
             assert (name, by_interpreter(system, declaration, pair)) == (name, outcomes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("instance", [
     ("two-phase-commit", {"rms": 2}), ("consensus", {}), ("voting", {"acceptors": 2}),
     ("paxos", {"acceptors": 2, "values": 1}),

@@ -13,21 +13,9 @@ from checker.exercises.marking import grade_path
 from checker.lang.errors import CallError
 from tests.exercises.labs.mistakes import MISTAKES, SOLUTIONS, name_lab
 from tests.exercises.manual import quorate
-from tests.tiers import sample
 
 COUNTER = SOLUTIONS / "exactly_once_counter.py"
 JAVASCRIPT = SOLUTIONS / "exactly_once.js"
-
-
-def mistake_cases():
-    """CI runs the first mistake of each lab, and the full tier the others."""
-    first = {each.lab: each for each in reversed(MISTAKES)}.values()
-    return [
-        pytest.param(
-            each, id=f"{each.lab}: {each.name}", marks=pytest.mark.slow if each in first else pytest.mark.full
-        )
-        for each in MISTAKES
-    ]
 
 
 def grade(lab, source, folder, check=None):
@@ -44,28 +32,26 @@ def grade(lab, source, folder, check=None):
 SOLUTION_FILES = {file.stem: file for file in sorted(SOLUTIONS.glob("*.py"))}
 
 
-@pytest.mark.parametrize("name", sample(SOLUTION_FILES, "exactly_once_counter"))
+@pytest.mark.parametrize("name", SOLUTION_FILES)
 def test_a_correct_solution_earns_all_points(name, tmp_path):
     file = SOLUTION_FILES[name]
     result = grade(name_lab(file), file.read_text(), tmp_path)
     assert (result.right, result.score) == (True, 10), result.feedback
 
 
-@pytest.mark.parametrize("mistake", mistake_cases())
+@pytest.mark.parametrize("mistake", MISTAKES, ids=lambda each: f"{each.lab}: {each.name}")
 def test_a_mistake_fails_a_visible_check_with_its_reason(mistake, tmp_path):
     result = grade(mistake.lab, mistake.source, tmp_path, mistake.check)
     assert (result.right, result.run is not None) == (False, True), result.feedback
     assert mistake.reason in result.feedback
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("lab", ["exactly-once", "primary-backup", "raft-election", "log-replication"])
 def test_the_starter_runs_and_earns_nothing(lab, tmp_path):
     result = grade(lab, find_exercise(lab).start, tmp_path)
     assert (result.score, result.run is not None) == (0, True)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("line", "reason"),
     [
@@ -84,13 +70,11 @@ def test_a_solution_that_breaks_the_rules_earns_nothing(line, reason, tmp_path):
     assert (result.score, reason in result.feedback) == (0, True), result.feedback
 
 
-@pytest.mark.slow
 def test_a_solution_may_use_the_standard_library(tmp_path):
     source = "import dataclasses, decimal, heapq, logging\n" + COUNTER.read_text()
     assert grade("exactly-once", source, tmp_path, 0).right
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "state",
     [
@@ -109,7 +93,6 @@ def test_a_node_may_hold_any_object(state, tmp_path):
     assert result.right, result.feedback
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("check", "is_right"), [(1, True), (2, False)], ids=["no crash", "crashes"])
 def test_class_variables_belong_to_one_node_until_it_crashes(check, is_right, tmp_path):
     source = COUNTER.read_text().replace('        self.last = self.disk.setdefault("last", {})\n', "")
@@ -122,14 +105,12 @@ def test_class_variables_belong_to_one_node_until_it_crashes(check, is_right, tm
     assert (result.right, "at_most_once" in result.feedback) == (is_right, not is_right), result.feedback
 
 
-@pytest.mark.slow
 def test_a_node_may_count_its_messages(tmp_path):
     line = "def receive(self, sender, message):\n"
     source = COUNTER.read_text().replace(line, f"{line}        self.seen = getattr(self, 'seen', 0) + 1\n")
     assert grade("exactly-once", source, tmp_path, 0).right
 
 
-@pytest.mark.slow
 def test_a_node_may_use_globals_closures_and_its_own_classes_on_disk(tmp_path):
     definitions = """
 import dataclasses
@@ -156,7 +137,6 @@ flip = alternate()
     assert result.right, result.feedback
 
 
-@pytest.mark.slow
 def test_a_failure_opens_in_the_explorer(tmp_path):
     (tmp_path / "mine.py").write_text(COUNTER.read_text().replace('message["seq"] > seq', "True"))
     run = quorate("exercise", "exactly-once", tmp_path / "mine.py", "--page", tmp_path / "page.html")
@@ -191,7 +171,6 @@ class Echo(Lab):
 """
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("handler", "outcome"),
     [
@@ -221,7 +200,7 @@ def test_a_lecturer_adds_a_lab_and_hands_it_out(handler, outcome, tmp_path):
     assert outcome in run.stdout, run.output
 
 
-@pytest.mark.slow
+@pytest.mark.external
 @pytest.mark.skipif(shutil.which("node") is None, reason="Node.js is not installed")
 def test_a_solution_in_another_language(tmp_path):
     run = quorate("test", "--lab", "exactly-once", "--command", shlex.join(["node", str(JAVASCRIPT)]))
@@ -231,7 +210,6 @@ def test_a_solution_in_another_language(tmp_path):
     assert (run.exit_code, "at_most_once" in run.stdout) == (1, True), run.output
 
 
-@pytest.mark.slow
 def test_a_missing_interpreter_is_not_the_students_fault(monkeypatch):
     monkeypatch.setenv("PATH", "")
     run = quorate("grade", "exactly-once", JAVASCRIPT)

@@ -339,7 +339,6 @@ class Explodes(Base):
         return None if len(gone) < 41 else s
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("search", ["bfs", "dfs"])
 def test_a_budget_ends_an_action_in_the_middle(search: Any) -> None:
     """2^40 witnesses do not keep a search from stopping when its time is over."""
@@ -348,14 +347,12 @@ def test_a_budget_ends_an_action_in_the_middle(search: Any) -> None:
     assert "time budget" in str(result.stopped)
 
 
-@pytest.mark.slow
 def test_a_budget_ends_a_walk_in_the_middle() -> None:
     """Also a single walk without end."""
     result = simulate(Base(), behaviours=1, depth=10**9, timeout_s=0.3)
     assert "time budget" in str(result.stopped)
 
 
-@pytest.mark.slow
 def test_the_budget_of_states_is_kept_to_the_state() -> None:
     """Also in the middle of an expansion."""
     result = check(TwoPhaseCommit(rms=40), max_states=5)

@@ -48,7 +48,6 @@ def notes(engine: Any = "python", **constants: int) -> tuple[str, ...]:
     return raised.value.problem.notes
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("where", ["action_at", "property_at"])
 def test_the_steps_are_listed(engine: str, where: str) -> None:

@@ -12,8 +12,6 @@ from checker.explore.symmetry.named_members import find_named_sorts, order_depen
 from checker.frontend.declarations import Declaration, declare
 from tests.processes.comparisons import load
 
-pytestmark = pytest.mark.slow
-
 SPEC = """
 from quorate import Map
 KEYS, PREFIX, TEMPLATE = ["a", "b"], "job", "job:{}"

@@ -307,7 +307,6 @@ def assert_told_apart(model: Model[Any]) -> str:
     return note
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("first", WAYS)
 def test_a_property_that_names_a_member_is_checked_without_symmetry(
     model: Callable[..., Model[Any]], first: str
@@ -326,14 +325,12 @@ def test_places_in_what_has_no_order_tell_members_apart(model: Callable[..., Mod
     )
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("place", ELSEWHERE)
 def test_every_part_of_a_model_is_looked_at(model: Callable[..., Model[Any]], place: str) -> None:
     """A boundary, a domain, a formula and the rest name members too."""
     assert_told_apart(model(ELSEWHERE[place], "Mapped" if place == "refinement" else "Climb"))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("asked", HARMLESS.values(), ids=HARMLESS.keys())
 def test_what_names_nobody_keeps_the_symmetry(model: Callable[..., Model[Any]], asked: str) -> None:
     """To ask for a class, or to take the first of a sequence, tells nobody apart."""
@@ -449,7 +446,6 @@ def generated(random: Random) -> str:
     return f"all({part()} or {part()} for c in self.every(Client))"
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(12))
 def test_a_generated_claim_has_one_verdict(model: Callable[..., Model[Any]], seed: int) -> None:
     """With symmetry and without, whoever is named in it."""

@@ -140,7 +140,6 @@ def states(draw: st.DrawFn) -> tuple[RecordType, Any, Any]:
     return kind, one, renamed(other, draw(st.sampled_from(list(every_permutation()))))
 
 
-@pytest.mark.slow
 @given(states())
 @settings(max_examples=600, deadline=None)
 def test_states_have_one_form_exactly_if_they_are_of_one_orbit(case: tuple[RecordType, Any, Any]) -> None:
@@ -152,7 +151,6 @@ def test_states_have_one_form_exactly_if_they_are_of_one_orbit(case: tuple[Recor
     assert (orbits.orbit(other).form == mine.form) == (other in members)
 
 
-@pytest.mark.full
 @given(states())
 @settings(max_examples=400, deadline=None)
 def test_the_size_of_an_orbit_is_how_many_states_it_has(case: tuple[RecordType, Any, Any]) -> None:
@@ -161,7 +159,6 @@ def test_the_size_of_an_orbit_is_how_many_states_it_has(case: tuple[RecordType, 
     assert Orbits(GROUP, kind).orbit(one).size == len(orbit_of(one))
 
 
-@pytest.mark.slow
 @given(states())
 @settings(max_examples=200, deadline=None)
 def test_the_permutation_leads_to_the_form(case: tuple[RecordType, Any, Any]) -> None:
@@ -173,7 +170,6 @@ def test_the_permutation_leads_to_the_form(case: tuple[RecordType, Any, Any]) ->
     assert orbits.moved(found.form, inverse(found.permutation)) == one
 
 
-@pytest.mark.slow
 @given(states(), st.sampled_from(list(every_permutation())))
 @settings(max_examples=300, deadline=None)
 def test_what_is_seen_moves_along(case: tuple[RecordType, Any, Any], images: dict[Any, Any]) -> None:
@@ -298,7 +294,6 @@ GRAPHS = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
 def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
     size: int, edges: list[tuple[int, int]], symmetries: int

@@ -78,7 +78,6 @@ def lengths(result: Result) -> list[int]:
     return [len(prop.trace.steps) if prop.trace else 0 for prop in result.properties]
 
 
-@pytest.mark.slow
 @given(WEBS)
 @settings(max_examples=120, deadline=None)
 def test_symmetry_changes_counts_and_nothing_else(model: Web) -> None:
@@ -93,7 +92,6 @@ def test_symmetry_changes_counts_and_nothing_else(model: Web) -> None:
     assert_traces_show(model, orbits)
 
 
-@pytest.mark.slow
 @given(WEBS)
 @settings(max_examples=40, deadline=None)
 def test_depth_first_finds_the_same_orbits(model: Web) -> None:
@@ -117,7 +115,6 @@ VIOLATED = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", VIOLATED)
 def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
     """Every step is one that the spec makes, and no search without symmetry finds a shorter way."""
@@ -129,7 +126,6 @@ def test_counterexamples_are_real_and_shortest(model: Model[Any]) -> None:
     ]
 
 
-@pytest.mark.slow
 def test_a_seed_changes_no_number() -> None:
     """Another order of witnesses finds other forms first, and as many of them."""
     plain, seeded = check(Views()), check(Views(), seed=7)
@@ -144,7 +140,6 @@ def test_a_budget_counts_what_is_stored() -> None:
     assert (result.states.distinct, result.states.represented) == (3, 1 + 1 + 3)
 
 
-@pytest.mark.slow
 def test_depth_is_cut_alike() -> None:
     """A budget of depth leaves the same states out."""
     for most in range(1, 8):
@@ -153,7 +148,6 @@ def test_depth_is_cut_alike() -> None:
         assert orbits.states.represented == states.states.distinct
 
 
-@pytest.mark.slow
 def test_many_resource_managers_are_no_matter() -> None:
     """Millions of states in some thousand orbits: the closed form is 6^N + 4^N + 2^N."""
     states = check(TwoPhaseCommit(rms=8)).states

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import Annotated
 
-import pytest
-
 from checker import check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -96,7 +94,6 @@ def test_read_sets_follow_calls_variables_and_keys() -> None:
     }
 
 
-@pytest.mark.slow
 def test_violations_in_out_of_bounds_states_are_found() -> None:
     python, native = (
         check(Overflows(), engine=engine, keep_going=True, symmetry=False) for engine in ("python", "native")

@@ -5,8 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Annotated
 
-import pytest
-
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.frontend.declarations import declare
@@ -113,7 +111,6 @@ class Writing(Model[Desk]):
         return evolve(self.added(s, node), last=len(some))
 
 
-@pytest.mark.slow
 def test_successors_are_those_of_cpython(tmp_path: Path) -> None:
     """In states that are reached, and in others by chance."""
     wrong, left = differences(declare(Writing()), tmp_path, 60)

@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import pytest
 from attrs import evolve
 
 from checker.compiler.interpreter.evaluator import Evaluator
@@ -50,7 +49,6 @@ def differences(seed: int, many: int, depth: int, folder: Path) -> tuple[list[st
     return wrong, sum(answer == 1 for answer in answers)
 
 
-@pytest.mark.slow
 def test_random_expressions_mean_the_same_in_c(tmp_path: Path) -> None:
     """Never another value; and a value nearly always where the interpreter has one."""
     wrong, given = differences(1, 250, 3, tmp_path)

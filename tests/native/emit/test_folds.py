@@ -62,7 +62,6 @@ BODIES: list[Expr] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("at", range(len(BODIES)))
 def test_the_accumulators_of_a_loop_change_together(at: int, tmp_path: Path) -> None:
     """Exchanged, kept, taken out of tuples of branches: as the interpreter has it."""

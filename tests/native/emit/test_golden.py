@@ -14,8 +14,6 @@ from checker.library.discovery import find
 from checker.native.generate import generate_code
 from tests.conftest import Golden
 
-pytestmark = pytest.mark.slow
-
 LONGEST_LINE = 110
 
 

@@ -105,7 +105,6 @@ def environment(random: Random) -> dict[str, Any]:
     }
 
 
-@pytest.mark.full
 def test_masks_let_through_what_the_conditions_do(tmp_path: Path) -> None:
     """The same value, for numbers too that no member has."""
     random = Random(0)

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from checker.api import check
 from tests.processes.comparisons import load
 
@@ -47,7 +45,6 @@ ACTION = """
 """
 
 
-@pytest.mark.slow
 def test_both_engines_count_the_same_states(tmp_path: Path) -> None:
     names, classes = NAMES.split(), CLASSES.split()
     fields = [f"{name}: Small = 0" for name in names] + [f"a{cls}: {cls} | None = {cls}()" for cls in classes]

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
 from checker.frontend.declarations import declare
 from tests.native.emit.test_graphs import differences
 from tests.processes.comparisons import load
@@ -52,7 +50,6 @@ STEPS = [
 ]
 
 
-@pytest.mark.slow
 def test_generated_code_agrees_with_cpython(tmp_path: Path) -> None:
     actions = (f"    @action\n    def step_{n}(self, s):\n        {step}\n" for n, step in enumerate(STEPS))
     declaration = declare(load(SPEC + "".join(actions), tmp_path).Spec())

@@ -32,8 +32,7 @@ def agrees(seed: int, folder: Path) -> bool:
     return True
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("block", [0, pytest.param(1, marks=pytest.mark.full)])
+@pytest.mark.parametrize("block", [0, 1])
 def test_programs_from_seeds_mean_the_same_in_c(block: int, tmp_path: Path) -> None:
     """A few, the same in every run."""
     compared = [agrees(seed, tmp_path) for seed in range(4 * block, 4 * block + 4)]

@@ -112,7 +112,6 @@ def environment(random: Random) -> dict[str, Any]:
     }  # fmt: skip
 
 
-@pytest.mark.slow
 def test_operations_on_sets_give_what_the_interpreter_gives(tmp_path: Path) -> None:
     """For sets of bits and in arrays, converted and not, and never by an escape."""
     random = Random(0)

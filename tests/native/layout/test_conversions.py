@@ -102,7 +102,6 @@ def test_the_pairs_are_coercions_of_the_ir() -> None:
     assert [pair for pair in PAIRS if not is_subtype(*pair)] == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(PAIRS)))
 def test_a_value_stays_the_same_at_another_type(
     conversions: tuple[Library, list[Operation]], number: int
@@ -154,7 +153,6 @@ def bounded(kind: FiniteType) -> FiniteType:
             return kind
 
 
-@pytest.mark.slow
 def test_constants_are_the_values(tmp_path: Path) -> None:
     """A literal in C is the value that Python has, also one beyond its bounds."""
     layouts = Layouts(types=[*CHOSEN, *random_kinds(3, 30)])

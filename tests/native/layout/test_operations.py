@@ -21,8 +21,6 @@ from checker.testing.strategies import strategy
 from tests.native.layout.harness import BOOL, INT, Escape, Library, Operation, carried
 from tests.native.layout.kinds import CHOSEN, LARGE, MESSAGE, random_kinds
 
-pytestmark = pytest.mark.slow
-
 Model = Callable[..., Any]
 Case = tuple[Operation, Model]
 

@@ -38,8 +38,6 @@ from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.native.layout.harness import PRELUDE, carried, compiled, packed, roomiest, unpacked
 from tests.native.layout.kinds import CHOSEN, LARGE, MESSAGE, NODES, random_kinds, record
 
-pytestmark = pytest.mark.slow
-
 QUICK = settings(
     max_examples=300,
     deadline=None,

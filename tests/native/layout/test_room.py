@@ -16,8 +16,6 @@ from checker.lang.types import MapType, SeqType
 from checker.native.layout.layouts import Layouts
 from specs.consensus.raft import Raft
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(("fifo", "has_room"), [(False, False), (True, True)])
 def test_links_take_no_room_where_messages_have_no_order(fifo: bool, has_room: bool) -> None:

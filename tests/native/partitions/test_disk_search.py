@@ -59,7 +59,6 @@ def in_turns(parts: int) -> Callable[[PassScheduler, Any], bool]:
     return lambda self, group: len(group) <= parts
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("parts", "symmetry"), [(1, True), (2, False), (7, True), (64, False)])
 @pytest.mark.parametrize("name", MODELS)
 def test_the_result_is_that_of_a_search_in_memory(
@@ -78,7 +77,6 @@ def test_the_result_is_that_of_a_search_in_memory(
     assert not folder.exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", UNUSUAL)
 @pytest.mark.parametrize("options", [{}, {"keep_going": True}, {"compact_bits": 48}])
 def test_what_native_code_does_not_do_every_day(
@@ -94,7 +92,6 @@ def test_what_native_code_does_not_do_every_day(
     assert told(native(UNUSUAL[name], disk=DiskOptions(folder, resume=True), **options)) == expected
 
 
-@pytest.mark.slow
 def test_questions_within_a_batch_lose_no_state(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The runtime pauses after some thousand questions, and goes on with the same batch."""
     folder = tmp_path / "states"
@@ -105,7 +102,6 @@ def test_questions_within_a_batch_lose_no_state(tmp_path: Path, monkeypatch: pyt
     assert found.states.distinct == 110 * 110
 
 
-@pytest.mark.slow
 def test_temporal_properties_need_all_states_in_memory(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -125,7 +121,6 @@ def test_temporal_properties_need_all_states_in_memory(
     assert found["consistency"].holds
 
 
-@pytest.mark.slow
 def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
     """With a larger one it goes on, and with none to the end."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
@@ -139,7 +134,6 @@ def test_the_same_budget_ends_a_resumed_search_at_once(tmp_path: Path) -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_search_with_too_little_memory_can_be_resumed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -157,7 +151,6 @@ def test_a_search_with_too_little_memory_can_be_resumed(
     )
 
 
-@pytest.mark.slow
 def test_only_files_of_the_search_are_removed(tmp_path: Path) -> None:
     """A folder that was there stays, with what others have put there."""
     own = tmp_path / "states-of-the-union.txt"
@@ -166,7 +159,6 @@ def test_only_files_of_the_search_are_removed(tmp_path: Path) -> None:
     assert [path.name for path in tmp_path.iterdir()] == [own.name]
 
 
-@pytest.mark.slow
 def test_a_search_that_was_kept_has_the_same_result_again(tmp_path: Path) -> None:
     """One that holds, and one that is violated."""
     for number, model in enumerate((TwoPhaseCommit(rms=4), TwoPhaseCommitDecidesEarly(rms=5))):
@@ -176,7 +168,6 @@ def test_a_search_that_was_kept_has_the_same_result_again(tmp_path: Path) -> Non
         assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == told(first)
 
 
-@pytest.mark.slow
 def test_what_is_kept_stays_when_it_is_asked_again(tmp_path: Path) -> None:
     """Whoever resumes a finished search wants to see its result, and need not say again that it is kept."""
     model, folder = TwoPhaseCommit(rms=3), tmp_path / "states"
@@ -185,7 +176,6 @@ def test_what_is_kept_stays_when_it_is_asked_again(tmp_path: Path) -> None:
     assert native(model, disk=DiskOptions(folder, resume=True)).holds
 
 
-@pytest.mark.slow
 def test_what_ended_before_it_was_saved_is_no_search(tmp_path: Path) -> None:
     """Its files are in nobody's way."""
     for name in (partition_files.LOCK, "states-000", "parcel-1-000"):
@@ -211,8 +201,7 @@ class Crash(BaseException):
     """In place of `kill -9`: it ends the search, or the checkpoint that is being written."""
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("seed", [0, 1, *(pytest.param(n, marks=pytest.mark.full) for n in (2, 3))])
+@pytest.mark.parametrize("seed", range(4))
 def test_a_search_that_is_killed_anywhere_goes_on(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -253,7 +242,6 @@ def test_a_search_that_is_killed_anywhere_goes_on(
     assert told(found) == expected
 
 
-@pytest.mark.slow
 def test_no_checkpoint_follows_one_that_the_disk_has_refused(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -287,7 +275,6 @@ def saved(folder: Path) -> Path:
     return folder
 
 
-@pytest.mark.slow
 def test_what_is_damaged_is_noticed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A file that was cut off, and one with another byte: there is an error, and never a result."""
     monkeypatch.setattr(PassScheduler, "_fits", in_turns(1))
@@ -310,7 +297,6 @@ def test_what_is_damaged_is_noticed(tmp_path: Path, monkeypatch: pytest.MonkeyPa
             shutil.rmtree(folder)
 
 
-@pytest.mark.slow
 def test_another_search_is_refused(tmp_path: Path) -> None:
     """Another spec, another constant; and a folder that has a search is not begun with."""
     folder = saved(tmp_path / "states")
@@ -322,7 +308,6 @@ def test_another_search_is_refused(tmp_path: Path) -> None:
         native(Paxos(), disk=folder)
 
 
-@pytest.mark.slow
 def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_path: Path) -> None:
     """The report says how far the saved search has come, and which option allows more."""
     model, folder = TwoPhaseCommit(rms=5), tmp_path / "states"
@@ -334,7 +319,6 @@ def test_a_disk_that_is_full_at_the_first_write_leaves_a_search_to_resume(tmp_pa
     assert told(resumed) == told(native(model, symmetry=False))
 
 
-@pytest.mark.slow
 def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
     """A limit for the folder, and a file that cannot be written."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
@@ -348,7 +332,6 @@ def test_a_full_disk_ends_a_search_that_can_be_resumed(tmp_path: Path) -> None:
     assert told(native(model, symmetry=False, disk=DiskOptions(folder, resume=True))) == expected
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("records_per_word", [spill_filter.RECORDS_PER_WORD, 10**9])
 @pytest.mark.parametrize(
     "model", [TwoPhaseCommit(rms=5), Paxos(max_ballot=1), Detour()], ids=["one word", "paxos", "escapes"]
@@ -384,7 +367,6 @@ def test_a_spill_goes_when_its_part_has_taken_it_in(tmp_path: Path) -> None:
     assert sorted(path.name for path in tmp_path.iterdir()) == names[2:]
 
 
-@pytest.mark.slow
 def test_old_spills_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The states take 0.4 MB, and the spill files of all levels more than the budget.  By the clock no checkpoint is ever due."""
     model, folder = TwoPhaseCommit(rms=6), tmp_path / "states"
@@ -395,7 +377,6 @@ def test_old_spills_do_not_use_up_the_budget(tmp_path: Path, monkeypatch: pytest
     assert told(found) == told(native(model, symmetry=False))
 
 
-@pytest.mark.slow
 def test_a_search_that_could_not_write_says_whose_counts_it_has(tmp_path: Path) -> None:
     """The budget has room for the first checkpoint, and not for the states up to the depth at which the search ends."""
     found = native(
@@ -419,7 +400,6 @@ def test_a_search_that_has_lost_a_part_of_its_tally_gives_no_verdict(
         native(MODELS["two-phase commit"], symmetry=False, disk=tmp_path / "states")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("version", [checkpoint.OUTDATED, checkpoint.VERSION])
 def test_an_outdated_search_is_started_again_with_a_note(version: int, tmp_path: Path) -> None:
     model, folder = MODELS["two-phase commit"], tmp_path / "states"
@@ -441,7 +421,6 @@ def test_an_outdated_search_is_started_again_with_a_note(version: int, tmp_path:
     assert not folder.exists()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "code"), [({"symmetry": False}, "disk/other-options"), ({}, "disk/another-version")]
 )

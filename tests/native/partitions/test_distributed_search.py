@@ -15,8 +15,6 @@ from tests.native.partitions.local_pool import LocalPool
 from tests.native.partitions.test_disk_search import MODELS, UNUSUAL, native, told
 from tests.native.specs import Board
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(autouse=True)
 def _in_this_process(monkeypatch: pytest.MonkeyPatch) -> None:

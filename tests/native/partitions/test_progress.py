@@ -26,7 +26,6 @@ def _always_due(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(Meter, "due", lambda self: True)
 
 
-@pytest.mark.slow
 def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """It is asked before and after each load, spill file and expansion."""
     folder, seen, until_aside = tmp_path / "states", list[Progress](), DiskSearch._run_until_suspended
@@ -51,7 +50,6 @@ def test_progress_on_disk_never_goes_back(tmp_path: Path, monkeypatch: pytest.Mo
     assert {0, 0.25, 0.5, 0.75, 1} <= {one.level_done for one in seen if one.depth == 8}
 
 
-@pytest.mark.slow
 def test_workers_tell_the_share_of_the_level_and_its_growth(monkeypatch: pytest.MonkeyPatch) -> None:
     seen: list[Progress] = []
 

@@ -14,7 +14,7 @@ import pytest
 from tests.own_network import ALONE, namespaces
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.external,
     pytest.mark.skipif(find_spec("ray") is None, reason="Ray is an extra: pip install -e '.[ray]'"),
     pytest.mark.skipif(not namespaces(), reason="no network of its own is to be had here"),
 ]
@@ -78,7 +78,6 @@ def test_an_address_where_nothing_listens_is_refused_at_once() -> None:
     )
 
 
-@pytest.mark.full
 def test_runs_are_distributed() -> None:
     """Each mutant on a processor of the cluster, with the same outcome."""
     command = ("-m", "checker", "mutate", "mutex", "--format", "json")
@@ -87,7 +86,6 @@ def test_runs_are_distributed() -> None:
     assert json.loads(several.stdout)["mutants"] == json.loads(one.stdout)["mutants"]
 
 
-@pytest.mark.full
 def test_behaviours_and_assumptions_are_distributed() -> None:
     """With the result of one process."""
     for command in (
@@ -103,14 +101,12 @@ def test_behaviours_and_assumptions_are_distributed() -> None:
             assert found.get(part) == expected.get(part)
 
 
-@pytest.mark.full
 def test_a_worker_that_dies_is_replaced(tmp_path: Path) -> None:
     """Where the states are on disk, the search goes on from its last checkpoint."""
     found = run("-c", KILLING, str(tmp_path / "states"))
     assert found.stdout.split() == ["8832", "58146", "17", "None", "killed"], found.stderr
 
 
-@pytest.mark.full
 def test_without_a_disk_the_lost_machine_is_named() -> None:
     """There is never a verdict from fewer parts."""
     found = run("-c", KILLING)

@@ -16,7 +16,7 @@ import pytest
 from tests.own_network import EXTERNAL_ADDRESS, WITH_INTERFACE, namespaces
 
 pytestmark = [
-    pytest.mark.slow,
+    pytest.mark.external,
     pytest.mark.skipif(find_spec("ray") is None, reason="Ray is an extra: pip install -e '.[ray]'"),
     pytest.mark.skipif(not namespaces(), reason="network namespaces are not available"),
 ]

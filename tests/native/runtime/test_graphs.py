@@ -51,7 +51,6 @@ def models(tmp_path_factory: pytest.TempPathFactory) -> Mapping[int, Model]:
     return OnDemand(model)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("keep_going", [0, 1])
 @pytest.mark.parametrize("seed", range(6))
@@ -67,7 +66,6 @@ def test_agrees_with_a_dumb_search(
         assert search.outcome() == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", WIDTHS)
 def test_agrees_on_a_larger_graph_that_makes_workers_race(models: Mapping[int, Model], width: int) -> None:
     """Twelve runs by four workers over the same graph, from the smallest table on, are all the same."""
@@ -78,7 +76,6 @@ def test_agrees_on_a_larger_graph_that_makes_workers_race(models: Mapping[int, M
         assert models[width].run(workers=4, keep_going=1, table_slots=8).outcome() == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("width", WIDTHS)
 @pytest.mark.parametrize("workers", [1, 3])
 def test_traces_are_shortest_behaviours(models: Mapping[int, Model], width: int, workers: int) -> None:
@@ -98,7 +95,6 @@ def test_traces_are_shortest_behaviours(models: Mapping[int, Model], width: int,
         assert search.trace(packed(node, width), depth - 1) == -4
 
 
-@pytest.mark.slow
 def test_a_trace_is_given_up_when_its_time_is_over(models: Mapping[int, Model]) -> None:
     """A code of its own says so; a limit that is not reached changes nothing."""
     length = 100_000
@@ -120,7 +116,6 @@ def test_a_state_beyond_the_boundary_has_a_trace(models: Mapping[int, Model]) ->
         assert search.trace((2,), 3) == [(0,), (1,), (2,)]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("width", WIDTHS)
 def test_the_host_answers_escapes(models: Mapping[int, Model], width: int, seed: int) -> None:

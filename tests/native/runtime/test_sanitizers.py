@@ -26,10 +26,9 @@ def _compiled(target: Path, sanitizer: str, width: int) -> Path:
     return target
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "width"),
-    [("thread", 1), ("thread", 3), ("address", 3), pytest.param("address", 1, marks=pytest.mark.slow)],
+    [("thread", 1), ("thread", 3), ("address", 3), ("address", 1)],
 )
 def test_has_nothing_to_report(tmp_path: Path, kind: str, width: int) -> None:
     """No bad access, no undefined behaviour, no leak, no race, and equal outcomes for all workers."""
@@ -43,7 +42,6 @@ def test_has_nothing_to_report(tmp_path: Path, kind: str, width: int) -> None:
     ]
 
 
-@pytest.mark.full
 def test_the_thread_sanitizer_sees_a_race(tmp_path: Path) -> None:
     """The run above means something: a runtime with one atomic removed is reported."""
     driver = _compiled(tmp_path / "driver", "thread", 1)

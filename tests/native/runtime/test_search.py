@@ -22,8 +22,6 @@ from tests.native.runtime.harness import (
 )
 from tests.on_demand import OnDemand
 
-pytestmark = pytest.mark.slow
-
 TWO_PHASE = {3: (288, 1146, 11), 5: (8832, 58146, 17)}
 ORBITS = {3: (80, 318, 11), 5: (314, 2048, 17)}
 
@@ -261,7 +259,6 @@ def test_a_search_starts_once(clock: Model) -> None:
     assert (search.c.quorate_start(search.handle), search.c.quorate_resume(search.handle)) == (-4, -4)
 
 
-@pytest.mark.full
 def test_many_runs_by_many_workers_never_store_a_state_twice(folder: Path) -> None:
     """Races over the last slots of a line are rare: it takes millions of states to see one."""
     flags = ("-DN=8", "-O3", "-fPIC", "-shared")

@@ -121,7 +121,6 @@ def assert_exact(built: Built, data: st.DataObject) -> None:
     assert (library.orbit(other)[0] == form) == (other in members)
 
 
-@pytest.mark.full
 @given(data=st.data())
 @QUICK
 def test_states_have_one_form_exactly_if_they_are_of_one_orbit(built: Built, data: st.DataObject) -> None:
@@ -129,7 +128,6 @@ def test_states_have_one_form_exactly_if_they_are_of_one_orbit(built: Built, dat
     assert_exact(built, data)
 
 
-@pytest.mark.slow
 @given(data=st.data())
 @settings(QUICK, max_examples=150)
 def test_orbits_are_those_of_python(built: Built, data: st.DataObject) -> None:
@@ -178,7 +176,6 @@ def with_nodes(value: Any) -> Any:
     return tuple(with_nodes(item) for item in value)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "values"), SEVERAL)
 def test_collections_are_put_into_order_again(tmp_path: Path, kind: FiniteType, values: list[Any]) -> None:
     """Whatever the order in which renaming puts the members, the representative is one state."""
@@ -193,7 +190,6 @@ def test_collections_are_put_into_order_again(tmp_path: Path, kind: FiniteType, 
 # -- columns --------------------------------------------------------------------------------------
 
 
-@pytest.mark.slow
 def test_columns_need_no_special_instruction(tmp_path: Path) -> None:
     """Without the processor's own gathering and scattering of bits, the same comes out."""
     kind = box(COLUMNS[4])
@@ -324,7 +320,6 @@ def shuffled(state: Any, size: int, seed: int) -> Any:
     return renamed(state, dict(zip(nodes, goals, strict=True)))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("held", [of_sets, of_pairs, of_a_map])
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
 def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
@@ -340,7 +335,6 @@ def test_a_graph_has_one_form_and_a_known_number_of_symmetries(
         assert library.orbit(shuffled(state, size, seed)) == (form, count)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("size", "one", "other"), [(6, HEXAGON, TRIANGLES), (16, ROOK, SHRIKHANDE)])
 def test_graphs_that_look_alike_have_different_forms(
     tmp_path: Path, size: int, one: Edges, other: Edges
@@ -365,7 +359,6 @@ WORSE = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("before", "after"), WORSE)
 def test_what_saves_time_is_not_needed_to_be_exact(tmp_path: Path, before: str, after: str) -> None:
     """Without refinement, automorphisms, twins, or orders as numbers: the same sizes, one form for an orbit."""
@@ -386,7 +379,6 @@ def matching(size: int) -> tuple[RecordType, tuple[SortType, SortType], Box]:
     return box(MapType(*sorts)), sorts, Box(Map({Node(i): Client(i) for i in range(1, size + 1)}))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("size", "orbit"), [(4, 24), (12, factorial(12)), (20, factorial(20))])
 def test_a_matching_is_not_searched_through(tmp_path: Path, size: int, orbit: int) -> None:
     """No two are twins, and trying all orders would take for ever.
@@ -399,7 +391,6 @@ def test_a_matching_is_not_searched_through(tmp_path: Path, size: int, orbit: in
     assert library.orbit(shuffled(state, size, 1)) == library.orbit(state)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("size", "edges", "symmetries"), GRAPHS)
 def test_sizes_are_the_same_as_quotients_of_factors(
     tmp_path: Path, size: int, edges: Edges, symmetries: int

@@ -29,8 +29,6 @@ from tests.oracles.models.shifts import Shifts
 from tests.oracles.models.tickets import Tickets
 from tests.oracles.models.views import Views
 
-pytestmark = pytest.mark.slow
-
 WEB = Web(peers=3, rules=((0, 0, 1, 1), (1, 0, 2, 1), (2, 1, 0, 2), (0, 2, 2, 1)), several=True)
 WIDE_WEB = Web(peers=4, rules=((0, 0, 1, 1), (1, 0, 2, 1), (2, 1, 0, 2)), several=True, most_links=4)
 
@@ -171,9 +169,9 @@ BOTH = [
     pytest.param(Tickets(), id="tickets"),
     pytest.param(Views(), id="views"),
     pytest.param(WEB, id="web"),
-    pytest.param(WIDE_WEB, id="wide web", marks=pytest.mark.slow),
+    pytest.param(WIDE_WEB, id="wide web"),
     pytest.param(Gossip(), id="gossip"),
-    pytest.param(Raft(max_term=1, crashes=0), id="raft", marks=pytest.mark.full),
+    pytest.param(Raft(max_term=1, crashes=0), id="raft"),
 ]
 
 
@@ -216,7 +214,7 @@ VIOLATED = [
     pytest.param(TwoPhaseCommitUnilateralAbort(), id="two-phase commit"),
     pytest.param(VotingTwoValuesPerBallot(), id="voting"),
     pytest.param(PaxosHalfIsEnough(), id="paxos"),
-    pytest.param(RaftVotesTwice(), id="raft", marks=pytest.mark.full),
+    pytest.param(RaftVotesTwice(), id="raft"),
     pytest.param(Courier(), id="deadlock with a bag"),
     pytest.param(Tickets(), id="beyond a constraint"),
 ]

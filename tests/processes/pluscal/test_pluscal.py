@@ -60,9 +60,6 @@ LARGE = {
 }
 CASES = SMALL | LARGE
 
-PYTHON = pytest.param("python", marks=pytest.mark.slow)
-NATIVE = pytest.param("native", marks=pytest.mark.full)
-
 
 def assert_verdicts(result: Result, violated: frozenset[str] | set[str]) -> None:
     """Assert that exactly these properties are violated, and that the others hold without reaching a bound."""
@@ -75,8 +72,8 @@ def assert_verdicts(result: Result, violated: frozenset[str] | set[str]) -> None
 @pytest.mark.parametrize(
     ("name", "engine"),
     [
-        *(pytest.param(name, "python", marks=pytest.mark.slow) for name in SMALL),
-        *(pytest.param(name, "native", marks=pytest.mark.full) for name in CASES),
+        *((name, "python") for name in SMALL),
+        *((name, "native") for name in CASES),
     ],
 )
 def test_verdicts_and_distinct_states(name: str, engine: Any) -> None:
@@ -89,10 +86,10 @@ def test_verdicts_and_distinct_states(name: str, engine: Any) -> None:
 @pytest.mark.parametrize(
     ("model", "engine", "orbits", "states"),
     [
-        pytest.param(Lock(threads=3), "python", 10, 32, marks=pytest.mark.slow),
-        pytest.param(Reachability(keep_dead_local=True), "python", 207, 393, marks=pytest.mark.slow),
-        pytest.param(BackupCommit(), "native", 309, 1_245, marks=pytest.mark.full),
-        pytest.param(Barrier(), "native", 368, 29_279, marks=pytest.mark.full),
+        (Lock(threads=3), "python", 10, 32),
+        (Reachability(keep_dead_local=True), "python", 207, 393),
+        (BackupCommit(), "native", 309, 1_245),
+        (Barrier(), "native", 368, 29_279),
     ],
 )
 def test_symmetry_permutes_the_processes(model: Model[Any], engine: Any, orbits: int, states: int) -> None:
@@ -102,7 +99,7 @@ def test_symmetry_permutes_the_processes(model: Model[Any], engine: Any, orbits:
     assert (result.states.distinct, result.states.represented) == (orbits, states)
 
 
-@pytest.mark.parametrize("engine", [PYTHON, NATIVE])
+@pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize("symmetry", [False, True])
 @pytest.mark.parametrize(
     ("model", "violated"),
@@ -119,7 +116,6 @@ def test_liveness_depends_on_the_fairness_of_each_process(
     assert_verdicts(check(model, engine=engine, symmetry=symmetry, keep_going=True), violated)
 
 
-@pytest.mark.slow
 def test_a_thread_can_starve_although_it_keeps_taking_steps() -> None:
     result = check(Dijkstra(threads=2), engine="python", keep_going=True)
     assert_verdicts(result, {"no_starvation"})

@@ -8,8 +8,6 @@ from quorate import Evidence, NoteCode, SpecError, check, prove
 from tests.network.oracle import assert_replays, load
 from tests.proofs.clusters import protocols
 
-pytestmark = pytest.mark.slow
-
 PINGS = '''
 from enum import Enum
 from typing import Annotated
@@ -146,9 +144,7 @@ TRUE = {
 }  # fmt: skip
 
 
-@pytest.mark.parametrize(
-    "name", [pytest.param(name, marks=[pytest.mark.full] * (index > 2)) for index, name in enumerate(TRUE)]
-)
+@pytest.mark.parametrize("name", TRUE)
 def test_true_property_is_proved_for_what_it_tolerates(tmp_path, name):
     safe, body, constants, free = TRUE[name]
     result = prove_any(build(tmp_path, safe, body, **constants))
@@ -252,7 +248,6 @@ def test_deadlock_freedom_is_only_searched(tmp_path):
     assert prove_any(model, deadlock=True, properties=["deadlock_freedom"]).exit_code == 3
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("safe", [CAUSAL, NO_COUNT])
 def test_found_lemmas_can_be_saved(tmp_path, safe):
     found = prove_any(build(tmp_path, safe)).proof.found
@@ -262,7 +257,6 @@ def test_found_lemmas_can_be_saved(tmp_path, safe):
     assert check(model, lemmas=True, deadlock=False, engine="python")
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("name", ["LockServer", "Election", "PrimaryBackup", "TwoPhaseCommit"])
 def test_protocol_is_proved_without_lemmas(name):
     result = prove_any(getattr(protocols, name)())

@@ -69,10 +69,7 @@ def compare_steps(folder, seed):
             candidates = [successor for *_, successor in abstract.successors(image)]
 
 
-@pytest.mark.parametrize(
-    "seed",
-    [pytest.param(seed, marks=pytest.mark.slow if seed < 11 else pytest.mark.full) for seed in range(66)],
-)
+@pytest.mark.parametrize("seed", range(66))
 def test_every_real_step_is_simulated(tmp_path, seed):
     compare_steps(tmp_path, seed)
 
@@ -110,7 +107,6 @@ def write_formula(random, depth):
     return f"({pick([*atoms, 'not w.in_flight', f'any(n in {write_set()} for n in w.nodes)'])})"
 
 
-@pytest.mark.slow
 def test_properties_that_carry_over_survive_the_removal_of_a_message(tmp_path):
     random = Random(0)
     methods = [

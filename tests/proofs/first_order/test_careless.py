@@ -109,13 +109,11 @@ class UnreachableQuorum(VoteOfTooMany):
         return s.yes != self.every(Node) or len(s.yes) >= self.quorum
 
 
-@pytest.mark.slow
 def test_quorum_larger_than_the_sort_is_not_assumed_to_exist() -> None:
     """Solvers assume that each sort has a member, so such quorums are counted instead."""
     assert {"one_side_wins", "unanimity_is_enough"} & proved(UnreachableQuorum()) == {"one_side_wins"}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("nodes", "quorum"), [(3, 2), (4, 3), (4, 4)])
 def test_written_out_with_quorums_of_any_size(nodes: int, quorum: int) -> None:
     """The axioms hold of the instances, and the claims have the answers of the prover for one size."""
@@ -247,7 +245,6 @@ class HighestOfOne(Highest):
         return evolve(s, differ=True)
 
 
-@pytest.mark.slow
 def test_the_highest_numbers_of_two_are_two_numbers() -> None:
     found = proved(Highest())
     assert {WELL_DEFINED, "all_have_seen_something"} <= found

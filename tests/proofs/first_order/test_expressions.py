@@ -34,8 +34,6 @@ from tests.programs.predicates import expression, predicates_source
 from tests.programs.twins import sampled
 from tests.proofs.first_order.grounding import Instance
 
-pytestmark = pytest.mark.slow
-
 STATES = 24
 
 
@@ -197,7 +195,7 @@ def test_what_is_easy_to_get_wrong_is_exact_or_refused(tmp_path: Path) -> None:
         ("bool", 0, 3, 3),
         ("bool", 1, 1, 1),
         ("bool", 2, 4, 2),
-        pytest.param("logs", 3, 2, 2, marks=pytest.mark.full),
+        ("logs", 3, 2, 2),
     ],
 )
 def test_generated_predicates_have_the_values_of_cpython(

@@ -23,8 +23,6 @@ from tests.compiler.test_loop_summaries import draw, outcome
 from tests.proofs.first_order.grounding import Instance
 from tests.proofs.first_order.test_expressions import pinned
 
-pytestmark = pytest.mark.slow
-
 LOOKUPS = [
     "s.flag = sum(x in s.b for x in s.a) <= 1",
     "s.n = (s.log[1:] + [1]).count(1) + sum(s.log[2:])",
@@ -70,16 +68,12 @@ def is_exact(body: str, folder: Path) -> bool:
     return exact
 
 
-def tiers(bodies: list[str]) -> list[object]:
-    return [pytest.param(body, marks=[pytest.mark.full] if n % 6 else []) for n, body in enumerate(bodies)]
-
-
-@pytest.mark.parametrize("body", tiers([body for body in (*LOOKUPS, *INDEPENDENT) if body != FILTERED]))
+@pytest.mark.parametrize("body", [body for body in (*LOOKUPS, *INDEPENDENT) if body != FILTERED])
 def test_independent_iterations_are_encoded_exactly(body: str, tmp_path: Path) -> None:
     assert is_exact(body, tmp_path)
 
 
-@pytest.mark.parametrize("body", tiers(CONFLICTING))
+@pytest.mark.parametrize("body", CONFLICTING)
 def test_conflicting_iterations_are_refused_or_stuck(body: str, tmp_path: Path) -> None:
     with suppress(Unsupported):
         is_exact(body, tmp_path)

@@ -25,7 +25,6 @@ def said(run: Callable[[], Result]) -> set[Evidence] | None:
     return claims or {found["deadlock_freedom"]}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("model", "constants"), FALSE_WITH, ids=[one.__name__ for one, _ in FALSE_WITH])
 def test_it_is_not_proved(
     model: type[Any], constants: dict[str, int], monkeypatch: pytest.MonkeyPatch
@@ -106,7 +105,6 @@ class Unbounded(Model[Count]):
         return s.value >= 0
 
 
-@pytest.mark.slow
 def test_vacuity_is_reported_without_a_finite_instance() -> None:
     (warning,) = prove(Unbounded(), any_size=True).warnings
     assert warning.code is WarningCode.ACTION_NOT_TAKEN

@@ -67,9 +67,6 @@ STEPS = {
 """The same of properties of steps."""
 
 
-SLOW = ("paxos", "voting", "three-phase", "quorum", "optimistic", "pessimistic")
-
-
 def proved(model: Any, without: frozenset[str] = frozenset()) -> list[str]:
     """What the prover for any size proves with little effort."""
     return induction(BothWays(model).claims, without).invariant
@@ -81,15 +78,11 @@ def induction(claims: Claims, without: frozenset[str]) -> InductionResult:
     return InductionProver(claims, Session(), (QUICK,)).find_inductive_subset(names, ())
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    "variant", [pytest.param(name, marks=pytest.mark.full if name.startswith(SLOW) else ()) for name in FALSE]
-)
+@pytest.mark.parametrize("variant", FALSE)
 def test_a_broken_variant_is_not_proved(variant: str) -> None:
     assert FALSE[variant] not in proved(find(variant)())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("variant", STEPS)
 def test_a_broken_step_is_not_proved(variant: str) -> None:
     assert STEPS[variant] not in proved(find(variant)())
@@ -98,7 +91,6 @@ def test_a_broken_step_is_not_proved(variant: str) -> None:
 LEMMAS = [one.name for one in declare(find("two-phase-commit")()).lemmas]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("lemma", LEMMAS)
 def test_two_phase_commit_is_not_proved_without_a_lemma(lemma: str) -> None:
     """Each is needed for three resource managers, and so for any number."""
@@ -153,7 +145,6 @@ def test_what_is_false_from_five_on_is_not_proved(model: Party) -> None:
     assert proved(model) == [WELL_DEFINED]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("guests", "holds"), [(4, True), (5, False)])
 def test_written_out_it_is_false_from_five_on(guests: int, holds: bool) -> None:
     """So it is not for want of effort that it is not proved."""

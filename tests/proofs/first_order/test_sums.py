@@ -13,10 +13,9 @@ from tests.proofs.first_order.grounding import Instance
 NODE = Sort("Node", object)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("nodes", "count", "is_count"),
-    [(1, 3, True), (4, 3, True), pytest.param(3, 2, False, marks=pytest.mark.full)],
+    [(1, 3, True), (4, 3, True), (3, 2, False)],
 )
 def test_axioms_are_valid(nodes, count, is_count):
     sums = [

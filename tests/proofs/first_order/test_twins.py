@@ -31,15 +31,9 @@ def agree(model: Any, drop: frozenset[str] = frozenset()) -> None:
     assert found == expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("spec", "constants"),
-    [
-        pytest.param(
-            spec, sizes, id=f"{spec} {sizes}", marks=pytest.mark.full if spec in ("voting", "paxos") else ()
-        )
-        for spec, sizes in CASES
-    ],
+    [pytest.param(spec, sizes, id=f"{spec} {sizes}") for spec, sizes in CASES],
 )
 def test_a_claim_has_the_same_answer_at_a_known_size(spec: str, constants: dict[str, Any]) -> None:
     agree(find(spec)(**constants))

@@ -11,8 +11,6 @@ from checker.lang.errors import SpecError
 from checker.proofs.assumptions import find_assumptions
 from tests.proofs.test_processes import is_inductive, spec
 
-pytestmark = pytest.mark.slow
-
 SLEEPS = "s.seen.add(me)\ntry:\n await asyncio.sleep({})\nexcept ZeroDivisionError:\n s.bad = True"
 
 

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 
-import pytest
-
 from checker.api import prove
 from checker.lang import Model, Service, Shared, Size, Sort, always, frozen, process
 from checker.result.result import Evidence
@@ -40,6 +38,5 @@ class Scatter(Model[State]):
         return not s.log.is_late
 
 
-@pytest.mark.slow
 def test_no_task_outlives_its_gather_for_any_size() -> None:
     assert prove(Scatter(), any_size=True, deadlock=False).verdict.evidence is Evidence.PROVED_ANY

@@ -41,14 +41,12 @@ def test_netlist_agrees_with_the_circuit():
         assert [column >> state & 1 for column in columns] == [holds(values, lit) for lit in lits]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", [Peterson(), FencedLease()], ids=repr)
 def test_walks_find_exactly_the_reachable_states(model):
     searched = check(model, engine="python", symmetry=False, deadlock=False)
     assert len(instance_of(model).reachable.states) == searched.states.distinct
 
 
-@pytest.mark.slow
 def test_printed_atoms_agree_with_their_circuits():
     model, random = paxos.Paxos(acceptors=2), Random(0)
     instance = instance_of(model)

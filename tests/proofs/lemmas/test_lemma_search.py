@@ -21,16 +21,14 @@ from checker.result.result import Evidence
 from specs.transactions.two_phase_commit import TwoPhaseCommit
 from tests.proofs.lemmas import protocols
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(
     ("name", "atom"),
     [
-        pytest.param("SizedQuorums", "self.needed", marks=pytest.mark.full),
+        ("SizedQuorums", "self.needed"),
         ("Bank", "sum("),
-        pytest.param("Replication", "[: len(", marks=pytest.mark.full),
-        pytest.param("Epochs", "for m1 in s.transfers", marks=pytest.mark.full),
+        ("Replication", "[: len("),
+        ("Epochs", "for m1 in s.transfers"),
     ],
 )
 def test_saved_lemmas_prove_any_size_without_a_search(tmp_path, name, atom):

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-import pytest
-
 from checker.api import prove
 from checker.lang import Model, Shared, action, always, frozen
 from checker.result.result import Evidence
@@ -39,6 +37,5 @@ class Relay(Model[Outbox]):
         return s.last_sent <= s.next_id
 
 
-@pytest.mark.slow
 def test_a_queue_that_loses_its_head_is_proved_for_any_length() -> None:
     assert prove(Relay(), any_size=True, deadlock=False).verdict.evidence is Evidence.PROVED_ANY

@@ -36,7 +36,6 @@ def pretend(source: str, folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PYTHONPATH", os.pathsep.join([str(folder), os.environ.get("PYTHONPATH", "")]))
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kind", KINDS)
 def test_a_solver_answers_without_a_limit_of_memory(
     kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -58,7 +57,6 @@ def test_where_there_are_limits_nothing_is_said(tmp_path: Path) -> None:
     assert recheck(file, "z3").unlimited == ""
 
 
-@pytest.mark.slow
 def test_a_proof_goes_on_with_a_note(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Both solvers agree, and the reader knows that one had no limit."""
     pytest.importorskip("cvc5")

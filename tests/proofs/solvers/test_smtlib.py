@@ -65,7 +65,6 @@ def test_no_two_names_become_one() -> None:
     assert len(set(declared)) == len(WEIRD) + 2
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("solver", ["cvc5", "z3"])
 def test_both_solvers_read_weird_names(solver: rechecking.SolverName, tmp_path: Path) -> None:
     """Words of the language, quotes, bars, backslashes, other alphabets, control characters."""
@@ -85,7 +84,6 @@ def test_both_solvers_read_weird_names(solver: rechecking.SolverName, tmp_path: 
 LITS = st.lists(st.tuples(st.integers(0, 2), *[st.integers(0, 99)] * 3), min_size=1, max_size=30)
 
 
-@pytest.mark.slow
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 @given(LITS, st.lists(st.integers(0, 99), min_size=1, max_size=4))
 def test_the_text_means_what_the_circuit_means(
@@ -109,7 +107,6 @@ def test_the_text_means_what_the_circuit_means(
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("solver", ["cvc5", "z3"])
 def test_time_memory_and_nonsense_are_unknown_with_the_reason(
     solver: rechecking.SolverName, tmp_path: Path

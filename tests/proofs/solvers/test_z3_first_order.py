@@ -86,14 +86,12 @@ print((resource.getrusage(resource.RUSAGE_SELF).ru_minflt - before) // 20)
 """
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(platform.libc_ver()[0] != "glibc", reason="it is about the allocator of glibc")
 def test_a_question_uses_the_memory_of_the_one_before() -> None:
     """New memory for a context is four thousand page faults."""
     assert int(printed(FAULTS)) < 1000
 
 
-@pytest.mark.slow
 def test_the_prover_loads_without_the_native_engine() -> None:
     modules = printed("import sys, checker.proofs.any_size; print(*sys.modules)").split()
     assert "checker.native.compiled_model" not in modules

@@ -49,7 +49,6 @@ RECIPE = st.lists(st.tuples(st.integers(0, 2), *[st.integers(0, 99)] * 3), min_s
 PICKS = st.lists(st.integers(-200, 200), max_size=4)
 
 
-@pytest.mark.slow
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.tuples(RECIPE, PICKS, PICKS), min_size=1, max_size=4), st.integers(0, 9))
 def test_answers_agree_with_all_assignments_while_the_circuit_grows(
@@ -178,7 +177,6 @@ def test_every_seed_gives_the_same_verdict_and_one_seed_the_same_assignment() ->
     assert len({assignment(seed) for seed in range(10)}) > 1
 
 
-@pytest.mark.slow
 def test_formulas_may_be_deep() -> None:
     """A hundred thousand gates, one in the other, do not exhaust a stack."""
     circuit = Circuit()
@@ -190,7 +188,6 @@ def test_formulas_may_be_deep() -> None:
         assert solver.check(timeout_s=60).status == "sat"
 
 
-@pytest.mark.slow
 def test_hundreds_of_solvers_leave_no_memory_behind() -> None:
     """A closed solver gives back what it held."""
     circuit, required = pigeonhole(12, 12)

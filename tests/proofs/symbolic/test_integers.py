@@ -111,7 +111,6 @@ def natural(number: Number) -> list[int]:
 # -- every pair of small integers -----------------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", TOTAL)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
 def test_every_pair_of_small_integers_gives_what_python_gives(left: str, right: str, name: str) -> None:
@@ -123,7 +122,6 @@ def test_every_pair_of_small_integers_gives_what_python_gives(left: str, right: 
     assert actual == {(x, y): meant(x, y) for x, y in actual}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("name", TRUTHS)
 @pytest.mark.parametrize(("left", "right"), PAIRS)
 def test_every_pair_of_small_integers_compares_as_in_python(left: str, right: str, name: str) -> None:
@@ -135,7 +133,6 @@ def test_every_pair_of_small_integers_compares_as_in_python(left: str, right: st
     assert actual == {(x, y): meant(x, y) for x, y in actual}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "left", "right"),
     [(name, *pair) for name in PARTIAL for pair in PAIRS if name != "power" or pair[1] in WITH_CASES],
@@ -217,7 +214,6 @@ def test_the_bits_of_a_number_are_the_same_number(kind: str) -> None:
 # -- some of them, several, one of them -----------------------------------------------------------
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("kinds", list(product(["cases", "gaps", "bits", "two"], repeat=3)))
 def test_several_numbers_with_conditions(kinds: Sequence[str]) -> None:
     """The sum of those that are present, the extremes of all, and the one that is selected."""
@@ -339,7 +335,6 @@ def numbers(draw: st.DrawFn) -> tuple[int, int, int, bool]:
     return low, high, draw(st.integers(low, high)), draw(st.booleans())
 
 
-@pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(numbers(), numbers())
 def test_large_integers_give_what_python_gives(left: Any, right: Any) -> None:
@@ -363,7 +358,6 @@ def test_large_integers_give_what_python_gives(left: Any, right: Any) -> None:
     assert integers.decode(c.evaluate(known, lits_of(operands[0])), operands[0]) == x
 
 
-@pytest.mark.slow
 @settings(max_examples=40, deadline=None)
 @given(numbers(), st.integers(-2, 9), st.integers(0, 3))
 def test_large_powers(base: Any, low: int, more: int) -> None:
@@ -503,7 +497,6 @@ def test_cases_that_never_hold_are_dropped() -> None:
     assert integers.select(c, [(FALSE, a), (p, integers.constant(7))]) == integers.constant(7)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("left", "right"), list(product(WITH_CASES, repeat=2)))
 def test_no_two_cases_hold_at_once_even_of_what_has_no_meaning(left: str, right: str) -> None:
     """Where no case of an operand holds, anything may come out, but not two integers."""

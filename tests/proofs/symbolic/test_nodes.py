@@ -247,7 +247,6 @@ NUMBERS = {"few": IntType(-3, 4), "bits": IntType(-70, 70)}
 MANY = [*NODE_CASES, *MORE]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("numbers", NUMBERS)
 @pytest.mark.parametrize("way", ["plain", "partial", "sparse"])
 @pytest.mark.parametrize(
@@ -267,7 +266,6 @@ def test_a_node_means_the_same_for_unknown_operands(place: int, way: str, number
         agree(opened.node, kinds, 60)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "place", range(len(MANY)), ids=[f"{i}-{type(n).__name__}" for i, n in enumerate(MANY)]
 )

@@ -32,8 +32,6 @@ from tests.programs.twins import reachable, sampled
 from tests.proofs.symbolic.pinned import Known, TooManyWays
 from tests.proofs.symbolic.twins import STUCK, Twins, built, same_in_all
 
-pytestmark = pytest.mark.slow
-
 
 def compiled(source: str, folder: Path, number: int) -> tuple[Program, list[Any]] | None:
     """A generated model, with states of it; nothing where the front end refuses it."""
@@ -187,7 +185,6 @@ def test_programs_that_hypothesis_draws_mean_the_same(tmp_path: Path, source: st
     assume(agree(source, tmp_path, 30))
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("cases", [64, 3])
 @pytest.mark.parametrize("universe", [1024, 9])
 def test_many_programs_from_seeds_mean_the_same(universe: int, cases: int, tmp_path: Path) -> None:

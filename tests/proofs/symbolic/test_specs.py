@@ -15,8 +15,8 @@ from checker.compiler.compile_model import compile_model
 from checker.library.discovery import library
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.interpreter.test_twins import BROKEN, declared
+from tests.manifest import PYTHON_ONLY, TOO_LARGE
 from tests.proofs.symbolic.twins import Twins, same_in_all
-from tests.tiers import PYTHON_ONLY, TOO_LARGE, tiered
 
 SPECS = [entry.id for entry in library()[0] if entry.id not in PYTHON_ONLY | TOO_LARGE]
 
@@ -74,7 +74,7 @@ def agree(spec: str, constants: dict[str, Any], walks: int) -> None:
 
 
 @pytest.mark.parametrize(
-    "spec", tiered(spec for spec in SPECS if spec not in BROKEN and not spec.startswith(LARGE))
+    "spec", [spec for spec in SPECS if spec not in BROKEN and not spec.startswith(LARGE)]
 )
 def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     """With the constants it has by default.
@@ -84,7 +84,6 @@ def test_a_spec_means_the_same_as_a_formula(spec: str) -> None:
     agree(spec, {}, 30)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("spec", "constants"), OTHERS, ids=[f"{s} {c}" for s, c in OTHERS])
 def test_a_spec_means_the_same_as_a_formula_with_other_constants(
     spec: str, constants: dict[str, Any]
@@ -93,14 +92,12 @@ def test_a_spec_means_the_same_as_a_formula_with_other_constants(
     agree(spec, constants, 6 if spec == "raft" else 20)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize("spec", ["raft-elections", "raft-snapshots", "raft-membership"])
 def test_an_extension_of_raft_means_the_same_as_a_formula(spec: str) -> None:
     """Each with the constants it has by default."""
     agree(spec, {}, 20)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("spec", "constants"), MANY, ids=[f"{s} {c}" for s, c in MANY])
 def test_a_large_spec_means_the_same_as_a_formula(spec: str, constants: dict[str, Any]) -> None:
     """Raft with three nodes, over every kind of network."""

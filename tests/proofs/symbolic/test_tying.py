@@ -47,7 +47,6 @@ def found(c: Circuit, kind: FiniteType, given: Value, pins: list[dict[int, bool]
     return answers
 
 
-@pytest.mark.slow
 @every_kind
 def test_a_new_value_can_be_what_it_is_tied_to(kind: FiniteType) -> None:
     """A value of variables, a known one, and one of several."""

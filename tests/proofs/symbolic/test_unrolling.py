@@ -28,8 +28,6 @@ from tests.programs.models import load, model_source
 from tests.proofs.locks import TestAndSet
 from tests.proofs.symbolic.test_programs import limits
 
-pytestmark = pytest.mark.slow
-
 
 def images(system: InterpretedSystem, most: int) -> list[set[Any]]:
     """The states after exactly 0, 1, 2, … steps, until no new ones come."""
@@ -107,7 +105,6 @@ LARGER: list[tuple[str, dict[str, Any], int]] = [
 ]
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("spec", "constants", "most"), LARGER, ids=[f"{s} {c}" for s, c, _ in LARGER])
 def test_a_larger_spec_is_unrolled_to_what_a_search_reaches(
     spec: str, constants: dict[str, Any], most: int

@@ -155,7 +155,6 @@ def test_every_class_of_type_and_of_value_is_tried() -> None:
     assert some == classes == set(EQUALITIES) == set(SELECTIONS) == set(BOUNDS) | {Truth}
 
 
-@pytest.mark.slow
 @every_kind
 def test_a_value_becomes_itself_again(kind: FiniteType) -> None:
     """Lifted, or as the assignment of a new value; seen at its own type; tidied."""
@@ -251,7 +250,6 @@ WIDER: list[tuple[FiniteType, FiniteType]] = [
 ]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("kind", "wider"), WIDER, ids=[str(kind) for kind, _ in WIDER])
 def test_bounds_are_kept_exactly_if_the_type_finds_no_fault(kind: FiniteType, wider: FiniteType) -> None:
     """For new values of a wider type, and for known ones."""
@@ -271,7 +269,6 @@ def test_bounds_are_kept_exactly_if_the_type_finds_no_fault(kind: FiniteType, wi
     assert tidy == [some[place] for place in inside]
 
 
-@pytest.mark.slow
 @every_kind
 def test_what_makes_sense_is_of_the_type(kind: FiniteType) -> None:
     """Whatever the variables are: where they make a value, it has no fault and is that value; and some do."""

@@ -331,7 +331,6 @@ SHAPES = [
 ]
 
 
-@pytest.mark.slow
 @given(expressions(), st.sampled_from(SHAPES), st.integers(-1, 3), st.integers(-1, 3),
        st.lists(st.integers(-1, 3), max_size=3).map(tuple))  # fmt: skip
 @settings(max_examples=200, deadline=None)

@@ -38,7 +38,6 @@ def run(*arguments: str) -> tuple[int, str]:
     return done.exit_code, done.stdout + done.stderr
 
 
-@pytest.mark.slow
 def test_each_cell_is_what_a_check_of_the_property_says() -> None:
     """Verdict, length, and whether it is a lasso: for every cell."""
     model = TwoPhaseCommitSites(sites=2)
@@ -59,7 +58,6 @@ def test_each_cell_is_what_a_check_of_the_property_says() -> None:
     }
 
 
-@pytest.mark.full
 def test_a_sometimes_is_left_out_unless_it_is_named() -> None:
     """To leave out an assumption makes them only easier to reach."""
     assert "sometimes" not in {kind for _, kind in sites().properties}
@@ -67,7 +65,6 @@ def test_a_sometimes_is_left_out_unless_it_is_named() -> None:
     assert named.properties == (("all_commit", "sometimes"),)
 
 
-@pytest.mark.slow
 def test_a_budget_that_ran_out_decides_nothing() -> None:
     """It says which; what is violated by then is violated."""
     found = sites(max_states=20)
@@ -78,7 +75,6 @@ def test_a_budget_that_ran_out_decides_nothing() -> None:
     assert " ?" in render(found)
 
 
-@pytest.mark.slow
 def test_once_stopped_nothing_is_decided() -> None:
     """Ctrl-C ends with the table that there is."""
     found = audit(TwoPhaseCommitSites(sites=2), stopped=lambda: True)
@@ -86,13 +82,11 @@ def test_once_stopped_nothing_is_decided() -> None:
     assert {row.stopped for row in found.rows} == {"interrupted"}
 
 
-@pytest.mark.slow
 def test_the_text(golden: Golden) -> None:
     """Numbered assumptions, then each property against each."""
     golden("report/assumptions.txt", render(sites()))
 
 
-@pytest.mark.slow
 def test_the_command_of_a_cell_finds_its_counterexample() -> None:
     """With the constants of the table, on one line that a shell understands."""
     table = ("tagged-counter", "-c", "rounds = 2", "--property", "no_increment_is_lost", "--engine", "python")
@@ -103,7 +97,6 @@ def test_the_command_of_a_cell_finds_its_counterexample() -> None:
     assert (code, "rounds=2" in text, "violated: no_increment_is_lost" in text) == (1, True, True), text
 
 
-@pytest.mark.slow
 def test_what_fails_as_it_is_needs_nothing_left_out() -> None:
     """Its counterexample is that of a plain check."""
     broken = ("two-phase-commit-sites-lose-patience", "-c", "sites=2")
@@ -115,7 +108,6 @@ def test_what_fails_as_it_is_needs_nothing_left_out() -> None:
     )
 
 
-@pytest.mark.slow
 def test_a_model_without_assumptions_says_so() -> None:
     """Its own verdicts stand there all the same."""
     found = audit(Paxos(acceptors=2), limits=Limits(engine="python"))
@@ -124,7 +116,6 @@ def test_a_model_without_assumptions_says_so() -> None:
     assert "none is marked" in render(found)
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(
     ("cell", "mark"),
     [
@@ -148,7 +139,6 @@ def test_a_mark_never_says_more_than_the_verdict(cell: Cell, mark: str) -> None:
     assert next(line.split()[1] for line in lines if line.startswith("p ")) == mark
 
 
-@pytest.mark.full
 def test_the_command_prints_the_table_or_json() -> None:
     """The exit code is that of the model as it is."""
     code, text = run("assumptions", "two-phase-commit-sites", "-c", "sites=2")
@@ -163,7 +153,6 @@ def test_the_command_prints_the_table_or_json() -> None:
     assert run("assumptions", "two-phase-commit-sites-lose-patience", "-c", "sites=2")[0] == 1
 
 
-@pytest.mark.slow
 def test_a_check_without_an_assumption_shows_the_counterexample() -> None:
     """Under a name that says what was left out."""
     sites = ("two-phase-commit-sites", "-c", "sites=2")
@@ -190,7 +179,6 @@ def test_an_unknown_assumption_is_a_mistake_in_the_call() -> None:
     assert "`log`" in text
 
 
-@pytest.mark.slow
 def test_processes_side_by_side_fill_the_same_table(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each is told the assumption by its name; what nobody comes to is undecided."""
 

@@ -253,7 +253,6 @@ class Keepers(Keeper, Cluster[Node, Notes, None, Wake, None, None]):
         return all(after.nodes[n].kept >= before.nodes[n].kept for n in after.nodes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_field_that_is_lost_in_a_crash_is_as_at_boot(engine: object) -> None:
     """Each by itself, on both engines, in a model that crashes though this one does not."""
@@ -273,7 +272,6 @@ def test_a_field_that_is_lost_in_a_crash_is_as_at_boot(engine: object) -> None:
     assert Keepers().recover(me, node) == Notes(kept=2, other=True, seen=False)
 
 
-@pytest.mark.slow
 def test_engines_agree_on_a_model_that_forgets() -> None:
     """States are counted alike."""
     log = without(TwoPhaseCommitSites(sites=2), "log").declaration

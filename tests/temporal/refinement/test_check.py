@@ -71,7 +71,6 @@ def name_of(model: Model[Any]) -> str:
     return declare(model).refinements[0].name
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("symmetry", [True, False])
 @pytest.mark.parametrize("engine", ["python", "native"])
 @pytest.mark.parametrize(("model", "steps"), NAMED)
@@ -110,7 +109,6 @@ def assert_beside(model: Model[Any], states: list[Any], steps: Any) -> None:
     assert steps[-1].action is None
 
 
-@pytest.mark.full
 @pytest.mark.parametrize(("model", "steps"), NAMED)
 def test_the_ir_says_the_same_of_any_two_states(model: Model[Any], steps: int | None) -> None:
     """Not of steps alone: any two reachable states, and each as an initial one; before and after all passes."""
@@ -144,7 +142,6 @@ def some_states(model: Model[Any], most: int) -> list[Any]:
     return list(found)
 
 
-@pytest.mark.slow
 def test_refinements_are_chosen_by_name_like_other_properties() -> None:
     """By default they are looked at; where another is named, they are not."""
     assert "as_consensus" in [prop.name for prop in check(VotingWithoutSafety()).violated]
@@ -164,7 +161,6 @@ def test_an_initial_state_without_counterpart_does_not_end_the_search() -> None:
     assert hurried["as_consensus"].verdict.evidence is Evidence.UNKNOWN
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_random_behaviours_refute_and_never_show_a_refinement(engine: Engine) -> None:
     """What no behaviour refutes is sampled."""
@@ -174,7 +170,6 @@ def test_random_behaviours_refute_and_never_show_a_refinement(engine: Engine) ->
     assert sound["as_consensus"].verdict.evidence is Evidence.SAMPLED
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("name", "model"),
     [

@@ -155,7 +155,6 @@ def verdict(model: Model, engine: str, name: str) -> tuple[Evidence, Result]:
     return found[name].verdict.evidence, found
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize(
     ("model", "name", "expected"),
@@ -174,7 +173,6 @@ def test_fairness_is_kept_or_not(model: Model, name: str, expected: Evidence, en
     assert verdict(model, engine, name)[0] is expected
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_lasso_shows_what_is_not_kept(engine: str) -> None:
     """The lasso stops where the abstract step stays enabled, with the abstract behaviour beside it."""
@@ -226,7 +224,6 @@ def test_bounded_checking_leaves_fairness_unknown() -> None:
     assert found.exit_code == 3
 
 
-@pytest.mark.slow
 def test_a_proof_of_a_refinement_that_asks_for_no_fairness_has_no_parts() -> None:
     """It is proved as a whole, under its own name; its steps may be asked for all the same."""
     whole, part = (prove(Voting(), properties=[name]) for name in ("as_consensus", "as_consensus.steps"))
@@ -247,7 +244,6 @@ class IdleWithoutLemmas(TwoPhaseCommit):
         return weakly_fair(self.rm_learns_commit)
 
 
-@pytest.mark.slow
 def test_the_search_of_a_proof_is_for_steps_alone() -> None:
     """What is not inductive is searched for in the reachable states: a lasso would say nothing of steps."""
     found = prove(IdleWithoutLemmas(rms=2), properties=["as_transaction_commit"], method="induction")
@@ -260,7 +256,6 @@ def test_the_search_of_a_proof_is_for_steps_alone() -> None:
     assert [one.reachable for one in found.proof.failures if one.conjunct.startswith("as_")] == [False]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 @pytest.mark.parametrize("model", [FairBattery(), Battery()], ids=repr)
 def test_a_search_can_be_asked_for_the_steps_alone(model: Model, engine: str) -> None:
@@ -284,7 +279,6 @@ def test_fairness_alone_cannot_be_asked_for(run: Callable[..., Result]) -> None:
     assert "`as_light`" in (raised.value.problem.instead or "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_lasso_that_stops_at_once_begins_in_an_initial_state_of_the_abstract_model(engine: str) -> None:
     """Its only state has a counterpart; what is missing comes after it."""
@@ -294,7 +288,6 @@ def test_a_lasso_that_stops_at_once_begins_in_an_initial_state_of_the_abstract_m
     assert found.trace.beside.counterparts == ("initial",)
 
 
-@pytest.mark.slow
 def test_compaction_leaves_fairness_out_and_says_so() -> None:
     """Without a graph there is no word on fairness: what is judged has the name of its part."""
     found = check(TwoPhaseCommit(rms=3), engine="native", compact_bits=48)

@@ -20,8 +20,6 @@ from checker.lang import (
 from tests.temporal.refinement.test_fairness import Lamp, Switch, SwitchWeak
 from tests.temporal.refinement.test_fairness_kept import HalfFairBattery
 
-pytestmark = pytest.mark.slow
-
 ENGINES = ["python", "native"]
 each_engine = pytest.mark.parametrize("engine", ENGINES)
 

@@ -91,7 +91,6 @@ def test_a_mapping_that_gives_no_abstract_state_is_a_mistake(function: Any, code
     assert raised.value.problem.notes[0].startswith("The mapping was applied to the state Booked(")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_a_mapping_beyond_the_abstract_bounds_is_a_mistake(engine: Any) -> None:
     """Silence would compare nothing there; the message says which field and which constant."""

@@ -54,7 +54,6 @@ class Counting(Model[Count]):
         return Dial(s.n)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_mapping_that_leaves_its_type_is_told_at_the_mapping(engine: Engine) -> None:
     """Not as a predicate of ours that raised."""

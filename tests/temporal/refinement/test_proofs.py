@@ -18,7 +18,6 @@ from tests.temporal.refinement.models import Table, TableBeginsLate, TableInALar
 PROVED = [TwoPhaseCommit(rms=3), Voting(), Paxos(), Table(), TableInALargerHall()]
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("model", PROVED, ids=lambda model: type(model).__name__)
 def test_a_refinement_is_proved_with_the_lemmas_of_the_spec(model: Model[Any]) -> None:
     """For behaviours of any length: it is inductive together with them."""
@@ -40,7 +39,6 @@ def test_an_initial_state_without_counterpart_is_no_proof() -> None:
     assert "as_party" not in result.proof.invariant
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("method", ["auto", "induction", "k-induction", "bmc"])
 def test_no_method_proves_a_broken_one(method: Any) -> None:
     """Bounded checking finds the behaviour too."""
@@ -67,7 +65,6 @@ def test_a_mapping_that_may_leave_the_bounds_is_not_proved() -> None:
         prove(TableOverflows(), properties=["as_party"], method="auto", find_lemmas=False)
 
 
-@pytest.mark.slow
 def test_what_is_not_inductive_is_shown_with_what_it_is_mapped_to() -> None:
     """Without the lemmas the steps of any state are no abstract ones; CPython agrees on the one shown."""
 
@@ -82,7 +79,6 @@ def test_what_is_not_inductive_is_shown_with_what_it_is_mapped_to() -> None:
     assert failure.why[0].startswith("no step of Voting matches the change that step 1, phase2b(")
 
 
-@pytest.mark.slow
 def test_what_a_second_solver_is_given_contains_the_refinement(tmp_path: Path) -> None:
     """Its initial condition and its steps are among the verification conditions."""
     prove(Voting(), emit=str(tmp_path / "conditions"))
@@ -90,7 +86,6 @@ def test_what_a_second_solver_is_given_contains_the_refinement(tmp_path: Path) -
     assert sum("as_consensus" in text for text in texts) >= 3
 
 
-@pytest.mark.slow
 def test_deciding_early_is_no_transaction_commit() -> None:
     """The proof's own search has the shortest behaviour."""
     result = prove(TwoPhaseCommitDecidesEarly())
@@ -100,7 +95,6 @@ def test_deciding_early_is_no_transaction_commit() -> None:
     assert len(found.trace.steps) - 1 == 6
 
 
-@pytest.mark.slow
 def test_a_counterexample_to_induction_that_can_happen_has_its_own_abstract_steps_beside_it() -> None:
     """Those of its two states, not of the whole behaviour that ends with them."""
     result = prove(TwoPhaseCommitDecidesEarly(), properties=["as_transaction_commit.steps"])

@@ -1,0 +1,150 @@
+"""A pytest plugin that records the result of each test, to resume a run and to update the durations."""
+
+from __future__ import annotations
+
+import json
+from collections import Counter
+from contextlib import suppress
+from pathlib import Path
+
+import pytest
+from attrs import asdict, define
+
+from tests.suite.durations import estimate_duration, load_durations, store_durations
+
+SLACK_SECONDS = 5
+"""Any test may be the first to need a slow import or a compiled engine."""
+
+SHOWN = 20
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption(
+        "--results",
+        type=Path,
+        metavar="FILE",
+        help="append results to FILE, and omit the tests that passed there",
+    )
+    parser.addoption(
+        "--verdict",
+        action="store_true",
+        help="run nothing; fail unless every selected test passed in --results",
+    )
+    parser.addoption("--store-durations", action="store_true", help="update tests/suite/durations.json")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    if config.getoption("--verdict") and not config.getoption("--results"):
+        raise pytest.UsageError("--verdict reads recorded results: add --results FILE")
+    if config.getoption("--results") and config.getoption("numprocesses", None):
+        raise pytest.UsageError("--results does not work with -n: run one process for each --shard K/N")
+    if not hasattr(config, "workerinput"):  # an xdist worker sends its reports to the controller
+        config.pluginmanager.register(Recorder(config))
+
+
+@define
+class Result:
+    test: str
+    passed: bool = False
+    seconds: float = 0
+    fixture_seconds: float = 0
+
+
+def read_results(file: Path) -> list[Result]:
+    results = []
+    for line in file.read_bytes().splitlines():
+        with suppress(ValueError, TypeError):  # a torn write; its test runs again
+            results.append(Result(**json.loads(line)))
+    return results
+
+
+def amortise(results: list[Result]) -> dict[str, float]:
+    """Return durations in which the tests of a file share the cost of its fixtures, whichever ran first."""
+    files = {each.test: each.test.partition("::")[0] for each in results}
+    tests, fixtures = Counter(files.values()), Counter()
+    for each in results:
+        fixtures[files[each.test]] += each.fixture_seconds / tests[files[each.test]]
+    return {each.test: each.seconds + fixtures[files[each.test]] for each in results}
+
+
+class Recorder:
+    """A test has passed only if its set-up, call and teardown all have. A skipped or interrupted one has not."""
+
+    def __init__(self, config: pytest.Config) -> None:
+        self.config = config
+        self.file: Path | None = None
+        self.results: list[Result] = []
+        self.running: dict[str, Result] = {}
+        self.selected: list[str] = []
+        if file := config.getoption("--results"):
+            self.file = file.absolute()  # tests change the working directory
+            self.file.parent.mkdir(parents=True, exist_ok=True)
+            self.file.touch()
+            self.results = read_results(self.file)
+
+    def find_passed(self) -> dict[str, Result]:
+        latest = {each.test: each for each in self.results}
+        return {test: each for test, each in latest.items() if each.passed}
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_collection_modifyitems(self, items: list[pytest.Item]):
+        """This comes after sharding, so that a test's shard does not depend on what has passed."""
+        yield
+        self.selected = [item.nodeid for item in items]
+        omitted = set(self.selected if self.config.getoption("--verdict") else self.find_passed())
+        self.config.hook.pytest_deselected(items=[item for item in items if item.nodeid in omitted])
+        items[:] = [item for item in items if item.nodeid not in omitted]
+
+    def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
+        result = self.running.setdefault(report.nodeid, Result(report.nodeid))
+        if report.when == "call":
+            result.passed, result.seconds = report.passed, report.duration
+        else:
+            result.fixture_seconds += report.duration
+        if report.when == "teardown":
+            result.passed &= report.passed
+            self.results.append(self.running.pop(report.nodeid))
+            if self.file:
+                with self.file.open("a") as file:  # one write, since shards share the file
+                    file.write("\n" + json.dumps(asdict(result)))
+
+    def pytest_sessionfinish(self, session: pytest.Session) -> None:
+        passed = self.find_passed()
+        if self.selected and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+            is_complete = all(test in passed for test in self.selected)
+            session.exitstatus = pytest.ExitCode.OK if is_complete else pytest.ExitCode.TESTS_FAILED
+        if self.config.getoption("--store-durations"):
+            store_durations(amortise(list(passed.values())))
+
+    def pytest_terminal_summary(self, terminalreporter, exitstatus: int) -> None:
+        if self.config.getoption("--verdict"):
+            lines = self.format_verdict(is_collected=exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED)
+        else:
+            stored = load_durations()
+            new = [
+                r.test
+                for r in self.results
+                if r.seconds > SLACK_SECONDS + 3 * estimate_duration(stored, r.test)
+            ]
+            lines = _format_tests("much slower than stored; on an idle machine, use --store-durations", new)
+        for line in lines:
+            terminalreporter.write_line(line)
+
+    def format_verdict(self, *, is_collected: bool) -> list[str]:
+        if not is_collected or not self.selected:
+            return ["FAIL: the tests could not be collected"]
+        passed, failed = self.find_passed(), {each.test for each in self.results if not each.passed}
+        left, total = [test for test in self.selected if test not in passed], len(self.selected)
+        return [
+            *_format_tests("not run", [test for test in left if test not in failed]),
+            *_format_tests("failed or skipped", [test for test in left if test in failed]),
+            *_format_tests("passed only on a later attempt", sorted(failed & passed.keys())),
+            f"FAIL: {len(left):,} of {total:,} collected tests have not passed"
+            if left
+            else f"PASS: all {total:,} collected tests have passed",
+        ]
+
+
+def _format_tests(title: str, tests: list[str]) -> list[str]:
+    shown = [*tests[:SHOWN], "..."] if len(tests) > SHOWN else tests
+    return [f"{title} ({len(tests):,}):", *(f"  {test}" for test in shown)] if tests else []

@@ -1,0 +1,102 @@
+"""A pytest plugin that derives each test's tier and shard from its measured duration. See CONTRIBUTING.md.
+
+pytest-split has shards but no tiers, and would need a second file that lists every test.
+"""
+
+from __future__ import annotations
+
+import re
+import tomllib
+from collections import Counter, defaultdict
+from pathlib import Path
+
+import pytest
+
+from tests.suite.durations import estimate_duration, load_durations, split_id
+
+REQUIRED = Path(__file__).with_name("required.toml")
+
+QUICK_SECONDS = 0.1
+"""The limit for a case in the quick tier."""
+
+CHEAP_SECONDS, FUNCTION_SECONDS = 0.3, 1.0
+"""CI runs every cheap case, and then the next cheapest of each function, up to this total. Required tests come on top."""
+
+OVERHEAD_SECONDS = 0.01
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--shard", default="1/1", metavar="K/N", help="run shard K of N of the selected tests")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    parse_shard(config.getoption("--shard"))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]):
+    """Mark the tiers, let `-m` and `-k` select, and keep one shard of what is left."""
+    durations = load_durations()
+    seconds = {item.nodeid: estimate_duration(durations, item.nodeid) for item in items}
+    required, unmatched = find_required(list(seconds))
+    if unmatched and config.getoption("--no-skips") and config.args_source == config.ArgsSource.TESTPATHS:
+        raise pytest.UsageError(
+            f"{REQUIRED} names no collected test with {unmatched}: update or remove these"
+        )
+    in_ci = required | find_affordable(seconds)
+    for item in items:
+        if item.get_closest_marker("slow") or item.get_closest_marker("full"):
+            raise pytest.UsageError(
+                f"{item.nodeid} sets its own tier: remove the marker, and use --store-durations"
+            )
+        if seconds[item.nodeid] >= QUICK_SECONDS or item.get_closest_marker("external"):
+            item.add_marker("slow" if item.nodeid in in_ci else "full")
+    yield
+    index, count = parse_shard(config.getoption("--shard"))
+    shard = split_shards({item.nodeid: seconds[item.nodeid] for item in items}, count)[index - 1]
+    config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in shard])
+    items[:] = [item for item in items if item.nodeid in shard]
+
+
+def find_required(tests: list[str]) -> tuple[set[str], list[str]]:
+    """Return the tests that required.toml names, and its patterns that name none."""
+    by_file = defaultdict(list)
+    for test in tests:
+        by_file[test.partition("::")[0]].append(test)
+    required, unmatched = set(), []
+    for patterns in tomllib.loads(REQUIRED.read_text("utf-8")).values():
+        for pattern in patterns:
+            regex = re.compile(re.escape(f"tests/{pattern}").replace(r"\*", ".*") + r"($|::|\[)")
+            found = set(filter(regex.match, by_file[f"tests/{pattern.partition('::')[0]}"]))
+            required |= found
+            if not found:
+                unmatched.append(pattern)
+    return required, unmatched
+
+
+def find_affordable(seconds: dict[str, float]) -> set[str]:
+    affordable, spent = set(), Counter()
+    for test in sorted(seconds, key=seconds.get):
+        function, _ = split_id(test)
+        spent[function] += seconds[test]
+        if seconds[test] < CHEAP_SECONDS or spent[function] <= FUNCTION_SECONDS:
+            affordable.add(test)
+    return affordable
+
+
+def split_shards(seconds: dict[str, float], count: int) -> list[set[str]]:
+    """Cut the tests into runs of equal duration. Neighbours stay together, since they share fixtures and compiled models."""
+    shards: list[set[str]] = [set() for _ in range(count)]
+    total, elapsed = sum(seconds.values()) + OVERHEAD_SECONDS * len(seconds), 0.0
+    for test in sorted(seconds):
+        cost = seconds[test] + OVERHEAD_SECONDS
+        shards[int((elapsed + cost / 2) / total * count)].add(test)
+        elapsed += cost
+    return shards
+
+
+def parse_shard(text: str) -> tuple[int, int]:
+    match = re.fullmatch(r"(\d+)/(\d+)", text)
+    if match is None or not 1 <= int(match[1]) <= int(match[2]):
+        raise pytest.UsageError(f"--shard {text}: write K/N with 1 <= K <= N, for example 2/4")
+    return int(match[1]), int(match[2])
