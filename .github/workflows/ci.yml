@@ -4,6 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
+  workflow_dispatch:  # runs every test
 
 permissions:
   contents: read
@@ -11,10 +12,19 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        job: >-
+          ${{ fromJSON(github.event_name == 'workflow_dispatch'
+          && '["full-1", "full-2", "full-3", "full-4", "full-5", "full-6", "full-7", "full-8"]'
+          || '["readme", "lint", "slow-1", "slow-2", "git-3.14", "wheel-3.12", "clone-3.13", "lowest"]') }}
     container:
       image: debian:12  # .ci/run installs Debian's packages, as root
-      options: --init  # reaps the nodes that tests kill
+      # --init reaps the nodes that tests kill. The rest is for Ray's tests, which create namespaces (SYS_ADMIN),
+      # set up interfaces there (NET_ADMIN) and mount /proc (which Docker's AppArmor profile denies).
+      options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 2g
     steps:
       - name: Install what the checkout needs
         run: apt-get update -qq && apt-get install -qq -y ca-certificates git python3 python3-venv
@@ -29,4 +39,4 @@ jobs:
       - name: Run .ci/run
         run: |
           git config --global --add safe.directory '*'  # the runner's user owns the checkout
-          .ci/run
+          .ci/run ${{ matrix.job }}
