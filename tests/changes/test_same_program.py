@@ -15,7 +15,8 @@ from checker.changes.versions import two_versions
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.nodes import BOOL, And, Expr, If, Local, Not, Or
 from checker.frontend.declarations import declare
-from specs.transactions.two_phase_commit import TwoPhaseCommit
+from checker.lang import boundary, frozen
+from specs.transactions.two_phase_commit import State, TwoPhaseCommit
 from tests.changes.test_diff import TICKETS
 
 LOCALS = TICKETS.replace(
@@ -111,3 +112,14 @@ def test_no_mutant_is_the_same_program() -> None:
     mutants = [declare(mutated(TwoPhaseCommit, [one])(rms=2)) for one in mutants_of(TwoPhaseCommit)]
     assert len(mutants) >= 10
     assert not any(same_steps(original, one) for one in mutants)
+
+
+@frozen
+class Confined(TwoPhaseCommit):
+    @boundary
+    def within(self, s: State) -> bool:
+        return len(s.sent) <= 2
+
+
+def test_a_boundary_is_part_of_the_program() -> None:
+    assert not same_steps(declare(TwoPhaseCommit()), declare(Confined()))

@@ -319,3 +319,17 @@ def test_exception_beyond_the_bounds_of_a_declared_instance_is_a_warning() -> No
 
     result = recheck(AssertsFewMessages(), engine="python")
     assert result.warnings[-1].code is WarningCode.BEHAVIOURS_ABANDONED
+
+
+@frozen
+class VotesTwiceWithoutCrash(VotesTwice):
+    @always
+    def only_a_crash_makes_two_leaders(self, w: Votes) -> bool:
+        return w.crashes > 0 or self.one_winner(w)
+
+
+def test_a_violation_that_needs_the_crash_counter_is_kept() -> None:
+    name = "only_a_crash_makes_two_leaders"
+    result = recheck(VotesTwiceWithoutCrash(), properties=[name])
+    assert [each.name for each in result.violated] == [name]
+    assert result.larger_bounds[-1].unbounded

@@ -13,6 +13,7 @@ from checker.exercises.exercise import read_exercise
 from checker.exercises.grading import grade_source
 from checker.exercises.handout import find_leaks
 from checker.exercises.limits import Limits
+from checker.exercises.marking import grade_path
 from checker.exercises.roster import collect_entries
 from checker.exercises.traces import build_simulator, parse_steps
 from checker.exercises.verification import verify_exercise
@@ -205,3 +206,12 @@ def test_verify_fails_if_the_exercise_leaves_out_a_property(exercise):
     exercise.file.write_text(exercise.file.read_text() + 'properties = ["catches_up"]\n')
     run = quorate("exercise", exercise.file, "--verify")
     assert (run.exit_code, "accepted, but it violates `never_goes_back`" in run.stdout) == (1, True)
+
+
+def test_a_single_file_cannot_import_another_students_file(tmp_path):
+    exercise = read_exercise(write_example(tmp_path / "course"))
+    (tmp_path / "ada.py").write_text("")
+    (tmp_path / "bob.py").write_text(build_source(exercise, SOLUTION) + "\nimport ada\n")
+    result = grade_path(exercise, tmp_path / "bob.py", Limits())
+    assert not result.right
+    assert "ada" in result.feedback

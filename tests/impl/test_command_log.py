@@ -242,3 +242,12 @@ def test_the_history_of_killed_writers_is_linearizable(tmp_path: Path) -> None:
         history.append(Operation("reader", "get", result=text, called=next(clock), returned=next(clock)))
     assert text.count(";") >= 10
     assert check_history(history, object="text").holds
+
+
+def test_the_directory_entries_of_a_new_log_are_synced(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    synced = set()
+    monkeypatch.setattr(system, "full_fsync", lambda descriptor: synced.add(os.fstat(descriptor).st_ino))
+    write(tmp_path / "new")
+    assert {path.stat().st_ino for path in (tmp_path, tmp_path / "new", tmp_path / "new" / "log")} <= synced

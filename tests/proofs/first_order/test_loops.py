@@ -24,6 +24,7 @@ from tests.proofs.first_order.grounding import Instance
 from tests.proofs.first_order.test_expressions import pinned
 
 LOOKUPS = [
+    "s.flag = any(i == s.n for i in range(len(s.log), 0, -1))",
     "s.flag = sum(x in s.b for x in s.a) <= 1",
     "s.n = (s.log[1:] + [1]).count(1) + sum(s.log[2:])",
     "s.flag = len(set(s.d.values())) == len(s.d)",

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from checker.api import check_model as check
 from checker.checking.python_search import search_by_python
 from checker.checking.task import Task
 from checker.explore.budget import Budget, Meter
@@ -152,3 +153,21 @@ def test_each_abstract_assumption_is_a_formula_with_its_title() -> None:
         fairness_of([Mapping(voting, voting.refinements[0], abstract_of(voting, voting.refinements[0]))])
         == ()
     )
+
+
+@frozen
+class FlickeringLamp(FairLamp):
+    @action
+    def turns_on_by_itself(self, s: Lamp) -> Lamp | None:
+        return evolve(s, lit=True)
+
+
+@frozen
+class FlickeringSwitch(Switch):
+    @refines(FlickeringLamp)
+    def as_lamp(self, s: Lamp) -> Lamp:
+        return s
+
+
+def test_a_fair_abstract_action_is_enabled_although_another_has_the_same_successor() -> None:
+    assert [each.name for each in check(FlickeringSwitch()).violated] == ["as_lamp"]
