@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import inspect
+import io
 import linecache
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
@@ -34,7 +35,7 @@ _texts: dict[str, str] = {}
 def register_text(file: str, text: str) -> None:
     """Make source that has no file readable under the name `file`, also in tracebacks."""
     _texts[file] = text
-    linecache.cache[file] = (len(text), None, text.splitlines(keepends=True), file)
+    linecache.cache[file] = (len(text), None, io.StringIO(text, newline="").readlines(), file)
 
 
 def _restore(file: str) -> None:

@@ -123,3 +123,12 @@ def test_cached_nodes_follow_a_change_of_the_source() -> None:
         assert tree is not None
         assert [node.attr for node in source.nodes_in(tree, ast.Attribute)] == [name]
         assert source.nodes_in(tree, ast.AST) == tuple(ast.walk(tree))
+
+
+def test_node_text_is_the_source_segment() -> None:
+    text = 'a = "é\u2028" + b\n\f\nc = f(\r\n    "ü", d) + e\n'
+    source.register_text("<segments>", text)
+    nodes = [node for node in ast.walk(ast.parse(text)) if isinstance(node, ast.expr | ast.stmt)]
+    assert [source.node_text("<segments>", node) for node in nodes] == [
+        ast.get_source_segment(text, node) for node in nodes
+    ]
