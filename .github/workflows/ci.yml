@@ -22,9 +22,11 @@ jobs:
           || '["readme", "lint", "slow-1", "slow-2", "git-3.14", "wheel-3.12", "clone-3.13", "lowest"]') }}
     container:
       image: debian:12  # .ci/run installs Debian's packages, as root
-      # --init reaps the nodes that tests kill. The rest is for Ray's tests, which create namespaces (SYS_ADMIN),
+      # --init reaps the nodes that tests kill, and some tests need ::1. The rest is for Ray's tests, which create namespaces (SYS_ADMIN),
       # set up interfaces there (NET_ADMIN) and mount /proc (which Docker's AppArmor profile denies).
-      options: --init --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 2g
+      options: >-
+        --init --sysctl net.ipv6.conf.all.disable_ipv6=0
+        --cap-add SYS_ADMIN --cap-add NET_ADMIN --security-opt apparmor=unconfined --shm-size 2g
     steps:
       - name: Install what the checkout needs
         run: apt-get update -qq && apt-get install -qq -y ca-certificates git python3 python3-venv

@@ -31,8 +31,11 @@ def build_example_site(folder):
 def site(tmp_path_factory):
     """The book's tests import this fixture, which makes it run a second time."""
     folder = tmp_path_factory.getbasetemp() / "lecturer"
-    folder.mkdir(exist_ok=True)
-    return folder / "site" if (folder / "site").is_dir() else build_example_site(folder)
+    if not (folder / "complete").exists():
+        folder.mkdir()
+        build_example_site(folder)
+        (folder / "complete").touch()
+    return folder / "site"
 
 
 @pytest.fixture

@@ -92,6 +92,7 @@ def running(tmp_path: Path) -> Iterator[None]:
         subprocess.run(command, cwd=tmp_path, capture_output=True)
 
 
+@pytest.mark.external
 @pytest.mark.usefixtures("running")
 @pytest.mark.parametrize("page", PAGES_TO_RUN)
 def test_every_command_of_a_page_does_what_the_page_says(

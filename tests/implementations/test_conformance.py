@@ -62,6 +62,7 @@ def check_paxos(port: Path, constants: str) -> Conformance:
 @pytest.mark.parametrize(
     "constants", ["acceptors=1", f"{ONE_BALLOT} duplicating=true", TWO_BALLOTS, TWO_NODES]
 )
+@pytest.mark.external
 def test_the_example_conforms(constants: str) -> None:
     result = check_paxos(PAXOS, constants)
     assert (result.exit_code, result.omitted_fields) == (0, ())
@@ -92,6 +93,7 @@ def test_the_example_conforms(constants: str) -> None:
         ("last !== null && (this.last === null || ", "(", ONE_BALLOT, "exception"),
     ],
 )
+@pytest.mark.external
 def test_a_seeded_bug_is_found(old: str, new: str, constants: str, path: str, tmp_path: Path) -> None:
     source = PAXOS.read_text()
     assert source.count(old) == 1
@@ -103,6 +105,7 @@ def test_a_seeded_bug_is_found(old: str, new: str, constants: str, path: str, tm
     assert result.covered < result.transitions
 
 
+@pytest.mark.external
 def test_the_command_reports_json_and_its_exit_code() -> None:
     arguments = ["test", "--command", shlex.join(["node", str(PAXOS)]), "--conforms", "paxos-nodes"]
     run = CliRunner().invoke(

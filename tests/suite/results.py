@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections import Counter
+from collections import Counter, defaultdict
 from contextlib import suppress
 from pathlib import Path
 
@@ -11,6 +11,7 @@ import pytest
 from attrs import asdict, define
 
 from tests.suite.durations import estimate_duration, load_durations, store_durations
+from tests.suite.tiers import IN_ALL_SHARDS
 
 SLACK_SECONDS = 5
 """Any test may be the first to need a slow import or a compiled engine."""
@@ -34,8 +35,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    if config.getoption("--verdict") and not config.getoption("--results"):
-        raise pytest.UsageError("--verdict reads recorded results: add --results FILE")
+    if config.getoption("--verdict"):
+        config.option.no_skips = True  # or a skipped module would hide its tests
+        if not (config.getoption("--results") or Path()).is_file():
+            raise pytest.UsageError(
+                "--verdict reads recorded results: add --results=FILE with an existing file"
+            )
     if config.getoption("--results") and config.getoption("numprocesses", None):
         raise pytest.UsageError("--results does not work with -n: run one process for each --shard K/N")
     if not hasattr(config, "workerinput"):  # an xdist worker sends its reports to the controller
@@ -68,13 +73,16 @@ def amortise(results: list[Result]) -> dict[str, float]:
 
 
 class Recorder:
-    """A test has passed only if its set-up, call and teardown all have. A skipped or interrupted one has not."""
+    """A test has passed only if its set-up, call and teardown all have. A skipped or interrupted one has not.
+
+    Each attempt is recorded as failed when it starts, in case it kills the process, and again when it ends.
+    """
 
     def __init__(self, config: pytest.Config) -> None:
         self.config = config
         self.file: Path | None = None
         self.results: list[Result] = []
-        self.running: dict[str, Result] = {}
+        self.reports: dict[str, list[pytest.TestReport]] = defaultdict(list)
         self.selected: list[str] = []
         if file := config.getoption("--results"):
             self.file = file.absolute()  # tests change the working directory
@@ -95,29 +103,43 @@ class Recorder:
         self.config.hook.pytest_deselected(items=[item for item in items if item.nodeid in omitted])
         items[:] = [item for item in items if item.nodeid not in omitted]
 
+    def record(self, result: Result) -> None:
+        self.results.append(result)
+        if self.file:
+            with self.file.open("a") as file:  # one write, since shards share the file
+                file.write("\n" + json.dumps(asdict(result)))
+
+    def pytest_runtest_logstart(self, nodeid: str) -> None:
+        self.record(Result(nodeid))
+
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        result = self.running.setdefault(report.nodeid, Result(report.nodeid))
-        if report.when == "call":
-            result.passed, result.seconds = report.passed, report.duration
-        else:
-            result.fixture_seconds += report.duration
-        if report.when == "teardown":
-            result.passed &= report.passed
-            self.results.append(self.running.pop(report.nodeid))
-            if self.file:
-                with self.file.open("a") as file:  # one write, since shards share the file
-                    file.write("\n" + json.dumps(asdict(result)))
+        self.reports[report.nodeid].append(report)
+        if report.when != "teardown":
+            return
+        reports = self.reports.pop(report.nodeid)
+        seconds = {each.when: each.duration for each in reports}
+        passed = "call" in seconds and all(each.passed for each in reports)
+        self.record(Result(report.nodeid, passed, seconds.pop("call", 0), sum(seconds.values())))
+        if report.failed:  # pytest blames a file's last test for a shared fixture, even if it does not use it
+            for test in self.find_passed():
+                if test.startswith(f"{report.fspath}::"):
+                    self.record(Result(test))
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
         passed = self.find_passed()
-        if self.selected and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED:
+        if (
+            self.config.stash.get(IN_ALL_SHARDS, 0)
+            and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
+        ):
             is_complete = all(test in passed for test in self.selected)
             session.exitstatus = pytest.ExitCode.OK if is_complete else pytest.ExitCode.TESTS_FAILED
         if self.config.getoption("--store-durations"):
             store_durations(amortise(list(passed.values())))
 
     def pytest_terminal_summary(self, terminalreporter, exitstatus: int) -> None:
-        if self.config.getoption("--verdict"):
+        if exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED and not self.config.stash.get(IN_ALL_SHARDS, 0):
+            lines = ['FAIL: no test is selected; -m "" selects every tier']
+        elif self.config.getoption("--verdict"):
             lines = self.format_verdict(is_collected=exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED)
         else:
             stored = load_durations()
@@ -131,17 +153,18 @@ class Recorder:
             terminalreporter.write_line(line)
 
     def format_verdict(self, *, is_collected: bool) -> list[str]:
-        if not is_collected or not self.selected:
+        if not is_collected:
             return ["FAIL: the tests could not be collected"]
-        passed, failed = self.find_passed(), {each.test for each in self.results if not each.passed}
+        passed, records = self.find_passed(), Counter(each.test for each in self.results)
+        retried = [test for test in self.selected if test in passed and records[test] > 2]
         left, total = [test for test in self.selected if test not in passed], len(self.selected)
         return [
-            *_format_tests("not run", [test for test in left if test not in failed]),
-            *_format_tests("failed or skipped", [test for test in left if test in failed]),
-            *_format_tests("passed only on a later attempt", sorted(failed & passed.keys())),
+            *_format_tests("not run", [test for test in left if test not in records]),
+            *_format_tests("failed, skipped or interrupted", [test for test in left if test in records]),
+            *_format_tests("passed only on a later attempt", retried),
             f"FAIL: {len(left):,} of {total:,} collected tests have not passed"
             if left
-            else f"PASS: all {total:,} collected tests have passed",
+            else f"PASS: all {total:,} collected tests have passed, {len(retried)} of them on a later attempt",
         ]
 
 

@@ -54,12 +54,13 @@ def teardown():
     yield
     assert IS_FIXED
 
-def test_once(): os.mkdir("ran")
 def test_call(): assert IS_FIXED
 def test_setup(setup): ...
 def test_teardown(teardown): ...
+def test_once(): os.mkdir("ran")
 def test_skip(): IS_FIXED or pytest.skip()
 def test_killed(): IS_FIXED or os._exit(0)
+def test_last(): ...
 """
 
 
@@ -106,7 +107,7 @@ def test_shards_are_a_balanced_partition(count: int) -> None:
     ("source", "option", "message"),
     [
         (TIERS, "--shard=3/2", "write K/N"),
-        (TIERS, "--verdict", "add --results FILE"),
+        (TIERS, "--verdict", "add --results=FILE"),
         (TIERS, "--no-skips", "names no collected test with ['test_sample.py::test_size']"),
         (TIERS.replace("external", "full"), "-q", "test_tool sets its own tier"),
     ],
@@ -128,21 +129,32 @@ def test_a_run_resumes_until_every_test_has_passed(tmp_path: Path) -> None:
         file.write(f'\n{{"test": "{SAMPLE}::test_killed", "passed": true')
     code, text = run("--verdict")
     assert code == 1
-    assert f"not run (1):\n  {SAMPLE}::test_killed\nfailed or skipped (4)" in text
-    assert "FAIL: 5 of 6 collected tests have not passed" in text
+    assert f"not run (1):\n  {SAMPLE}::test_last\nfailed, skipped or interrupted (5)" in text
+    assert "FAIL: 6 of 7 collected tests have not passed" in text
 
     (tmp_path / "fixed").touch()
-    assert "5 passed, 1 deselected" in run()[1]
+    assert "6 passed, 1 deselected" in run()[1]
     assert run()[0] == 0
     code, text = run("--verdict")
     assert code == 0
-    assert "passed only on a later attempt (4)" in text
-    assert "PASS: all 6 collected tests have passed" in text
+    assert "passed only on a later attempt (5)" in text
+    assert "PASS: all 7 collected tests have passed" in text
 
-    (tmp_path / "tests" / "test_broken.py").write_text("import absent")
+    (tmp_path / "tests" / "test_broken.py").write_text("import pytest\npytest.importorskip('absent')")
     code, text = run("--verdict")
     assert code != 0
     assert "PASS" not in text
+
+
+def test_resuming_does_not_hide_a_failing_shared_fixture(tmp_path: Path) -> None:
+    source = OUTCOMES.partition("def test_")[0].replace("fixture\n", "fixture(scope='module')\n")
+    source += "def test_user(teardown): ...\ndef test_last(): ..."
+    assert [run_pytest(tmp_path, source, "--results=results.jsonl").returncode for _ in range(2)] == [1, 1]
+
+
+def test_a_shard_may_be_empty_but_a_selection_may_not(tmp_path: Path) -> None:
+    assert run_pytest(tmp_path, TIERS, "--shard=1/100").returncode == 0
+    assert run_pytest(tmp_path, TIERS, "-k", "absent").returncode == pytest.ExitCode.NO_TESTS_COLLECTED
 
 
 def test_only_passed_tests_that_exist_have_a_stored_duration(tmp_path: Path) -> None:

@@ -24,6 +24,9 @@ CHEAP_SECONDS, FUNCTION_SECONDS = 0.3, 1.0
 
 OVERHEAD_SECONDS = 0.01
 
+IN_ALL_SHARDS = pytest.StashKey[int]()
+"""The number of selected tests. One shard may be empty, but not all."""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--shard", default="1/1", metavar="K/N", help="run shard K of N of the selected tests")
@@ -41,7 +44,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     required, unmatched = find_required(list(seconds))
     if unmatched and config.getoption("--no-skips") and config.args_source == config.ArgsSource.TESTPATHS:
         raise pytest.UsageError(
-            f"{REQUIRED} names no collected test with {unmatched}: update or remove these"
+            f"{REQUIRED} names no collected test with {unmatched}: write FILE::TEST, without tests/"
         )
     in_ci = required | find_affordable(seconds)
     for item in items:
@@ -52,6 +55,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         if seconds[item.nodeid] >= QUICK_SECONDS or item.get_closest_marker("external"):
             item.add_marker("slow" if item.nodeid in in_ci else "full")
     yield
+    config.stash[IN_ALL_SHARDS] = len(items)
     index, count = parse_shard(config.getoption("--shard"))
     shard = split_shards({item.nodeid: seconds[item.nodeid] for item in items}, count)[index - 1]
     config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in shard])
