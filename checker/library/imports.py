@@ -22,6 +22,7 @@ from contextlib import contextmanager
 from importlib.abc import Loader, MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import spec_from_file_location
+from operator import methodcaller
 from pathlib import Path
 from types import CodeType, FrameType, ModuleType
 from typing import Any, cast
@@ -463,7 +464,8 @@ def put_library_first() -> None:
 
 def forget_fallbacks() -> None:
     """Free the names in `specs` and `impl` that stand for the library's modules, for a project that may have its own."""
-    for name in [name for name in list(sys.modules) if name.startswith(NESTED)]:
+    # This may run in a step, whose profile hook would inspect a call from Python for every module.
+    for name in filter(methodcaller("startswith", NESTED), list(sys.modules)):
         if name.partition(".")[0] in NESTED and is_own(sys.modules[name]):
             del sys.modules[name]
 

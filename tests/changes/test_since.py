@@ -14,7 +14,6 @@ import pytest
 from click.testing import CliRunner
 
 from checker.changes.discovery import discover
-from checker.checking.wide_walks import MIN_STEPS
 from checker.cli.app import group
 from checker.report.verdict_line import format_verdict_line
 from tests.changes.comparing import IMPORTS
@@ -28,7 +27,6 @@ CONFIGURABLE = spec(fields="limit: int = 2", limit="self.limit")
 
 @pytest.fixture(autouse=True)
 def repository(tmp_path, monkeypatch):
-    monkeypatch.setitem(MIN_STEPS, "python", 200)  # these counters have one behaviour, of at most ten states
     (tmp_path / "project").mkdir()
     monkeypatch.chdir(tmp_path / "project")
     git("init", "--quiet")
