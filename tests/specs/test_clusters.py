@@ -60,7 +60,6 @@ def two_nodes_have_proposed(w) -> bool:
 
 
 WITNESSES = {
-    "raft": {"leader-change": two_servers_have_led},
     "raft-deployed": {"conflict": "logs_conflict", "leader-change": two_servers_have_led},
     "zab-store": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
     "sequential-servers": {"conflict": two_updates_overlap, "leader-change": the_primary_has_changed},
@@ -84,6 +83,8 @@ WITNESSES = {
         "conflict": two_requests_are_accepted,
         "leader-change": "the_last_live_site_commits",
     },
+    # Last, since a service is matched with the first spec that has its rules.
+    "raft": {"leader-change": two_servers_have_led},
 }
 """For each spec and situation, the name of one of its `sometimes` properties, or a predicate to add."""
 
