@@ -14,7 +14,7 @@ from attrs import evolve
 
 from checker.compiler import build
 from checker.compiler.context import Context, Handler
-from checker.compiler.errors import order_error, subset_error
+from checker.compiler.errors import order_error
 from checker.compiler.flavours import (
     ITERATOR,
     MUTABLE,
@@ -31,6 +31,9 @@ from checker.compiler.ordering import as_list
 from checker.compiler.scope import Function, Scope
 from checker.compiler.sequences import check_arguments
 from checker.lang.types import FiniteType, SeqType
+
+MAX_LENGTH = 8
+"""Maximum length of a combination or permutation, and maximum `repeat` of a product. A larger one is stuck."""
 
 
 class _Call:
@@ -65,19 +68,15 @@ class _Call:
             return "bool"
         return self._name(Function(lambda values: self.ctx.apply(node, values, self.scope)))
 
-    def number(self, position: int, keyword: str) -> int | None:
-        """Return an argument that must be a small literal, or None if it is missing."""
+    def length(self, position: int, keyword: str, default: str) -> int | str:
+        """Add the length of the tuples in the result. Return a small literal as a number, and any other by name."""
         node = self.node.args[position] if position < len(self.node.args) else self.keywords.get(keyword)
-        value = None if node is None else self.ctx.expr(node, self.scope)
-        if value is None or (isinstance(value, Literal) and value.value in range(1, 9)):
-            return None if value is None else int(value.value)
-        raise subset_error(
-            "subset/arguments",
-            f"`{keyword}` is not a literal between 1 and 8",
-            "The length of the tuples must be known at compile time.",
-            "Write a number, or use subsets(items, size=...).",
-            self.ctx.at(node),
-        )
+        if node is None:
+            return default
+        value = self.ctx.integer(node, self.scope)
+        if isinstance(value, Literal) and value.value in range(1, MAX_LENGTH + 1):
+            return int(value.value)
+        return self._name(value)
 
     def expand(self, text: str) -> Expr:
         """Compile a template over the arguments."""
@@ -118,35 +117,44 @@ def _filter(call: _Call) -> str:
 
 @_handler(1, 9, "repeat")
 def _product(call: _Call) -> str:
-    lists = [call.items(node) for node in call.node.args] * (call.number(99, "repeat") or 1)
-    clauses = " ".join(f"for x{index} in {name}" for index, name in enumerate(lists))
-    return f"[{_tuple([f'x{index}' for index in range(len(lists))])} {clauses}]"
+    lists = [call.items(node) for node in call.node.args]
+    repeat = call.length(99, "repeat", "1") if call.keywords else 1
+    if isinstance(repeat, str):
+        check_arguments(call.ctx, call.node, 1, 1, "repeat")
+        return _selections(lists[0], repeat, lambda _: "0")
+    clauses = " ".join(f"for x{index} in {name}" for index, name in enumerate(lists * repeat))
+    return f"[{_tuple([f'x{index}' for index in range(len(lists) * repeat)])} {clauses}]"
 
 
-def _selections(call: _Call, items: str, clause: Callable[[int], str]) -> str:
-    size = call.number(1, "r")
-    if size is None:
-        check_arguments(call.ctx, call.node, 2, 2)
-    indices = range(size or 0)
-    return f"[{_tuple([f'{items}[i{n}]' for n in indices])} {' '.join(map(clause, indices))}]"
+def _selections(items: str, length: int | str, first: Callable[[int], str], *, distinct: bool = False) -> str:
+    """Return the template for tuples of items, whose nth has an index of at least `first(n)`.
+
+    There is one loop for each position. If the length is not a literal, the loops beyond it run once.
+    """
+    positions, clauses = range(length if isinstance(length, int) else MAX_LENGTH), []
+    for n in positions:
+        low, high = first(n), f"len({items})"
+        tests = [f"i{n} != i{m}" for m in range(n) if distinct]
+        if isinstance(length, str):
+            low, high = f"{low} if {n} < {length} else 0", f"{high} if {n} < {length} else 1"
+            tests = [f"{n} >= {length} or {test}" for test in tests]
+        clauses += [f"for i{n} in range({low}, {high})", *(f"if {test}" for test in tests)]
+    if isinstance(length, int):
+        return f"[{_tuple([f'{items}[i{n}]' for n in positions])} {' '.join(clauses)}]"
+    item = f"tuple({items}[i] for i in {_tuple([f'i{n}' for n in positions])}[:{length}])"
+    return f"[{item} {' '.join(clauses)}] if 0 <= {length} <= {MAX_LENGTH} else stuck"
 
 
 @_handler(1, 2, "r")
 def _combinations(call: _Call) -> str:
     items = call.items(call.node.args[0], ordered=True)
-    return _selections(
-        call, items, lambda n: f"for i{n} in range({f'i{n - 1} + 1' if n else 0}, len({items}))"
-    )
+    return _selections(items, call.length(1, "r", "stuck"), lambda n: f"i{n - 1} + 1" if n else "0")
 
 
 @_handler(1, 2, "r")
 def _permutations(call: _Call) -> str:
     items = call.items(call.node.args[0])
-    return _selections(
-        call,
-        items,
-        lambda n: f"for i{n} in range(len({items}))" + "".join(f" if i{n} != i{m}" for m in range(n)),
-    )
+    return _selections(items, call.length(1, "r", f"len({items})"), lambda _: "0", distinct=True)
 
 
 @_handler(1, 1)

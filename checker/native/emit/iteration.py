@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from checker.compiler.flavours import ITERATOR, flavour
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -19,10 +20,13 @@ from checker.compiler.ir.nodes import (
     Every,
     Expr,
     For,
+    If,
     Keys,
+    Let,
     MakeSeq,
     Qualifier,
     Range,
+    Stuck,
     Where,
     Zip,
 )
@@ -42,6 +46,8 @@ def loop_over(
     If `repeats` is true, a set member may be visited more than once, so a set comprehension need not be built
     first.
     """
+    if flavour(domain.type) == ITERATOR:
+        domain = _emit_prelude(body, domain)
     handler = DOMAIN_HANDLERS.get(type(domain))
     if handler is not None:
         handler(body, name, domain, emit_body)
@@ -49,6 +55,21 @@ def loop_over(
         _loop_over_comprehension(body, name, domain, emit_body, repeats=repeats)
     else:
         loop_over_value(body, name, body.evaluate_once(body.emit_value(domain), f"{name}_domain"), emit_body)
+
+
+def _emit_prelude(body: Body, domain: Expr) -> Expr:
+    """Emit the definitions and checks that precede an iterator, and return the rest.
+
+    A comprehension then need not be built, which might exceed the capacity of a sequence.
+    """
+    match domain:
+        case Let(name, value, rest):
+            body.bind(name, value)
+        case If(test, rest, Stuck()):
+            body.escape_unless(body.emit_value(test).text)
+        case _:
+            return domain
+    return _emit_prelude(body, rest)
 
 
 def emit_qualifiers(

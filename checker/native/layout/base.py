@@ -13,8 +13,9 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from checker.compiler.interpreter.evaluator import Evaluator
 from checker.compiler.ir.nodes import Expr
-from checker.compiler.ir.program import Choice, Program
+from checker.compiler.ir.program import Choice, Program, without_running_mutant
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.lang.errors import InternalError
 from checker.lang.type_parts import all_parts
@@ -63,7 +64,9 @@ class BaseLayouts(ABC):
         state_types = (program.state,) if program else tuple(types)
         mentioned = tuple(dict.fromkeys([*types, *(_walk_types(program) if program else ())]))
         self.shapes = Shapes(state_types)
-        self.limits = Capacities(self.shapes, mentioned, tuple(_walk_expressions(program)) if program else ())
+        nodes = tuple(_walk_expressions(program)) if program else ()
+        evaluator = Evaluator(without_running_mutant(program)) if program else None
+        self.limits = Capacities(self.shapes, mentioned, nodes, evaluator)
         self.widths = Widths(self.shapes, self.limits)
         self.names = names.GlobalNames(letters=program is not None and program.marks is not None)
         self._defined: dict[Any, Definition] = {}

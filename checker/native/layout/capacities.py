@@ -11,9 +11,14 @@ cluster whose messages are kept in a bag would dominate the cost of copying a st
 from __future__ import annotations
 
 from collections.abc import Iterable, Sized
+from contextlib import suppress
 
+from checker.compiler.flavours import ITERATOR, flavour
+from checker.compiler.interpreter.evaluator import Evaluator
+from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir import nodes as ir
 from checker.compiler.ir.nodes import Expr, Literal, MakeSeq, MakeSet
+from checker.compiler.ir.scopes import free_variables
 from checker.lang.errors import SpecError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, MapType, SeqType, SetType, SortType
@@ -30,6 +35,9 @@ ACCUMULATOR_CAPACITY = 128
 
 Such a set is often the closure of a relation, which is much larger than anything in the state.
 """
+
+MAX_CONSTANT_CAPACITY = 1024
+"""Maximum capacity that is reserved for a comprehension over constants, such as the permutations of a range."""
 
 Collection = SeqType | SetType | BagType
 
@@ -55,7 +63,13 @@ Literals are sized separately.
 class Capacities:
     """The number of items that the C struct of each collection type in a program can hold."""
 
-    def __init__(self, shapes: Shapes, mentioned: Iterable[FiniteType], nodes: Iterable[Expr] = ()) -> None:
+    def __init__(
+        self,
+        shapes: Shapes,
+        mentioned: Iterable[FiniteType],
+        nodes: Iterable[Expr] = (),
+        evaluator: Evaluator | None = None,
+    ) -> None:
         self._shapes = shapes
         self._declared: dict[FiniteType, int] = {}
         self._literal_sizes: dict[FiniteType, int] = {}
@@ -69,6 +83,10 @@ class Capacities:
                 self._record_limit(self._declared, type_, _declared_limit(type_))
         for node in nodes:
             self._record_node(node)
+            if evaluator is not None and _is_computed_constant(node):
+                with suppress(Stuck):
+                    size = len(evaluator.value(node, {}))
+                    self._record_limit(self._literal_sizes, node.type, size * (size <= MAX_CONSTANT_CAPACITY))
 
     def capacity(self, type_: Collection) -> int:
         """Return the number of items that fit in the C struct of a collection type."""
@@ -123,6 +141,12 @@ class Capacities:
             self._record_limit(self._literal_sizes, node.type, len(node.items))
         elif isinstance(node, Literal) and isinstance(node.value, Sized):
             self._record_limit(self._literal_sizes, node.type, len(node.value))
+
+
+def _is_computed_constant(node: Expr) -> bool:
+    """True for a collection that is built from constants. An iterator is not built."""
+    is_built = isinstance(node, ir.Comprehension | ir.Let) and flavour(node.type) != ITERATOR
+    return is_built and isinstance(node.type, Collection) and not free_variables(node)
 
 
 def _declared_limit(type_: Collection) -> int | None:
