@@ -64,6 +64,11 @@ UNORDERED = "?"
 UNCHECKED = "~"
 """Like UNORDERED, in a spec with only immutable values. There it is up to the spec not to index or store it."""
 
+COMMUTING = "!"
+"""UNORDERED, for a list of effects whose order a cluster cannot observe; see `checker.compiler.effect_order`."""
+
+_MARKS = (UNORDERED, COMMUTING, UNCHECKED)
+
 REITERABLE = (MUTABLE, RANGE, VIEW, ITEMS, MIXED, DICT, UNORDERED)
 """The collection classes that can be iterated repeatedly, have a length, and are truthy when not empty."""
 
@@ -74,20 +79,24 @@ def flavour(type_: FiniteType) -> str:
         return DICT if type_.mutable else PLAIN
     if not isinstance(type_, SeqType | SetType):
         return PLAIN
-    text = MUTABLE if type_.mutable else type_.text.rstrip(UNORDERED + UNCHECKED)
+    text = MUTABLE if type_.mutable else type_.text.rstrip("".join(_MARKS))
     return text if text in _ALL else PLAIN  # for a state field, the text names its bound instead
 
 
+def order_mark(type_: FiniteType) -> str:
+    """Return UNORDERED, COMMUTING or UNCHECKED for a sequence that is marked so, and otherwise ""."""
+    return type_.text[-1] if isinstance(type_, SeqType) and type_.text.endswith(_MARKS) else ""
+
+
 def disorder(type_: FiniteType) -> str:
-    """Return UNORDERED or UNCHECKED for a sequence that is marked so, and otherwise ""."""
-    is_marked = isinstance(type_, SeqType) and type_.text.endswith((UNORDERED, UNCHECKED))
-    return type_.text[-1] if is_marked else ""  # type: ignore[union-attr]
+    """Like `order_mark`, but COMMUTING counts as UNORDERED."""
+    return order_mark(type_).replace(COMMUTING, UNORDERED)
 
 
 def with_flavour(type_: FiniteType, new_flavour: str, mark: str | None = None) -> FiniteType:
     """Tag a sequence or set type with a flavour, and a sequence with a new `mark` of disorder if one is given."""
-    mark = disorder(type_) if mark is None or not isinstance(type_, SeqType) else mark
-    if not isinstance(type_, SeqType | SetType) or (flavour(type_), disorder(type_)) == (new_flavour, mark):
+    mark = order_mark(type_) if mark is None or not isinstance(type_, SeqType) else mark
+    if not isinstance(type_, SeqType | SetType) or (flavour(type_), order_mark(type_)) == (new_flavour, mark):
         return type_
     return evolve(type_, text=new_flavour + mark, mutable=False)
 
@@ -117,7 +126,7 @@ def cached_by_identity(function: Callable[[FiniteType], T]) -> Callable[[FiniteT
 @cached_by_identity
 def flavours(type_: FiniteType) -> tuple[Any, ...]:
     """Return the flavours of a type and of its parts, for comparing equal types."""
-    return (flavour(type_), disorder(type_), *map(flavours, direct_parts(type_)))
+    return (flavour(type_), order_mark(type_), *map(flavours, direct_parts(type_)))
 
 
 def changeable_class(type_: FiniteType) -> object:
@@ -193,7 +202,7 @@ def merge_flavours(type_: FiniteType, *sides: FiniteType) -> FiniteType:
 
 def strongest_mark(*types: FiniteType) -> str:
     """Return the mark of disorder for a sequence that has items from all these sequences."""
-    return next((mark for mark in (UNORDERED, UNCHECKED) if mark in map(disorder, types)), "")
+    return next((mark for mark in _MARKS if mark in map(order_mark, types)), "")
 
 
 def _part_positions(source: FiniteType, target: FiniteType) -> Iterator[tuple[int, FiniteType]]:
@@ -230,8 +239,8 @@ def find_mismatch(source: FiniteType, target: FiniteType) -> tuple[FiniteType, F
             fills_map = flavour(old) == DICT and isinstance(new, MapType)
             if not (fills_map or same_class(old, new)):
                 continue
-            shows_order = disorder(old) == UNORDERED != disorder(new) and not fills_map
-            if flavour(old) != flavour(new) or shows_order:
+            shows_order = disorder(old) == UNORDERED and order_mark(new) not in (UNORDERED, order_mark(old))
+            if flavour(old) != flavour(new) or (shows_order and not fills_map):
                 return old, new
             for index, part in _part_positions(old, new):
                 if mismatch := find_mismatch(part, direct_parts(new)[index]):

@@ -37,6 +37,7 @@ from checker.compiler.flavours import (
     changeable_classes,
     disorder,
     flavour,
+    order_mark,
     with_flavour,
 )
 from checker.compiler.heap import ANY, CONSTANT, DRAFT, SEALED, Ref
@@ -129,9 +130,9 @@ def _with_tuple_of_effects(step: FiniteType, shows_order: bool) -> FiniteType:
     match step:
         case UnionType(parts):
             return evolve(step, options=tuple(_with_tuple_of_effects(part, shows_order) for part in parts))
-        case TupleType([state, SeqType() as effects]) if flavour(effects) == MUTABLE:
+        case TupleType([state, SeqType() as effects]) if flavour(effects) in (MUTABLE, PLAIN):
             # A loop over a set gets the same latitude as a comprehension over it.
-            mark = UNCHECKED if disorder(effects) and not shows_order else disorder(effects)
+            mark = UNCHECKED if disorder(effects) and not shows_order else order_mark(effects)
             return TupleType((state, with_flavour(effects, PLAIN, mark)))
     return step
 

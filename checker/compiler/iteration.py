@@ -16,6 +16,7 @@ from attrs import evolve, frozen
 from checker.compiler import build
 from checker.compiler.conditions import compile_condition
 from checker.compiler.context import Context
+from checker.compiler.effect_order import have_no_channel, mark_comprehension
 from checker.compiler.errors import subset_error
 from checker.compiler.flavours import (
     DICT,
@@ -44,13 +45,10 @@ from checker.compiler.ir.nodes import (
     With,
 )
 from checker.compiler.ir.scopes import item_type_of
-from checker.compiler.ir.typing import options
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple, destructure
-from checker.lang.cluster import Cluster
 from checker.lang.plain import is_partial
-from checker.lang.protocol import Reply, Send
 from checker.lang.types import (
     NOTHING,
     BagType,
@@ -192,18 +190,11 @@ def disorder_mark(ctx: Context, iteration: Domain) -> str:
     if not has_no_order(iteration):
         return ""
     domains = [q.domain for q in iteration.qualifiers if isinstance(q, For)]
-    if _are_commuting_effects(ctx, iteration.item.type):
+    if have_no_channel(ctx, iteration.item.type):
         domains = [domain for domain in domains if not isinstance(domain.type, SetType)]
-    return UNORDERED if must_hide_order(ctx, domains) else UNCHECKED
-
-
-def _are_commuting_effects(ctx: Context, type_: FiniteType) -> bool:
-    """True for replies, and for messages on a network that may reorder them anyway."""
-    model = ctx.unit.model
-    return isinstance(model, Cluster) and all(
-        getattr(option, "cls", None) in ((Reply,) if model.fifo else (Reply, Send))
-        for option in options(type_)
-    )
+    if not must_hide_order(ctx, domains):
+        return UNCHECKED
+    return mark_comprehension(ctx, iteration.qualifiers, iteration.item)
 
 
 def must_hide_order(ctx: Context, domains: list[Expr]) -> bool:

@@ -29,6 +29,7 @@ from checker.compiler.flavours import (
 )
 from checker.compiler.heap import ANY, Place, Ref, Source
 from checker.compiler.ir.nodes import INT, Concat, Expr, Length, MakeSeq, MakeSet, SetOperation
+from checker.compiler.ir.scopes import item_type_of
 from checker.compiler.ir.typing import is_subtype, options
 from checker.compiler.ordering import build_sorted
 from checker.compiler.reads import build_field_access, read_step
@@ -268,7 +269,7 @@ def _append(m: Mutation, node: ast.Call) -> None:
     def change(old: Expr, fixed: bool) -> Expr:
         old, new = m.fit(old, item, fixed=fixed)
         result = Concat((old, MakeSeq((new,), type=old.type)), type=old.type, at=m.edit.at)
-        return result if fixed else m.edit.in_loop_order(m.place, result)
+        return result if fixed else m.edit.in_loop_order(m.place, result, item.type)
 
     m.edit.forget_indices(m.place)
     m.edit.change(m.place, change)
@@ -279,8 +280,9 @@ def _extend(m: Mutation, node: ast.Call) -> None:
     name = m.hold_items(node.args[0])
 
     def change(old: Expr, fixed: bool) -> Expr:
-        result = m.ctx.template("xs + ys", node, xs=old, ys=m.edit.value(name))
-        return result if fixed else m.edit.in_loop_order(m.place, result)
+        items = m.edit.value(name)
+        result = m.ctx.template("xs + ys", node, xs=old, ys=items)
+        return result if fixed else m.edit.in_loop_order(m.place, result, item_type_of(items.type))
 
     m.edit.forget_indices(m.place)
     m.edit.change(m.place, change)

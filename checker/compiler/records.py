@@ -20,7 +20,7 @@ from checker.compiler.errors import aliasing_error, impurity_error, subset_error
 from checker.compiler.flavours import MUTABLE, changeable_classes, flavour, with_flavour
 from checker.compiler.heap import Step
 from checker.compiler.ir.nodes import Expr, Field, Literal, MakeRecord, Stuck, Update
-from checker.compiler.ir.typing import options
+from checker.compiler.ir.typing import is_subtype, options, same_type
 from checker.compiler.scope import Scope
 from checker.compiler.sharing import sources_of
 from checker.compiler.sources import Source
@@ -31,7 +31,7 @@ from checker.lang.introspection import is_plain_class, is_record_class, signatur
 from checker.lang.plain import Text, field_names, is_mutable, python_class, record_class
 from checker.lang.records import combined
 from checker.lang.shared import NO_DEFAULT, Shared, default_of, initial_value
-from checker.lang.type_parts import direct_parts
+from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import NOTHING, FiniteType, MapType, RecordType, SetType
 
 # -- construction ---------------------------------------------------------------------------------
@@ -76,6 +76,12 @@ def compile_constructor(
     type_ = type_ or _declared_record_type(ctx, cls, hint, node)
     # A generic state whose arguments are plain: its first values, such as an empty bag, would fix too narrow a type.
     type_ = type_ or _expected_generic(ctx, frozen_class, ctx.unit.state if ctx.unit.plain else None)
+    # The first items of a local list suggest type arguments, but the next item may have others.
+    is_hint = (
+        type_ is not None
+        and type_ is _expected_generic(ctx, frozen_class, expected)
+        and type_ not in all_parts(ctx.unit.state, ctx.result or NOTHING)
+    )
     arguments = _bind_fields(ctx, cls, CallArguments.of(ctx, node), node)
     values = []
     for name in field_names(cls):
@@ -87,10 +93,10 @@ def compile_constructor(
         values.append(
             default_of_field(ctx, cls, name, field, node)
             if argument is None
-            else _field_value(ctx, argument, (cls, name), field, scope)
+            else _field_value(ctx, argument, (cls, name), field, scope, is_hint=is_hint)
         )
     ctx.built[node] = [((name,), argument) for name, argument in arguments.items()]
-    if type_ is None:
+    if type_ is None or (is_hint and not all(map(same_type, (v.type for v in values), direct_parts(type_)))):
         return ctx.unit.make_record(frozen_class, values, ctx.at(node))
     return MakeRecord(tuple(values), type=ctx.unit.types.intern(type_), at=ctx.at(node))
 
@@ -100,11 +106,20 @@ def _expected_generic(ctx: Context, cls: type[Any], expected: FiniteType | None)
 
 
 def _field_value(
-    ctx: Context, node: ast.expr, field: tuple[type[Any], str], type_: FiniteType | None, scope: Scope
+    ctx: Context,
+    node: ast.expr,
+    field: tuple[type[Any], str],
+    type_: FiniteType | None,
+    scope: Scope,
+    *,
+    is_hint: bool = False,
 ) -> Expr:
-    """Compile the value for a field. As in `freeze`, a set takes a frozenset, and a Map takes a new dict."""
+    """Compile the value for a field. As in `freeze`, a set takes a frozenset, and a Map takes a new dict.
+
+    With `is_hint`, a value that may not fit `type_` keeps its own type.
+    """
     value = ctx.require_reusable(ctx.expr(node, scope, type_), ctx.at(node))
-    if type_ is None:
+    if type_ is None or (is_hint and not is_subtype(value.type, type_)):
         return value
     if (
         isinstance(type_, SetType)

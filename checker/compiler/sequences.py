@@ -21,6 +21,7 @@ from checker.compiler.flavours import (
     disorder,
     flavour,
     flavour_error,
+    order_mark,
     require_flavour,
     strongest_mark,
     with_flavour,
@@ -114,7 +115,7 @@ def compile_enumerate(ctx: Context, node: ast.Call, scope: Scope, expected: Fini
     assert isinstance(sequence.type, SeqType)
     start_node = node.args[1] if len(node.args) > 1 else keywords.get("start")
     start = ctx.integer(start_node, scope) if start_node is not None else build.number(0)
-    type_ = SeqType(TupleType((INT, sequence.type.item)), None, ITERATOR + disorder(sequence.type))
+    type_ = SeqType(TupleType((INT, sequence.type.item)), None, ITERATOR + order_mark(sequence.type))
     if isinstance(start, Literal):
         return Enumerate(sequence, start.value, type=type_, at=ctx.at(node))
     text = "[(start + i, x) for i, x in enumerate(xs)]"
