@@ -1,20 +1,22 @@
 """Combine many mutants into one model (a mutant schema), so that they share one compiled library.
 
-Each mutated expression branches on the constant `running_mutant`, where 0 selects the original. Generated
-code reads that constant at run time.
+Each mutated expression or statement branches on the constant `running_mutant`, where 0 selects the
+original. Generated code reads that constant at run time. It also depends on the guessed types, so every mutant
+starts from the guesses of the original.
 """
 
 from __future__ import annotations
 
 import ast
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from copy import deepcopy
+from functools import partial
 from typing import Annotated, Any
 
 from attrs import evolve
 
-from checker.changes.in_place import is_imperative
+from checker.changes.in_place import lowering_for
 from checker.changes.mutants import Mutant, field_of, mutated, with_volatile_fields
 from checker.changes.operators import NOT_PERSISTED, Position, Rewrite
 from checker.compiler.compile_model import compile_model
@@ -23,12 +25,33 @@ from checker.frontend.declarations import declare_lowered
 from checker.frontend.methods import Method
 from checker.lang.bounds import Between
 from checker.lang.errors import QuorateError
+from checker.lang.guesses import guesses_for
+from checker.lang.model import Model, constants_of
 
 NARROWS = ("isinstance(", "is None", "is not None", "None in", "in (None")
 """Source fragments that mark a condition as narrowing a type, as `x is None` does.
 
 The compiler cannot narrow a type through a branch on `running_mutant`.
 """
+
+
+SavedGuesses = list[Any] | None
+"""A table of guesses that another process can read, or None if the model has none."""
+
+
+def save_guesses(model: Model[Any]) -> SavedGuesses:
+    """Return the guesses that have been made for a model without processes."""
+    table = guesses_for(type(model), constants_of(model))
+    return None if table.needs_probe else table.to_json()
+
+
+def with_guesses(model: Model[Any], saved: SavedGuesses) -> Model[Any]:
+    """Let a model start from saved guesses instead of a probe, and return it. It widens them if it needs to."""
+    if saved is not None:
+        table = guesses_for(type(model), constants_of(model))
+        table.merge(saved)
+        table.needs_probe = False
+    return model
 
 
 def build_schema(cls: type[Any], mutants: Mapping[int, Mutant]) -> type[Any]:
@@ -58,16 +81,18 @@ def _first_parameter(method: Method) -> str:
 
 
 def _choice(self_name: str, group: Mapping[int, Mutant]) -> Rewrite:
-    """Return a rewrite that makes an expression branch on the running mutant."""
+    """Return a rewrite that makes an expression or a statement branch on the running mutant."""
 
-    def rewrite(node: ast.expr) -> ast.expr:
-        expression = node
+    def rewrite(node: Any) -> Any:
+        choice = node
         for number, mutant in group.items():
             assert mutant.rewrite is not None
             running = ast.Attribute(ast.Name(self_name, ast.Load()), RUNNING_MUTANT, ast.Load())
             test = ast.Compare(running, [ast.Eq()], [ast.Constant(number)])
-            expression = ast.IfExp(test, mutant.rewrite(deepcopy(node)), expression)
-        return expression
+            changed = mutant.rewrite(deepcopy(node))
+            is_statement = isinstance(node, ast.stmt)
+            choice = ast.If(test, [changed], [choice]) if is_statement else ast.IfExp(test, changed, choice)
+        return choice
 
     return rewrite
 
@@ -76,10 +101,16 @@ def select_joinable(
     cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
 ) -> dict[int, Mutant]:
     """Return the mutants that can be compiled together. Each of the others needs its own library."""
-    if is_imperative(cls):  # statements and coroutines cannot branch on the running mutant
+    if lowering_for(cls) is not None:  # coroutines are mutated in place
         return {}
-    plain = {number: mutant for number, mutant in mutants.items() if not _narrows_type(mutant.text)}
-    return _compilable(cls, plain, constants) if _compiles(cls, {}, constants) else {}
+    candidates = {
+        number: mutant
+        for number, mutant in mutants.items()
+        # A function that is mutated in place has no model from which to read the running mutant.
+        if not mutant.in_place and not _narrows_type(mutant.text)
+    }
+    compiles = partial(_compiles, cls, constants)
+    return _compilable(candidates, compiles) if compiles({}) else {}
 
 
 def _narrows_type(condition: str) -> bool:
@@ -88,23 +119,24 @@ def _narrows_type(condition: str) -> bool:
 
 
 def _compilable(
-    cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
+    mutants: Mapping[int, Mutant], compiles: Callable[[Mapping[int, Mutant]], bool]
 ) -> dict[int, Mutant]:
     """Drop the mutants that do not compile, finding them by bisection."""
-    if _compiles(cls, mutants, constants):
+    if compiles(mutants):
         return dict(mutants)
     numbers = list(mutants)
     if len(numbers) == 1:
         return {}
     halves = numbers[: len(numbers) // 2], numbers[len(numbers) // 2 :]
-    subsets = [_compilable(cls, {number: mutants[number] for number in half}, constants) for half in halves]
+    subsets = [_compilable({number: mutants[number] for number in half}, compiles) for half in halves]
     together = subsets[0] | subsets[1]
-    return together if _compiles(cls, together, constants) else max(subsets, key=len)
+    return together if compiles(together) else max(subsets, key=len)
 
 
-def _compiles(cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]) -> bool:
+def _compiles(cls: type[Any], constants: Mapping[str, Any], mutants: Mapping[int, Mutant]) -> bool:
     try:
-        compile_model(declare_lowered(build_schema(cls, mutants)(**constants)))
+        saved = save_guesses(declare_lowered(cls(**constants)).model)
+        compile_model(declare_lowered(with_guesses(build_schema(cls, mutants)(**constants), saved)))
     except QuorateError:
         return False
     return True

@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Mapping
-from contextlib import AbstractContextManager
 from typing import Any
 
 from checker.changes.shared_steps import list_shared_changes
@@ -19,7 +18,7 @@ from checker.explore.system import State
 from checker.frontend.declarations import declare_lowered
 from checker.lang.errors import QuorateError
 from checker.lang.guesses import restart_if_outgrown
-from checker.lang.model import Model, constants_of
+from checker.lang.model import Model
 
 MAX_STATES = 3_000
 """Maximum number of states of the original to examine."""
@@ -44,17 +43,18 @@ def describe_difference(
 
 
 @restart_if_outgrown
-def describe_shared_difference(
-    original: Model[Any],
-    mutation: Callable[[], AbstractContextManager[type[Any]]],
-    stopped: Callable[[], bool],
-) -> str:
+def complete_graph(original: Model[Any], stopped: Callable[[], bool]) -> Graph | None:
+    """Return all steps of the original, which cannot run during a mutation. None if a limit is reached first."""
+    try:
+        return Graph(declare_lowered(original), MAX_STATES, stopped).complete()
+    except (QuorateError, TooLarge):
+        return None
+
+
+def describe_shared_difference(own: Graph, mutant: Model[Any], stopped: Callable[[], bool]) -> str:
     """Like `describe_difference`, for a model with plain types or processes. Only the shared state is compared."""
     try:
-        # The original cannot run during the mutation.
-        own = Graph(declare_lowered(original), MAX_STATES, stopped).complete()
-        with mutation() as cls:
-            return _shared_difference(own, cls(**constants_of(original)), stopped)
+        return _shared_difference(own, mutant, stopped)
     except (QuorateError, TooLarge):
         return ""
 

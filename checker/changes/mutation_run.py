@@ -6,7 +6,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import lru_cache, partial
+from functools import lru_cache
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
@@ -17,8 +17,13 @@ from checker.changes.baseline import Accepted, find_stale, read_baseline, read_p
 from checker.changes.changed_lines import changed_lines
 from checker.changes.git_files import changed_files, deleted_files, repository_of
 from checker.changes.mutant_owners import count_by_spec, find_other_owners
-from checker.changes.mutant_schema import build_schema, select_joinable
-from checker.changes.mutant_steps import describe_difference, describe_shared_difference
+from checker.changes.mutant_schema import build_schema, save_guesses, select_joinable, with_guesses
+from checker.changes.mutant_steps import (
+    MAX_STATES,
+    complete_graph,
+    describe_difference,
+    describe_shared_difference,
+)
 from checker.changes.mutants import Mutant, applied, mutants_of, mutated, unmutated_functions
 from checker.changes.survival import (
     Constants,
@@ -32,6 +37,7 @@ from checker.changes.survival import tried as as_tried
 from checker.checking.lowered_only import require_lowered
 from checker.checking.selection import select
 from checker.compiler.ir.program import RUNNING_MUTANT
+from checker.explore.reference.projection import Graph
 from checker.frontend.declarations import declare
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
@@ -119,8 +125,10 @@ def mutate(
     if not numbers:
         return evolve(_empty_result(cls, request, accepted, elsewhere), unmutated=unmutated)
     mutants = {number: mutant for number, mutant in enumerate(every_mutant(cls), 1) if number in numbers}
-    together = tuple(select_joinable(cls, mutants, _constants(cls, request.constants)))
+    constants = _constants(cls, request.constants)
+    together = tuple(select_joinable(cls, mutants, constants))
     family = build_schema(cls, {number: mutants[number] for number in together}) if together else cls
+    with_guesses(family(**constants), save_guesses(cls(**constants)))
     sizes = [check_original(family, request, stopped)]
     tried: list[MutantResult] = []
     for attempt in _results(request, numbers, together, sizes, should_stop, _run):
@@ -367,9 +375,18 @@ def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
     cls, mutants = _loaded(task.spec)
     constants = _constants(cls, task.texts)
     original, mutant = cls(**constants), mutants[task.number - 1]
-    if declare(original).adapter:
-        return describe_shared_difference(original, partial(applied, cls, mutant), stopped)
-    return describe_difference(original, mutated(cls, [mutant])(**constants), stopped)
+    size = next(size for size in task.sizes if size.is_requested)
+    if not declare(with_guesses(original, size.guesses)).adapter:
+        return describe_difference(original, mutated(cls, [mutant])(**constants), stopped)
+    if size.states > MAX_STATES or (own := _original_graph(cls, task.texts, stopped)) is None:
+        return ""
+    with applied(cls, mutant) as changed:
+        return describe_shared_difference(own, with_guesses(changed(**constants), size.guesses), stopped)
+
+
+@lru_cache(maxsize=1)  # every survivor is compared with it
+def _original_graph(cls: type[Any], texts: tuple[str, ...], stopped: Callable[[], bool]) -> Graph | None:
+    return complete_graph(cls(**_constants(cls, texts)), stopped)
 
 
 @lru_cache(maxsize=4)

@@ -15,15 +15,20 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.api import check_model
+from checker.changes.mutant_schema import SavedGuesses, save_guesses, with_guesses
 from checker.changes.mutants import Mutant, applied
+from checker.checking.engines import skipping_trial
+from checker.checking.whole_check import check_with_recheck
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.diagnostics import StopReason
-from checker.explore.options import Engine
+from checker.explore.budget import Budget
+from checker.explore.options import CheckOptions, Engine
+from checker.explore.reference.watchdog import Watchdog
 from checker.frontend.declarations import declare_lowered
 from checker.lang.errors import InternalError, QuorateError, SpecError
+from checker.lang.former_names import declared_names
 from checker.lang.model import Model
 from checker.result.mutation import Fate, MutantResult
 from checker.result.result import Result
@@ -78,6 +83,7 @@ class ReferenceRun:
     """True for the requested constants, and false for another library instance."""
     bounds: frozenset[str] = frozenset()
     """The type bounds that some step would exceed."""
+    guesses: SavedGuesses = None
 
 
 def check_reference(
@@ -88,12 +94,19 @@ def check_reference(
     stopped: Callable[[], bool] | None = None,
 ) -> tuple[ReferenceRun, Result]:
     """Check the unmutated model with the given constants, as a reference for its mutants."""
-    result = _check(cls(**constants), properties, budget, None, stopped)
+    model = cls(**constants)
+    result = _check(model, properties, budget, None, stopped)
     assert result.states is not None
     distinct, states = result.states.distinct, result.states.represented or result.states.distinct
     failing, is_native = frozenset(_failing(result)), result.engine == "native"
     return ReferenceRun(
-        constants, failing, distinct, states, is_native, bounds=_exceeded_bounds(result)
+        constants,
+        failing,
+        distinct,
+        states,
+        is_native,
+        bounds=_exceeded_bounds(result),
+        guesses=save_guesses(model),
     ), result
 
 
@@ -142,7 +155,7 @@ def _check_applied(
     for number, size in enumerate(sizes):
         if budget.is_over or (stopped is not None and stopped()):
             return tried(mutant, "undecided", note="there was no time left")
-        model = mutant_cls(**size.constants)
+        model = with_guesses(mutant_cls(**size.constants), size.guesses)
         try:
             declare_lowered(model)
         except SpecError as error:
@@ -152,12 +165,14 @@ def _check_applied(
                 )
             raise _NotLowered(size, error.problem.what) from error
         try:
-            limits = budget
+            limits, is_compiled = budget, False
             if among is not None and size.is_native:
-                model, limits = among[0](**size.constants, **{RUNNING_MUTANT: among[1]}), budget.on("native")
+                selected = among[0](**size.constants, **{RUNNING_MUTANT: among[1]})
+                model, is_compiled = with_guesses(selected, size.guesses), True
             elif size.distinct <= SMALL_STATES:
                 limits = budget.on("python")
-            result = _check(model, properties, limits, size.distinct, stopped)
+            with skipping_trial(is_compiled):  # an obstacle to the native engine must not count as a kill
+                result = _check(model, properties, limits, size.distinct, stopped)
         except SpecError as error:
             return tried(mutant, "noticed", (f"error {error.problem.code}",), note=error.problem.what)
         except InternalError as error:
@@ -237,14 +252,16 @@ def _check(
     distinct: int | None,
     stopped: Callable[[], bool] | None,
 ) -> Result:
-    return check_model(
-        model,
-        properties=properties,
-        max_states=None if distinct is None else budget.times * distinct + SPARE_STATES,
-        timeout_s=budget.left_s,
+    max_states = None if distinct is None else budget.times * distinct + SPARE_STATES
+    watchdog = Watchdog(budget.left_s, stopped)
+    options = CheckOptions(
+        properties=properties and declared_names(type(model), properties),
+        budget=Budget(max_states, timeout_s=budget.left_s),
         engine=budget.engine,
-        stopped=stopped,
+        stopped=watchdog,
+        advice=False,  # it would declare and probe smaller instances of each mutant
     )
+    return watchdog.run(lambda: check_with_recheck(model, options))
 
 
 def _failing(result: Result) -> list[str]:

@@ -14,6 +14,7 @@ from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.explore.system import Orbit, State, Symmetry
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import InternalError
+from checker.lang.type_parts import all_parts
 from checker.lang.types import SortType
 from checker.native import cache, flags
 from checker.native.compiler import Compiler, require_compiler
@@ -92,14 +93,15 @@ def _mutant_key(declaration: Declaration, sorts: Sequence[SortType], compiler: C
     )
     if len(constants) == len(declaration.constants) or declaration.refinements:
         return None
-    # Guessed types may have widened since the last mutant.
+    # A mutant may widen the guessed types. Equal types may differ in whether a bound is a guess or a cap.
+    guesses = tuple(getattr(part, "guess", None) for part in all_parts(declaration.state))
     steps = tuple(
         (step.name, *(parameter.type for parameter in step.parameters))
         for step in (*declaration.initial, *declaration.actions)
     )
     predicates = (*declaration.properties, *declaration.lemmas, *declaration.final, *declaration.boundary)
     predicate_names = tuple(item.name for item in predicates)
-    model = type(declaration.model), constants, declaration.state
+    model = type(declaration.model), constants, declaration.state, guesses
     return model, steps, predicate_names, tuple(sorts), compiler.flags
 
 

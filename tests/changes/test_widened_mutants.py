@@ -7,7 +7,7 @@ from attrs import evolve
 from quorate import Between, Model, Shared, action, frozen
 
 from checker.frontend.declarations import declare
-from checker.lang.types import IntType
+from checker.lang.types import Guess, IntType
 from checker.native.compiled_model import _mutant_key
 
 
@@ -34,3 +34,17 @@ def test_a_wider_state_type_needs_another_library():
     assert key_of(narrow) == key_of(declare(Counts(running_mutant=1)))
     wide = evolve(narrow, state=evolve(narrow.state, fields=(("count", IntType(0, 10**6)),)))
     assert key_of(narrow) != key_of(wide)
+
+
+def test_a_guess_and_an_equal_cap_need_different_libraries():
+    declaration = declare(Counts())
+    keys = {
+        key_of(
+            evolve(
+                declaration,
+                state=evolve(declaration.state, fields=(("count", IntType(0, 255, guess=guess)),)),
+            )
+        )
+        for guess in (Guess.OPEN, Guess.CAPPED)
+    }
+    assert len(keys) == 2
