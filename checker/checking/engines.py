@@ -62,7 +62,9 @@ TRIAL_STEPS = 50_000
 NATIVE_OBSTACLES = ("native/", "subset/")
 """The prefixes of the errors that only rule out the native engine."""
 
-on_obstacles: ContextVar[Callable[[SpecError], None] | None] = ContextVar("on_obstacles", default=None)
+on_obstacles: ContextVar[Callable[[SpecError | CallError], None] | None] = ContextVar(
+    "on_obstacles", default=None
+)
 """Is told what keeps a spec from the native engine, before the slower search starts."""
 
 _skip_trial: ContextVar[bool] = ContextVar("skip_trial", default=False)
@@ -200,7 +202,7 @@ def _search_natively_if_possible(task: Task) -> Explored:
         if not is_native_obstacle(error) or (task.may_tabulate and isinstance(error, SpecError)):
             raise
         why = _why_not_native(error)
-        if isinstance(error, SpecError) and (announce := on_obstacles.get()) is not None:
+        if (announce := on_obstacles.get()) is not None:
             announce(error)
     try:
         explored = _search_slowly(task)
