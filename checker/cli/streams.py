@@ -180,12 +180,15 @@ def _cannot_write(why: str) -> Exception:
 def announcing_obstacles() -> Iterator[None]:
     """Print on standard error why the native engine cannot take a spec, once and as soon as that is known."""
     from checker.checking.engines import on_obstacles
-    from checker.lang.errors import SpecError
+    from checker.installation.requirements import install_advice
+    from checker.lang.errors import CallError, SpecError
     from checker.report.errors import render_obstacles
 
     announced: set[str] = set()
 
-    def announce(error: SpecError) -> None:
+    def announce(error: SpecError | CallError) -> None:
+        if error.problem.code == "native/no-compiler":  # one command, which needs no root and can be pasted
+            error = CallError(error.problem.code, error.problem.what, instead=install_advice("compiler"))
         colour = wants_colour(sys.stderr)
         text = render_obstacles(error, colour=colour, width=width_of(sys.stderr))
         if text not in announced:  # a search may start again, with larger bounds

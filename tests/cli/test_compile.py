@@ -105,6 +105,17 @@ def test_every_obstacle_is_announced_and_repeated_in_a_brief_report(quorate, tmp
     assert all(f"obstacles.py:{line}:" in "".join(result.stdout.split()) for line in (13, 17))
 
 
+def test_a_missing_compiler_is_announced_before_a_long_search(quorate, monkeypatch):
+    monkeypatch.setattr("checker.native.compiler.find_compiler", lambda: None)
+    arguments = "check", "two-phase-commit", "--no-cache", "--no-larger-bounds"
+    assert "compiler" not in quorate(*arguments).stderr
+    monkeypatch.setattr("checker.checking.engines.TRIAL_STATES", 1)
+    monkeypatch.setattr("checker.checking.engines.TRIAL_WORK", 0)
+    result = quorate(*arguments)
+    assert result.exit_code == 0
+    assert (result.stderr.count("obstacle[native/no-compiler]"), result.stderr.count("ziglang")) == (1, 1)
+
+
 def test_the_lowered_processes_are_shown(quorate, tmp_path):
     file = tmp_path / "obstacles.py"
     file.write_text(OBSTACLES)
