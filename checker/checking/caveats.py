@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any
 
 from attrs import evolve
@@ -68,10 +68,14 @@ def declaration_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
 
 
 def search_notes(
-    exploration: Exploration, results: Sequence[PropertyResult], declaration: Declaration
+    exploration: Exploration,
+    results: Sequence[PropertyResult],
+    declaration: Declaration,
+    given: Iterable[Diagnostic],
 ) -> list[Diagnostic]:
-    """Return the notes about a search."""
-    notes = []
+    """Return the notes about a search, after the `given` ones of its engine."""
+    notes = list(given)
+    explained = {note.name for note in notes if note.code is NoteCode.PYTHON_FALLBACK}
     for witness in exploration.reached:
         if witness.left_out:
             text = (
@@ -80,6 +84,8 @@ def search_notes(
             )
             notes.append(Diagnostic(NoteCode.WITNESS_OMITTED, text, name=witness.name))
     for name, times in exploration.left_to_python:
+        if name in explained:
+            continue
         text = (
             f"CPython ran `{name}` for {times:,} states because its values do not fit the storage of "
             "the generated code. The result is exact, but slower."

@@ -25,6 +25,7 @@ from checker.lang.errors import SpecError
 from checker.lang.model import identify
 from checker.native.compiled_model import NativeModel, NativeSymmetry, compiled, with_optimised_library
 from checker.native.engine import CannotStart, NativeSearch
+from checker.native.escapes import explain_escapes
 from checker.native.finished_search import FinishedSearch
 from checker.native.graph import native_graph
 from checker.native.optimised_build import BackgroundBuild, Superseded, build_optimised, is_worth_waiting_for
@@ -85,6 +86,7 @@ def search_by_native_code(task: Task) -> Explored:
                     )
                 exploration = check_liveness(exploration, task.liveness, graph_source, graph)
             exploration = search.finalise(exploration)
+            notes = (*notes, *explain_escapes(task.declaration, search.host, exploration.distinct))
     except CannotStart:
         raise SpecError(
             "native/initial-states",

@@ -88,7 +88,7 @@ def build_result(
         *search_warnings(exploration, results, declaration),
     ]
     warnings = locate(warnings, places)
-    notes = [*notes, *search_notes(exploration, results, declaration)]
+    notes = search_notes(exploration, results, declaration, notes)
     if sorts and exploration.represented is None and not exploration.counts_boxes:
         text = (
             "the orbits represent at least 2^128 states, so `represented` is not known; no verdict "

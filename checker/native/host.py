@@ -65,6 +65,10 @@ class Host:
     """Tests whether a property is already known to be violated outside the running search."""
     escaped: Counter[str] = Factory(Counter)
     """Number of times that each action ran in CPython instead of generated code."""
+    queried: Counter[str] = Factory(Counter)
+    """The same for each property."""
+    examples: dict[str, tuple[Words, ...]] = Factory(dict)
+    """For each of those actions and properties, its least arguments, which do not depend on the workers' timing."""
 
     def answer(self, running: SearchHandle) -> None:
         """Evaluate in CPython all actions and predicates that a search has handed back. Raises SpecError for
@@ -79,6 +83,8 @@ class Host:
         self, kind: Kind, prop: int, states: Sequence[Words], running: SearchHandle | None = None
     ) -> bool:
         """Evaluate a predicate on packed states. Errors are ignored if the property is already violated."""
+        for name in (predicate.name for number, predicate in self.predicates.of(kind) if number == prop):
+            self._record(self.queried, name, tuple(states))
         try:
             return self.holds(kind, prop, [self.codec.decode(words) for words in states])
         except SpecError:
@@ -100,7 +106,11 @@ class Host:
             bound, packed = self.classify_successor(successor, state, action, arguments)
             overflows = 0 < bound <= self.library.facts.bounds
             yield Offer(bound, packed, tuple(self._violated(state, successor, running)) if overflows else ())
-        self.escaped[self.system.action_names[action]] += 1
+        self._record(self.escaped, self.system.action_names[action], (words,))
+
+    def _record(self, counts: Counter[str], name: str, states: tuple[Words, ...]) -> None:
+        counts[name] += 1
+        self.examples[name] = min(self.examples.get(name, states), states)
 
     def _violated(
         self, before: State, after: State, running: SearchHandle | None

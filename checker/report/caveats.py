@@ -22,6 +22,7 @@ def list_caveats(result: Result) -> list[tuple[str, str]]:
     notes += describe_larger_bounds(result)
     notes += [("note", note) for note in result.notes if note.code in NETWORK_NOTES]
     notes += [("note", note) for note in result.notes if note.code is NoteCode.RECHECK_CUT_SHORT]
+    notes += [("note", note) for note in result.notes if note.code is NoteCode.PYTHON_FALLBACK and note.at]
     notes += outlook(result)
     if result.not_native is not None:
         notes.append(("note", result.not_native))

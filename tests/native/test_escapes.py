@@ -3,7 +3,12 @@
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from checker.api import check
+from checker.diagnostics import NoteCode
+from checker.lang.source import line_text
+from checker.report.caveats import list_caveats
 from checker.result.result import Result
 from tests.processes.comparisons import load
 
@@ -52,8 +57,74 @@ def search(text: str, folder: Path, **constants: Any) -> Result:
 
 
 def fallbacks(result: Result) -> list[Any]:
-    return [note for note in result.notes if note.code == "python-fallback"]
+    return [note for note in result.notes if note.code is NoteCode.PYTHON_FALLBACK]
 
 
 def test_selections_of_any_length_do_not_escape(tmp_path: Path) -> None:
     assert not fallbacks(search(SELECTIONS, tmp_path))
+
+
+COUNTER = """
+from typing import Annotated
+from quorate import *
+
+Small = Annotated[int, Between(0, 1)]
+
+class State(Shared):
+    n: Annotated[int, Between(0, "limit")] = 0
+    small: set[Small] = set()
+    table: dict[Small, bool] = {{}}
+
+@frozen
+class Spec(Model[State]):
+    limit: int = 150
+
+    def helper(self, s: State) -> int:
+        {line}
+        return 0
+
+    @action
+    def count(self, s: State) -> None:
+        s.n += 1
+
+    @action
+    def work(self, s: State, step: Small) -> None:
+        if step == 1:
+            s.n += {in_action}
+
+    @always
+    def holds(self, s: State) -> bool:
+        return {in_property} == 0
+"""
+
+CAUSES = {
+    "return len([i for i in range(s.n)] + [0]) // 1000": "room for 16",
+    "return (s.n + 2) ** 70 % 1": "more than 64 bits",
+    "s.small.add(2)": "a member of a set exceeds its bound",
+    "s.table[2] = True": "a key exceeds its bound",
+}
+
+
+def counter(line: str, *, in_property: bool = False) -> str:
+    calls = ["self.helper(s)", "0"]
+    return COUNTER.format(line=line, in_action=calls[in_property], in_property=calls[not in_property])
+
+
+@pytest.mark.parametrize("line", CAUSES, ids=range(len(CAUSES)))
+def test_a_note_names_the_line_of_frequent_escapes(line: str, tmp_path: Path) -> None:
+    result = search(counter(line), tmp_path)
+    (note,) = fallbacks(result)
+    assert (note.name, line_text(note.at.file, note.at.line).strip()) == ("work", line)
+    assert CAUSES[line] in note
+    assert ("note", note) in list_caveats(result)
+
+
+def test_a_note_names_the_line_of_a_property(tmp_path: Path) -> None:
+    line = "return (s.n + 2) ** 70 % 1"
+    note = fallbacks(search(counter(line, in_property=True), tmp_path))[0]
+    assert (note.name, line_text(note.at.file, note.at.line).strip()) == ("holds", line)
+
+
+def test_rare_escapes_get_no_line(tmp_path: Path) -> None:
+    (note,) = fallbacks(search(counter("s.small.add(2)"), tmp_path, limit=20))
+    assert note.at is None
