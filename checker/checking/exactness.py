@@ -100,13 +100,13 @@ def _confirm(declaration: Declaration, poll: Callable[[], None]) -> bool:
     if adapter is None or declaration.first is not None or lowering_of(declaration.model) is not None:
         return False
     items: list[Any] = [*declaration.actions, *list_state_properties(declaration)]
-    adapter.replayed = {as_written(item.function) for item in items}
+    adapter.set_replayed({as_written(item.function) for item in items})
     try:
         with suppress(SpecError, OutOfBudget):
             is_exact = compare_shared_objects(declaration, poll, tests_identity=False, tests_order=True)
     finally:
         if not is_exact:
-            adapter.replayed = ()
+            adapter.set_replayed(())
     return is_exact
 
 

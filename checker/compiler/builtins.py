@@ -475,7 +475,7 @@ def _cast(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | Non
 
 
 def _unreachable(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType | None) -> Expr:
-    return Stuck("unreachable code", type=NOTHING, at=ctx.at(node))
+    return Stuck("unreachable code", raises=True, type=NOTHING, at=ctx.at(node))
 
 
 BUILTINS: dict[Any, Handler] = {

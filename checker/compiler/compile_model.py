@@ -149,11 +149,13 @@ class ModelCompiler:
             name=declared.name,
             constants=tuple((c.name, c.type, c.value) for c in declared.constants),
             state=self.declaration.state,  # not interned, so that each bound keeps its source text
-            initial=each(declared.initial, lambda method: self._transition(method, initial=True)),
-            actions=each(declared.actions, lambda method: self._transition(method, initial=False)),
-            properties=each((*declared.properties, *declared.lemmas), lambda p: self._predicate(p, p.kind)),
-            final=each(declared.final, lambda method: self._predicate(method, "final")),
-            boundary=each(declared.boundary, lambda method: self._predicate(method, "boundary")),
+            initial=each(declared.initial, lambda method: self.compile_transition(method, initial=True)),
+            actions=each(declared.actions, lambda method: self.compile_transition(method, initial=False)),
+            properties=each(
+                (*declared.properties, *declared.lemmas), lambda p: self.compile_predicate(p, p.kind)
+            ),
+            final=each(declared.final, lambda method: self.compile_predicate(method, "final")),
+            boundary=each(declared.boundary, lambda method: self.compile_predicate(method, "boundary")),
             functions=(),
         )
         if letters is not None and len(program.actions) == len(declared.actions):
@@ -181,7 +183,8 @@ class ModelCompiler:
             ctx.names.reserve(name)
         return ctx, names
 
-    def _transition(self, action: Action, *, initial: bool) -> Transition:
+    def compile_transition(self, action: Action, *, initial: bool) -> Transition:
+        """Compile an action or an @initial method, with the domains of its parameters."""
         result = UnionType((self.state, NoneType()))
         adapter, function = self.declaration.adapter, as_written(action.function)
         at = locations.at_function(function)
@@ -241,7 +244,8 @@ class ModelCompiler:
             )
         return Choice(parameter.name, type_, domain, parameter.subsets)
 
-    def _predicate(self, declared: Property, kind: Any) -> Predicate:
+    def compile_predicate(self, declared: Property, kind: Any) -> Predicate:
+        """Compile a property."""
         ctx, names = self.begin_method(declared.function, BOOL)
         bindings: dict[str, Binding] = {names[0]: SELF}
         for name in names[1:]:

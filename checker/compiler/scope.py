@@ -187,7 +187,7 @@ class Scope:
             return value
         remaining = self.possible_options(value)
         if not remaining:
-            return Stuck("unreachable code", type=NOTHING, at=value.at)
+            return Stuck("unreachable code", raises=True, type=NOTHING, at=value.at)
         return As(value, type=remaining[0], at=value.at) if len(remaining) == 1 else value
 
 

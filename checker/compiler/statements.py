@@ -263,13 +263,13 @@ def _assert(ctx: Context, node: ast.Assert, scope: Scope, flow: Flow) -> Expr:
     return build_branch(
         test,
         lambda: flow.rest(scope.assume(test.if_true)),
-        lambda: Stuck("the assertion fails", type=NOTHING, at=ctx.at(node)),
+        lambda: Stuck("the assertion fails", raises=True, type=NOTHING, at=ctx.at(node)),
         ctx.at(node),
     )
 
 
 def _raise(ctx: Context, node: ast.Raise, scope: Scope, flow: Flow) -> Expr:
-    return Stuck("the spec raises an exception", type=NOTHING, at=ctx.at(node))
+    return Stuck("the spec raises an exception", raises=True, type=NOTHING, at=ctx.at(node))
 
 
 def _continue(ctx: Context, node: ast.Continue, scope: Scope, flow: Flow) -> Expr:
@@ -305,11 +305,15 @@ def build_branch(test: Condition, then: Callable[[], Expr], other: Callable[[], 
     if test.value == build.TRUE or is_contradictory(test.if_false):
         if test.value == build.TRUE:
             return then()
-        return build.conditional(test.value, then(), Stuck("unreachable code", type=NOTHING, at=at), at)
+        return build.conditional(
+            test.value, then(), Stuck("unreachable code", raises=True, type=NOTHING, at=at), at
+        )
     if test.value == build.FALSE:
         return other()
     if is_contradictory(test.if_true):
-        return build.conditional(test.value, Stuck("unreachable code", type=NOTHING, at=at), other(), at)
+        return build.conditional(
+            test.value, Stuck("unreachable code", raises=True, type=NOTHING, at=at), other(), at
+        )
     return build.conditional(test.value, then(), other(), at)
 
 

@@ -1,7 +1,8 @@
 """The front end for user code: reads a model's classes and functions, inside and outside the compiled subset.
 
     declarations   what a model declares; `checks` has the rules that run whenever a model is declared
-    adapter        the wrappers for functions that use plain types; `probe` makes the first guesses for them
+    adapter        the wrappers for functions that use plain types; `probe` makes the first guesses for them, and
+                   `touched_fields`, `drafts` and `memo` make their calls cheap
     definitions    the source of a function
     bytecode       the names and attributes that a function uses; `references` resolves them to values
     walker         everything that a function can reach; `methods` resolves calls on the model exactly

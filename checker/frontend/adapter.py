@@ -1,38 +1,41 @@
 """Lets engines call a spec that uses plain types: thaws the arguments, calls the function, and freezes the result.
 
 The wrappers also enforce the rules that make such a function a pure function of the frozen state: it changes
-nothing but its draft, and its result does not depend on the order of a dict or set.
+nothing but its draft, and its result does not depend on the order of a dict or set. `memo` says when a call needs
+those guards, and when it need not run at all.
 """
 
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from enum import Enum
-from functools import cached_property, wraps
+from functools import cached_property, partial, wraps
 from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.atomic import call_atomic
 from checker.frontend.confinement.guard import Guard
+from checker.frontend.drafts import Draft, Drafts, View
 from checker.frontend.lowering.lowered import GUARD, lowering_of
 from checker.frontend.lowering.support import Inexact
+from checker.frontend.memo import MISSING, Calls, Memo
 from checker.frontend.parameters import Parameter
+from checker.frontend.touched_fields import find_touched_fields
 from checker.frontend.walker import contents
 from checker.lang import source
 from checker.lang.cluster import Cluster
+from checker.lang.errors import SpecError
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_mutable, is_mutable_value, python_class
-from checker.lang.records import evolve
 from checker.lang.resolve import Resolver
 from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
-from checker.lang.world import World
 from checker.lang.wrappers import as_written, mark_adapted
 
 T = TypeVar("T")
@@ -50,8 +53,7 @@ class Adapter:
 
     Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
     any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places,
-    one of which may be a global or a constant. The `replayed` functions are compared with Python in every behaviour,
-    so they may rely on two dicts having the same order, and on identity.
+    one of which may be a global or a constant.
     """
 
     def __init__(
@@ -70,7 +72,9 @@ class Adapter:
         self._lowering = lowering_of(model)
         self._may_widen = True
         self.sharing_step: Function | None = None
-        self.replayed: Collection[Function] = ()
+        self.memo = Memo()
+        self._replayed: Collection[Function] = ()
+        self._is_probing, self._excesses = False, 0
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -101,6 +105,20 @@ class Adapter:
         finally:
             self._may_widen = before
 
+    @contextmanager
+    def probing(self) -> Iterator[None]:
+        """Only confine the calls in this block, and skip their other guards, because their results decide nothing."""
+        before, self._is_probing = self._is_probing, True
+        try:
+            yield
+        finally:
+            self._is_probing = before
+
+    def set_replayed(self, functions: Collection[Function]) -> None:
+        """Let functions that are compared with Python in every behaviour rely on two dicts having the same order."""
+        self._replayed = functions
+        self.memo.clear()
+
     # -- values --
 
     def freeze_state(self, value: Any, *, initial: bool = False, step: Function | None = None) -> Any:
@@ -128,14 +146,14 @@ class Adapter:
             frontier = None if state is None else thaw(self._state, state)
             self._types.widen(value, parameter.observed or self.table.unnamed, frontier)
 
-    @staticmethod
-    def _freeze(kind: FiniteType, value: Any, freezing: Freezing, widen: Callable[[], None]) -> Any:
+    def _freeze(self, kind: FiniteType, value: Any, freezing: Freezing, widen: Callable[[], None]) -> Any:
         try:
             frozen = freeze(kind, value, freezing)
         except Misfit:
             widen()
             raise
         if freezing.exceeds:
+            self._excesses += 1
             widen()
         return frozen
 
@@ -154,29 +172,36 @@ class Adapter:
         may_discard = source.is_generated(function.__code__.co_filename)
         mutable = [n for n, kind in enumerate(kinds) if n and any(map(is_mutable, all_parts(kind)))]
 
-        def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration) -> Any:
-            values = self._thaw_all(kinds, frozen, iteration)
-            pinned = list(self._pinned(values[0]))
-            result = self._call(function, model, values, frozen[0])
-            for position in mutable:
+        calls, view = self.memo.add(function), self._project(function, 1, may_return=True)
+
+        def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration | None) -> Any:
+            """Return the fields that the action touches, as they are in the successor; None if it is disabled."""
+            state = frozen[0]
+            before = Draft(view, state, iteration)
+            values = [before.value, *self._thaw_all(kinds[1:], frozen[1:], iteration)]
+            pinned = list(self._pinned(before.value))
+            result = self._call(function, model, values, state, is_pure=bool(calls.is_pure))
+            for position in mutable if iteration else ():
                 if _has_changed(kinds[position], values[position], frozen[position]):
-                    raise misuse.changed_argument(function, parameters[position - 1].name, frozen[0])
+                    raise misuse.changed_argument(function, parameters[position - 1].name, state)
             if result is None and not draft:
-                if not may_discard and _has_changed(self._state, values[0], frozen[0]):
-                    raise misuse.discarded_changes(function, frozen[0])
+                if not may_discard and self._has_changed_draft(before, view, state):
+                    raise misuse.discarded_changes(function, state)
                 return None
-            after = values[0] if result is None else result
-            successor = self._successor(function, after, frozen[0])
+            after = before.value if result is None else result
+            if (part := before.close(after, self.outside_objects)) is None:
+                before.complete()
+                part = view.part_of(self._successor(function, after, state))
             if pinned:
-                self._require_same_objects(function, pinned, after, frozen[0])
-            return None if draft and successor == frozen[0] else successor
+                self._require_same_objects(function, pinned, after, state)
+            return None if draft and part == view.part_of(state) else part
 
         def run(model: Any, *frozen: Any) -> Any:
             if guard is not None and not guard(*frozen):
                 return None
-            return self._in_any_order(
-                function, frozen[0], lambda iteration: attempt(model, frozen, iteration)
-            )
+            key = view.part_of(frozen[0]), frozen[1:]
+            part = self._evaluate(calls, key, attempt, model, frozen)
+            return None if part is None else view.replace(frozen[0], part)
 
         return self._adapted(run, function, kinds)
 
@@ -193,7 +218,7 @@ class Adapter:
             return None if result is None else self._successor(function, result, None)
 
         def run(model: Any, *frozen: Any) -> Any:
-            return self._in_any_order(function, None, lambda iteration: attempt(model, frozen, iteration))
+            return self._in_any_order(function, None, partial(attempt, model, frozen))[0]
 
         return self._adapted(run, function, kinds[draft:])
 
@@ -205,21 +230,36 @@ class Adapter:
         `finish` converts its result, and also gets the frozen state among the arguments, or None.
         """
 
-        def attempt(model: Any, frozen: Sequence[Any], state: Any, iteration: Iteration) -> Any:
-            values = self._thaw_all(kinds, frozen, iteration)
-            result = self._call(function, model, values)
-            if any(map(_has_changed, kinds, values, frozen)):
+        calls = self.memo.add(function)
+        views = {n: self._project(function, n + 1) for n, kind in enumerate(kinds) if kind is self._state}
+
+        def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration | None) -> Any:
+            drafts = {n: Draft(view, frozen[n], iteration) for n, view in views.items()}
+            values = [
+                drafts[n].value if n in drafts else self._thaw_all([kind], [frozen[n]], iteration)[0]
+                for n, kind in enumerate(kinds)
+            ]
+            result, state = (
+                self._call(function, model, values, is_pure=bool(calls.is_pure)),
+                self._find_state(frozen),
+            )
+            if any(
+                self._has_changed_draft(drafts[n], views[n], frozen[n])
+                if n in drafts
+                else _has_changed(kind, values[n], frozen[n])
+                for n, kind in enumerate(kinds)
+            ):
                 raise misuse.changed_state(function, state)
+            if iteration is None:
+                return finish(result, state)
             sites = dict(iteration.sites)
             result = finish(result, state)
             iteration.sites = sites
             return result
 
         def run(model: Any, *frozen: Any) -> Any:
-            state = next((value for value in reversed(frozen) if type(value) is self._state.cls), None)
-            return self._in_any_order(
-                function, state, lambda iteration: attempt(model, frozen, state, iteration)
-            )
+            key = tuple([views[n].part_of(value) if n in views else value for n, value in enumerate(frozen)])
+            return self._evaluate(calls, key, attempt, model, frozen)
 
         return self._adapted(run, function, kinds)
 
@@ -235,8 +275,7 @@ class Adapter:
                 raise misuse.outside_parameter(action, parameter.name, misfit, state) from None
 
         if (field := parameter.field) is not None:
-            kind = dict(self._state.fields)[field]
-            return mark_adapted(lambda _, state: finish(thaw(kind, getattr(state, field)), state), None, None)
+            return mark_adapted(self._field_domain(field, finish), None, None)
         assert parameter.function is not None
         types = {"": self._state, **{earlier.name: earlier.type for earlier in parameters}}
         kinds = [types[name] for name in parameter.arguments]
@@ -246,6 +285,16 @@ class Adapter:
         return self._adapted(
             lambda model, *frozen: read(model, *frozen) if guard(*frozen) else (), parameter.function, kinds
         )
+
+    def _field_domain(self, field: str, finish: Function) -> Function:
+        kind = dict(self._state.fields)[field]
+        calls = self.memo.add(finish)
+        calls.is_pure = True  # none of the spec's code runs
+
+        def attempt(_: Any, frozen: Sequence[Any], *__: Any) -> Any:
+            return finish(thaw(kind, getattr(frozen[0], field)), frozen[0])
+
+        return lambda model, state: self._evaluate(calls, getattr(state, field), attempt, model, (state,))
 
     def formula(self, function: Function, parameters: Sequence[Parameter]) -> Function:
         """Wrap a method that builds a temporal formula from its parameters."""
@@ -296,17 +345,70 @@ class Adapter:
         )
         return state if result is None else result
 
-    def _in_any_order(self, function: Function, state: Any, attempt: Callable[[Iteration], T]) -> T:
-        """Return the result of `attempt`. If it has iterated over a dict or set, other orders must agree."""
+    @cached_property
+    def _drafts(self) -> Drafts:
+        return Drafts(self._state, respects_frozen=not self._guard.needs_sandbox)
+
+    def _has_changed_draft(self, draft: Draft, view: View, state: Any) -> bool:
+        if (part := draft.close(draft.value, {})) is None:
+            return _has_changed(self._state, draft.complete(), state)
+        return part != view.part_of(state)
+
+    def _project(self, function: Function, position: int, *, may_return: bool = False) -> View:
+        model, state = type(self._model), python_class(self._state.cls)
+        return View(
+            self._drafts, find_touched_fields(function, position, model, state, may_return=may_return)
+        )
+
+    def _find_state(self, frozen: Sequence[Any]) -> Any:
+        return next((value for value in reversed(frozen) if type(value) is self._state.cls), None)
+
+    def _evaluate(
+        self, calls: Calls, key: Hashable, attempt: Function, model: Any, frozen: Sequence[Any]
+    ) -> Any:
+        """Return the result of a call: from the memo, from one run, or from runs under all guards."""
+        may_reuse = model is self._model and not self._guard.has_seen_change
+        if may_reuse and (result := calls.results.get(key, MISSING)) is not MISSING:
+            return result
+        earlier, excesses = calls.unconfirmed.get(key, MISSING) if may_reuse else MISSING, self._excesses
+        result, is_confirmed = MISSING, bool(calls.is_pure)
+        if self._is_probing or calls.is_pure:
+            try:
+                result = attempt(model, frozen, None) if earlier is MISSING else earlier
+            except (
+                Exception
+            ) as error:  # which item fails first depends on the order, so report the canonical one
+                if self._is_probing or isinstance(error, SpecError):
+                    raise
+        if result is MISSING:
+            result, runs = self._in_any_order(
+                calls.function, self._find_state(frozen), partial(attempt, model, frozen)
+            )
+            is_confirmed = runs > 1 or result == earlier
+            self.memo.count_runs(calls, runs)
+        if (
+            may_reuse and self._excesses == excesses
+        ):  # a value beyond a guess must widen it, when that is allowed
+            self.memo.store(calls, key, result, is_confirmed=is_confirmed)
+        return result
+
+    def _in_any_order(
+        self, function: Function, state: Any, attempt: Callable[[Iteration], T]
+    ) -> tuple[T, int]:
+        """Return the result of `attempt`, and the number of its runs.
+
+        If it has iterated over a dict or set, other orders must agree.
+        """
 
         def is_tied(kind: FiniteType) -> bool:
-            return self._is_tied(kind) or (isinstance(kind, MapType) and function in self.replayed)
+            return self._is_tied(kind) or (isinstance(kind, MapType) and function in self._replayed)
 
         first = Iteration(is_tied=is_tied)
         result = attempt(first)
         self._guard.compare(function, lambda: attempt(Iteration(is_tied=is_tied)), result)
         sites = list(first.sites)
-        for arrange, parts in _other_orders(first) if sites else ():
+        orders = list(_other_orders(first)) if sites else []
+        for arrange, parts in orders:
             if attempt(Iteration(arrange, only_in=parts, is_tied=is_tied)) == result:
                 continue
             for site in sites:
@@ -315,7 +417,7 @@ class Adapter:
                         sites = [site]
                         break
             raise misuse.order_dependent(function, source.at_instruction(*sites[0]), state)
-        return result
+        return result, 1 + len(orders)
 
     @cached_property
     def _is_tied(self) -> Callable[[FiniteType], bool]:
@@ -335,23 +437,32 @@ class Adapter:
     def _thaw_all(
         self, kinds: Sequence[FiniteType], frozen: Sequence[Any], iteration: Iteration | None = None
     ) -> list[Any]:
-        """Thaw the arguments of a call. Parameters and messages in flight stay hashable, since sets hold them."""
+        """Thaw the arguments of a call. Parameters stay hashable, since sets hold them."""
         values = []
         for kind, part in zip(kinds, frozen, strict=True):
-            value = thaw(kind, part, iteration)
-            if kind is not self._state:
-                value = value if value is part else seal(value)
-            elif isinstance(value, World):
-                value = evolve(value, links=seal(value.links))
-            values.append(value)
+            if kind is self._state and type(part) is self._state.cls:
+                values.append(Draft(View(self._drafts, None), part, iteration or Iteration()).value)
+            else:
+                value = thaw(kind, part, iteration)
+                values.append(value if value is part else seal(value))
         return values
 
-    def _call(self, function: Function, model: Any, values: Sequence[Any], state: Any = None) -> Any:
+    def _call(
+        self,
+        function: Function,
+        model: Any,
+        values: Sequence[Any],
+        state: Any = None,
+        *,
+        is_pure: bool = False,
+    ) -> Any:
         isolated = self._isolated
+        arguments = [isolated if model is self._model else model, *values]
         try:
-            result = call_atomic(
-                function, [isolated if model is self._model else model, *values], self._guard
-            )
+            # The compiler omits some code, such as a log call, that only the sandbox keeps from the outside world.
+            if is_pure and not self._guard.needs_sandbox and not self._guard.has_seen_change:
+                return function(*arguments)
+            result = call_atomic(function, arguments, self._guard)
         except Inexact as error:
             raise misuse.inexact(error, state) from None
         for name in self._mutable:

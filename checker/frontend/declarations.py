@@ -159,8 +159,7 @@ def declare_lowered(model: object) -> Declaration:
     declaration = reader.declaration()
     if declaration.adapter is None or not declaration.adapter.guesses or not reader.guesses.needs_probe:
         return declaration
-    probe(declaration, reader.guesses, reader.declaration)
-    return reader.declaration()
+    return probe(declaration, reader.guesses, reader.declaration)
 
 
 def redeclare(declaration: Declaration) -> Declaration:

@@ -38,21 +38,25 @@ MAX_CHOICES = 64
 """Maximum number of values that the probe takes from the type of a parameter."""
 
 
-def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declaration]) -> None:
-    """Widen the guesses for a declaration. `read` declares its model with the current guesses."""
+def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declaration]) -> Declaration:
+    """Widen the guesses for a declaration, and return the result. `read` declares its model with the current guesses."""
     walker = _Literals(guesses)
     walker.add_class(type(declaration.model))
     for function, _ in marked_methods(type(declaration.model)).values():
         walker.walk(function, Origin())
     run = _Probe(Random(guesses.misses), CALLS * 2 ** min(guesses.misses, MAX_DOUBLINGS))
     while run.budget > 0:
+        assert declaration.adapter is not None
         try:
-            run.explore(declaration, guesses.frontier)
+            with declaration.adapter.probing():
+                run.explore(declaration, guesses.frontier)
             break
         except Outgrown:
             run.budget -= WIDENING
             declaration = read()
     guesses.needs_probe, guesses.frontier = False, None
+    assert declaration.adapter is not None
+    return declaration if declaration.adapter.is_current() else read()
 
 
 class _Literals(Walker):

@@ -87,6 +87,10 @@ class Freezing:
             self.shares = True
         self._held[id(value)] = value
 
+    def hold_all(self, objects: Mapping[int, Any]) -> None:
+        """Record distinct mutable objects, which are given by id."""
+        self._held.update(objects)
+
     def holds_any(self, objects: Mapping[int, Any]) -> bool:
         """True if the value contains one of these mutable objects, which are given by id."""
         return not self._held.keys().isdisjoint(objects.keys())
@@ -128,10 +132,21 @@ class _Converter:
         self.freeze: Freeze
         self.thaw, convert = _text(kind) if is_text(kind) else _BUILDERS.get(type(kind), _scalar)(kind)
         self.freeze = convert
+        if is_mutable(kind):
+            self.thaw = _listing(self.thaw)
         if not is_plain(kind):
             fault = kind.fault
             self.thaw = _unchanged
             self.freeze = lambda value, freezing: value if fault(value) is None else convert(value, freezing)
+
+
+def _listing(restore: Thaw) -> Thaw:
+    def restore_and_list(frozen: Any, iteration: Iteration) -> Any:
+        value = restore(frozen, iteration)
+        iteration.objects.append(value)
+        return value
+
+    return restore_and_list
 
 
 def _unchanged(value: Any, _: Any) -> Any:
@@ -268,7 +283,10 @@ def _set(kind: SetType) -> tuple[Thaw, Freeze]:
     cls = ThawedSet if kind.mutable else ThawedFrozenSet
 
     def restore(value: Any, iteration: Iteration) -> Any:
-        members = cls([thaw_item(item, iteration) for item in value])
+        items = value if thaw_item is _unchanged else [thaw_item(item, iteration) for item in value]
+        if not iteration.is_watched:
+            return set(items) if kind.mutable else frozenset(items)
+        members = cls(items)
         members.iteration = iteration.split(kind) if kind.mutable and len(members) > 1 else iteration
         return members
 
@@ -315,6 +333,8 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
                 entries.append((thaw_key(key, iteration), part.thaw(item, iteration)))
         if not kind.mutable:
             return Map(entries)
+        if not iteration.is_watched:
+            return dict(entries)
         if partial and len(entries) > 1:  # a dict with all its keys has the order of their type
             iteration = iteration.split(kind)
         table = ThawedDict(entries if iteration.only_at else iteration.arrange(entries))

@@ -20,8 +20,7 @@ from weakref import WeakKeyDictionary
 
 from checker.lang import source
 from checker.lang.errors import SpecError
-from checker.lang.introspection import is_record_class
-from checker.lang.plain import field_names
+from checker.lang.plain import record_fields
 from checker.lang.shared import Each
 from checker.lang.thawed import class_of, members_of
 from checker.lang.types import MAX_STRINGS, Guess, IntType
@@ -195,9 +194,8 @@ class Guesses:
                 parts += [(key, seen.part(ITEM)), (item, seen.part(VALUE))]
             if isinstance(value, Each):
                 parts.append((value.value, seen.part(VALUE)))
-        elif is_record_class(cls):
-            names = [name for name in field_names(cls) if hasattr(value, name)]
-            parts = [(getattr(value, name), self.at(cls, name)) for name in names]
+        elif names := record_fields(cls):
+            parts = [(getattr(value, name), self.at(cls, name)) for name in names if hasattr(value, name)]
         if parts and depth > MAX_NESTING:
             raise SpecError(
                 "type/recursive",

@@ -185,6 +185,12 @@ def field_names(cls: type[Any]) -> tuple[str, ...]:
     return tuple(name for name in names if not isinstance(getattr(cls, name, None), property))
 
 
+@memoize
+def record_fields(cls: type[Any]) -> tuple[str, ...] | None:
+    """Return the fields of the class of a value, or None if that is not a record class."""
+    return field_names(cls) if is_record_class(cls) else None
+
+
 _NOT_FIELDS = ("ClassVar", "InitVar", "KW_ONLY")
 
 

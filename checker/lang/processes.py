@@ -16,8 +16,7 @@ from contextvars import ContextVar
 from enum import Enum
 from typing import Any, ClassVar, Protocol, TypeVar, cast
 
-from checker.lang.introspection import is_record_class
-from checker.lang.plain import field_names, python_class
+from checker.lang.plain import python_class, record_fields
 from checker.lang.shared import Shared
 from checker.lang.thawed import class_of
 from checker.lang.types import RecordType
@@ -143,9 +142,9 @@ def snapshot(value: T) -> T:
     elif class_of(original) is dict:
         result = cls({key: snapshot(item) for key, item in dict.items(original)})
         getattr(result, "__dict__", {}).update(getattr(original, "__dict__", {}))
-    elif is_record_class(cls):
+    elif (names := record_fields(cls)) is not None:
         result = copy.copy(original)
-        for name in field_names(cls):
+        for name in names:
             if hasattr(original, name):
                 object.__setattr__(result, name, snapshot(getattr(original, name)))
     else:

@@ -39,7 +39,7 @@ from checker.lang.errors import MANUAL, Errors, Location, SpecError, plural
 from checker.lang.extensions import RecordSubstitutions
 from checker.lang.freezing import describe
 from checker.lang.guesses import ITEM, VALUE, Guesses, Observed, Outgrown
-from checker.lang.hints import Place, field_hint, substitute, type_arguments_of
+from checker.lang.hints import Place, field_hint, memoize, substitute, type_arguments_of
 from checker.lang.introspection import is_plain_class, own_annotations
 from checker.lang.plain import (
     Absent,
@@ -485,7 +485,7 @@ class Resolver:
             "a variable that is kept across this await" if is_local else f"field `{name}` of `{cls.__name__}`"
         )
         place = Place(what, partial(_at_field, cls, name))
-        owner = next((base for base in cls.__mro__ if name in own_annotations(base)), None)
+        owner = _find_owner(cls, name)
         if owner is None and attrs.has(cls):
             raise SpecError(
                 "type/no-annotation",
@@ -583,6 +583,12 @@ _INSTEAD_OF_BOOL_OR_INT = (
     'Write 0 and 1 for False and True, as in {"paid": 0, "amount": 3}. Or, for a dict that is a row, declare '
     "class Row(NamedTuple) with the fields paid: bool and amount: int, and write Row(paid=False, amount=3)."
 )
+
+
+@memoize
+def _find_owner(cls: type[Any], name: str) -> type[Any] | None:
+    """Return the class that annotates a field."""
+    return next((base for base in cls.__mro__ if name in own_annotations(base)), None)
 
 
 def _at_field(cls: type[Any], name: str) -> Location | None:

@@ -12,8 +12,7 @@ from collections.abc import Callable, Container, Iterable, Iterator, Sized
 from types import CodeType
 from typing import Any
 
-from checker.lang.introspection import is_record_class
-from checker.lang.plain import build, field_names
+from checker.lang.plain import build, record_fields
 from checker.lang.shared import Each
 from checker.lang.values import Map, order
 
@@ -43,7 +42,8 @@ class Iteration:
     `arrange` changes the canonical order everywhere, or else `only_at` one site, or `only_in` the `parts` with
     these indices. A part is the order of one collection, which is independent of the others unless its type
     `is_tied`. `sites` has the largest number of items that each site has read, and `size` the largest that was
-    read in this very order.
+    read in this very order. `objects` lists the mutable objects that were thawed. Unless it `is_watched`, the dicts and
+    sets are Python's own.
     """
 
     def __init__(
@@ -52,7 +52,11 @@ class Iteration:
         only_at: Site | None = None,
         only_in: Container[int] | None = None,
         is_tied: Callable[[Any], bool] = lambda kind: True,
+        *,
+        is_watched: bool = True,
     ) -> None:
+        self.is_watched = is_watched
+        self.objects: list[Any] = []
         self.arrange: Arrange = arrange if only_in is None else list
         self.only_at = only_at
         self.sites: dict[Site, int] = {}
@@ -65,7 +69,7 @@ class Iteration:
         if self._is_tied(kind):
             return self
         part = Iteration(self._arrange if len(self.parts) in self._only_in else self.arrange, self.only_at)
-        part.sites = self.sites
+        part.sites, part.objects = self.sites, self.objects
         self.parts.append(part)
         return part
 
@@ -200,8 +204,8 @@ def seal(value: Any) -> Any:
         sealed = _SealedSet(members_of(value))
     elif cls is Map:
         return value.map(seal)
-    elif cls not in (int, bool, str) and is_record_class(cls):
-        return build(cls, {name: seal(getattr(value, name)) for name in field_names(cls)})
+    elif (names := record_fields(cls)) is not None:
+        return build(cls, {name: seal(getattr(value, name)) for name in names})
     else:
         return value
     sealed.iteration = getattr(value, "iteration", sealed.iteration)

@@ -56,6 +56,9 @@ class Sort:
     def __reduce__(self) -> tuple[type[Self], tuple[int]]:
         return type(self), (self._number,)
 
+    def __deepcopy__(self, memo: dict[int, Any]) -> Self:
+        return self
+
     def __hash__(self) -> int:
         return self._number  # not the address: sets then iterate in the same order in every process
 

@@ -52,6 +52,7 @@ class Letters:
     """
     _known: dict[Any, int] = field(factory=dict)
     _by_action: list[list[tuple[int, StepSelector, str]]] = field(factory=list)
+    _readers: dict[tuple[Any, ...], Callable[..., Any]] = field(factory=dict)
     _indexed: int = -1
     _complete: bool = False
 
@@ -214,11 +215,14 @@ class Letters:
             elif declaration.adapter is None or not declaration.plain:
                 value = declaration.guard.wrap(wraps(function)(partial(function, **keywords)))(*states)
             else:
-                method = wraps(function)(
-                    lambda _, s, *rest: function(s, **dict(zip(keywords, rest, strict=True)))
-                )
-                read = declaration.adapter.reader(method, [declaration.state, *kinds])
-                value = read(declaration.model, *states, *keywords.values())
+                names = tuple(keywords)
+                key = function, names, *map(id, kinds)
+                if key not in self._readers:
+                    method = wraps(function)(
+                        lambda _, s, *rest: function(s, **dict(zip(names, rest, strict=True)))
+                    )
+                    self._readers[key] = declaration.adapter.reader(method, [declaration.state, *kinds])
+                value = self._readers[key](declaration.model, *states, *keywords.values())
         except (InternalError, OutOfBudget, SpecError):
             raise  # already has a location, for example in a refinement mapping
         except Exception as error:

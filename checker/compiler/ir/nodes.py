@@ -100,9 +100,10 @@ class If(_Node):
 
 @frozen
 class Stuck(_Node):
-    """A point at which Python raises: a failed `assert`, a `raise` or `assert_never`."""
+    """A point that is left to Python. With `raises`, Python is known to raise there, or never to get there."""
 
     reason: str
+    raises: bool = field(default=False, kw_only=True, eq=False, repr=False)
 
 
 @frozen

@@ -8,8 +8,9 @@ action's result, and reruns actions (always at first, then on a sample) to detec
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import cached_property
+from functools import cache, cached_property
 from random import Random
+from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
@@ -22,6 +23,9 @@ from checker.explore.system import Arguments, OutOfBudget, Predicate, State, Tra
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.lang.errors import SpecError
 from checker.lang.types import Fault
+
+if TYPE_CHECKING:
+    from checker.compiler.facts import Facts
 
 POLL_MASK = 63
 """The budget is checked once every `POLL_MASK + 1` calls of an action."""
@@ -61,6 +65,8 @@ class ReferenceSystem:
         self._boundary = [self._wrap_predicate(prop) for prop in declaration.boundary]
         self._final = [self._wrap_predicate(prop) for prop in declaration.final]
         self._fields = [(name, checker_of(kind)) for name, kind in declaration.state.fields]
+        if declaration.adapter is not None and declaration.adapter.memo.shows_pure is None:
+            declaration.adapter.memo.shows_pure = _ask_compiler(declaration)
 
     # -- states and transitions --
 
@@ -269,3 +275,15 @@ class ReferenceSystem:
         """Return the error for a state that contains a mutable value."""
         culprit = self.declaration.actions[action] if action >= 0 else None
         return faults.unhashable(self.declaration, culprit, state, before, arguments)
+
+
+def _ask_compiler(declaration: Declaration) -> Callable[[Callable[..., Any]], bool]:
+    """Return `Facts.shows_pure`, without loading the compiler until it is asked. Small models never need it."""
+
+    @cache
+    def load() -> Facts:
+        from checker.compiler.facts import Facts
+
+        return Facts(declaration)
+
+    return lambda function: load().shows_pure(function)

@@ -186,6 +186,11 @@ class Guard:
         self.statics.limits[text] = None
         return 0.0
 
+    @property
+    def has_seen_change(self) -> bool:
+        """True once a call has changed a watched place, whoever owns it."""
+        return self._culprit is not None
+
     def list_changed(self) -> list[str]:
         """Name the places of the user's that a call has changed."""
         return list(self._changed)
