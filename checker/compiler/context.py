@@ -114,6 +114,8 @@ class Context:
     """The results of this function that may hold an existing object, or one object twice."""
     changed_cells: dict[ast.AST, list[str | None]] = field(factory=dict)
     """For the first statement of some branches, the cells that they change; None if they cannot be merged."""
+    definitions: dict[str, Expr] = field(factory=dict)
+    """The value of each IR variable that `bind` has made, in order."""
 
     # -- source locations --
 
@@ -396,6 +398,7 @@ class Context:
         if isinstance(value, Local | Literal) or (name == "_" and build.is_simple(value)):
             return use(scope.bind(name, value))
         fresh = self.names.fresh(name)
+        self.definitions[fresh] = value
         body = use(scope.bind(name, Local(fresh, type=value.type, at=value.at)))
         return build.let(fresh, value, body)
 

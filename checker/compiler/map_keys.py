@@ -7,16 +7,15 @@ the annotated variable, or from the `range` that supplies the keys, if its limit
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable
 
 from checker.compiler import build
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
+from checker.compiler.interpreter.evaluator import Evaluator
+from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.nodes import (
-    Arithmetic,
     Call,
     Comprehension,
-    Constant,
     Expr,
     For,
     Item,
@@ -28,6 +27,8 @@ from checker.compiler.ir.nodes import (
     Qualifier,
     Range,
 )
+from checker.compiler.ir.program import Program, without_running_mutant
+from checker.compiler.ir.scopes import free_variables
 from checker.compiler.ir.typing import is_unbounded
 from checker.lang.types import NOTHING, FiniteType, IntType, MapType, TupleType
 
@@ -105,22 +106,19 @@ def _hull(types: list[FiniteType]) -> FiniteType | None:
     return types[0] if all(type_ == types[0] for type_ in types) else None
 
 
-_OPERATIONS: dict[str, Callable[[int, int], int]] = {
-    "+": lambda a, b: a + b,
-    "-": lambda a, b: a - b,
-    "*": lambda a, b: a * b,
-}
-
-
 def _constant_value(ctx: Context, value: Expr) -> int | None:
     """Evaluate an integer expression at compile time, or return None."""
-    match value:
-        case Literal(value=int() as number):
-            return number
-        case Constant(name=name):
-            constant = getattr(ctx.unit.model, name)
-            return constant if isinstance(constant, int) else None
-        case Arithmetic(operator=operator, left=left, right=right) if operator in _OPERATIONS:
-            low, high = _constant_value(ctx, left), _constant_value(ctx, right)
-            return None if low is None or high is None else _OPERATIONS[operator](low, high)
-    return None
+    unit = ctx.unit
+    constants = tuple((name, type_, getattr(unit.model, name)) for name, type_ in unit.constants.items())
+    program = Program("", constants, unit.state, initial=(), actions=(), properties=(), final=(), boundary=(),
+                      functions=tuple(unit.functions))  # fmt: skip
+    for name, definition in reversed(ctx.definitions.items()):
+        value = build.let(name, definition, value) if name in free_variables(value) else value
+    try:
+        return (
+            None
+            if free_variables(value)
+            else int(Evaluator(without_running_mutant(program)).value(value, {}))
+        )
+    except (Stuck, KeyError):  # a function that calls itself is not in the unit yet
+        return None

@@ -98,6 +98,7 @@ EXACT = [
     "s.xs = [sum(p[1:]) for p in itertools.permutations(range(3), s.n)]",
     "s.xs = [sum(c[:1]) + len(c) for c in itertools.combinations(s.xs, s.n)]",
     "s.xs = [sum(p[:1]) for p in itertools.product(s.ys + [2], repeat=s.m)]",
+    "n = len(TABLE) + total(1)\nm = Map.fill(range(2**n // 2), 1)\ns.m = sum(m.set(s.n, 0).values())",
     "s.m = len({p for p in itertools.permutations(s.st) if p[0] == 1})",
     "s.m = len(list(itertools.combinations(s.xs, s.n - 1)))",
     "s.xs = list(itertools.chain.from_iterable(n.log for n in s.queue))",
