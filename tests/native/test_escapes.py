@@ -2,11 +2,13 @@
 
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 from checker.api import check
 from checker.diagnostics import NoteCode
+from checker.lang.errors import SpecError
 from checker.lang.source import line_text
 from checker.report.caveats import list_caveats
 from checker.result.result import Result
@@ -128,3 +130,21 @@ def test_a_note_names_the_line_of_a_property(tmp_path: Path) -> None:
 def test_rare_escapes_get_no_line(tmp_path: Path) -> None:
     (note,) = fallbacks(search(counter("s.small.add(2)"), tmp_path, limit=20))
     assert note.at is None
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "return int(any(x < 0 for x in [1 // (k - 150) for k in (0, s.n)])) - 1",
+        "for x in [1 // (k - 150) for k in (0, s.n)]:\n            if x < 0:\n                return 0",
+    ],
+    ids=["any", "break"],
+)
+def test_an_early_exit_hides_no_exception_of_a_list(
+    line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("checker.native.engine.Audit", Mock())  # a sample could find it too
+    model = load(counter(line), tmp_path).Spec(limit=200)
+    for engine in ("python", "native"):
+        with pytest.raises(SpecError, match="ZeroDivisionError"):
+            check(model, engine=engine, deadlock=False)

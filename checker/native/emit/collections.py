@@ -68,7 +68,7 @@ def _concat(body: Body, node: Concat, dest: Value) -> None:
         if isinstance(part, MakeSeq):
             _append(body, dest, part)
         else:
-            iteration.loop_over(body, "%item", part, lambda: _append_loop_item(body, dest), ordered=True)
+            iteration.loop_over(body, "%item", part, lambda: _append_loop_item(body, dest))
 
 
 def _append(body: Body, dest: Value, display: MakeSeq) -> None:
@@ -94,7 +94,7 @@ def _make_set(body: Body, node: MakeSet, dest: Value) -> None:
 def _build_sequence(body: Body, node: Range | Zip | Enumerate, dest: Value) -> None:
     """Materialise a range, zip or enumerate, which is normally only iterated over."""
     clear(body, dest)
-    iteration.loop_over(body, "%item", node, lambda: _append_loop_item(body, dest), ordered=True)
+    iteration.loop_over(body, "%item", node, lambda: _append_loop_item(body, dest))
 
 
 def _fill(body: Body, node: Fill, dest: Value) -> None:

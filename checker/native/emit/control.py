@@ -206,7 +206,7 @@ def _fold(body: Body, node: Fold) -> Value:
         body.emit_tail(node.body, AccumulatorSink(node.accumulators, tuple(variables)))
 
     with body.scope():
-        iteration.loop_over(body, node.name, node.domain, emit_iteration, ordered=True)
+        iteration.loop_over(body, node.name, node.domain, emit_iteration, exits=node.until is not None)
     return Value("", node.type, parts=tuple(variables))
 
 

@@ -39,19 +39,22 @@ from checker.native.emit.value import Value, dereference
 
 
 def loop_over(
-    body: Body, name: str, domain: Expr, emit_body: EmitBody, *, ordered: bool = False, repeats: bool = False
+    body: Body, name: str, domain: Expr, emit_body: EmitBody, *, exits: bool = False, repeats: bool = False
 ) -> None:
     """Emit a loop that binds `name` to each item of a domain.
 
     If `repeats` is true, a set member may be visited more than once, so a set comprehension need not be built
-    first.
+    first. With `exits`, the loop may end early.
     """
-    if flavour(domain.type) == ITERATOR:
+    if is_lazy := flavour(domain.type) == ITERATOR:
         domain = _emit_prelude(body, domain)
     handler = DOMAIN_HANDLERS.get(type(domain))
     if handler is not None:
         handler(body, name, domain, emit_body)
     elif isinstance(domain, Comprehension) and (repeats or isinstance(domain.type, SeqType)):
+        if exits and not is_lazy and body.unit.analysis.may_be_stuck(domain, frozenset()):
+            # Python builds all of it first, and so raises for items that the loop does not reach.
+            _loop_over_comprehension(body, name, domain, lambda: None, repeats=repeats)
         _loop_over_comprehension(body, name, domain, emit_body, repeats=repeats)
     else:
         loop_over_value(body, name, body.evaluate_once(body.emit_value(domain), f"{name}_domain"), emit_body)
@@ -99,7 +102,7 @@ def emit_qualifiers(
             if test is not None and if_met is not None:
                 if_met(test)
             else:
-                _emit_for(body, first, rest, emit_rest, repeats=repeats)
+                _emit_for(body, first, rest, emit_rest, exits=if_met is not None, repeats=repeats)
         elif isinstance(first, Where):
             _where(body, first, lambda: emit_rest(rest))
         else:
@@ -118,6 +121,7 @@ def _emit_for(
     rest: tuple[Qualifier, ...],
     emit_rest: Callable[[tuple[Qualifier, ...]], None],
     *,
+    exits: bool,
     repeats: bool,
 ) -> None:
     """Emit the loop of a `For` clause, replacing the filters that follow it with precomputed bit masks if possible."""
@@ -125,7 +129,9 @@ def _emit_for(
     built = conditions and _is_materialised(generator.domain, repeats=repeats)
     masks = member_masks.compute_masks(body, generator.domain, generator.name, conditions) if built else []
     if not masks:
-        loop_over(body, generator.name, generator.domain, lambda: emit_rest(rest), repeats=repeats)
+        loop_over(
+            body, generator.name, generator.domain, lambda: emit_rest(rest), exits=exits, repeats=repeats
+        )
         return
     remaining = (*map(Where, conditions[len(masks) :]), *others)
     passing = member_masks.apply_masks(body, body.emit_value(generator.domain), generator.name, masks)

@@ -24,6 +24,7 @@ from checker.compiler.ir.nodes import (
     Quantifier,
     Subsets,
 )
+from checker.compiler.ir.passes.analysis import Analysis
 from checker.compiler.ir.program import Function, Program, without_running_mutant
 from checker.compiler.ir.traversal import binders, iter_subexpressions
 from checker.lang.errors import Location
@@ -76,6 +77,7 @@ class Unit:
         self.prelude: set[str] = set()
         self.escapes = False
         self.constants = {name: (type_, value) for name, type_, value in program.constants}
+        self.analysis = Analysis(program)
         self.machine = Evaluator(without_running_mutant(program))
         self._functions = {function.name: function for function in program.functions}
         self.emitted: dict[str, EmittedFunction] = {}
