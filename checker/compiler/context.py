@@ -224,12 +224,13 @@ class Context:
     # -- templates --
 
     def template(self, text: str, node: Any, /, **values: Expr | Function) -> Expr:
-        """Compile a Python expression that defines an operation. It sees `values`, `stuck` and the built-ins.
+        """Compile a Python expression that defines an operation. It sees `values`, `stuck`, `raises` and the built-ins.
 
         Each value is evaluated once. Errors point at `node`.
         """
         inner = Context(self.unit, evolve(self.source, function=_template), None, self.names)
-        names: dict[str, Binding] = {"stuck": self.stuck("the operation fails", node), **values}
+        stuck = Stuck("the operation fails", type=NOTHING, at=self.at(node))
+        names: dict[str, Binding] = {"stuck": stuck, "raises": evolve(stuck, raises=True), **values}
         operands = {name: value for name, value in values.items() if not isinstance(value, Function)}
         tree = _located(ast.parse(text, mode="eval").body, node)
         return self.share_all(

@@ -344,7 +344,7 @@ def _add(m: Mutation, node: ast.Call) -> None:
 def _discard(m: Mutation, node: ast.Call, *, required: bool = False) -> None:
     item = m.argument(node.args[0], m.item_type)
     if required:
-        m.edit.let("present", m.ctx.template("x in xs or stuck", node, xs=m.old, x=item))
+        m.edit.let("present", m.ctx.template("x in xs or raises", node, xs=m.old, x=item))
     if not is_subtype(item.type, m.item_type):
         return m.rewrite("xs - {x}", x=item)
     m.ctx.template("x in xs", node, xs=m.old, x=item)  # refuses what cannot be compared

@@ -183,11 +183,12 @@ class Scope:
 
         If they leave none, the code is unreachable and the result is a `Stuck` node.
         """
-        if not isinstance(value.type, UnionType):
+        if not isinstance(value.type, UnionType) or (isinstance(value, Stuck) and value.type == NOTHING):
             return value
         remaining = self.possible_options(value)
         if not remaining:
-            return Stuck("unreachable code", raises=True, type=NOTHING, at=value.at)
+            is_dead = value.type != NOTHING or isinstance(value, Local)  # otherwise the value itself is stuck
+            return Stuck("unreachable code", raises=is_dead, type=NOTHING, at=value.at)
         return As(value, type=remaining[0], at=value.at) if len(remaining) == 1 else value
 
 

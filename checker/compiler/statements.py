@@ -305,15 +305,11 @@ def build_branch(test: Condition, then: Callable[[], Expr], other: Callable[[], 
     if test.value == build.TRUE or is_contradictory(test.if_false):
         if test.value == build.TRUE:
             return then()
-        return build.conditional(
-            test.value, then(), Stuck("unreachable code", raises=True, type=NOTHING, at=at), at
-        )
+        return build.conditional(test.value, then(), Stuck("unreachable code", type=NOTHING, at=at), at)
     if test.value == build.FALSE:
         return other()
     if is_contradictory(test.if_true):
-        return build.conditional(
-            test.value, Stuck("unreachable code", raises=True, type=NOTHING, at=at), other(), at
-        )
+        return build.conditional(test.value, Stuck("unreachable code", type=NOTHING, at=at), other(), at)
     return build.conditional(test.value, then(), other(), at)
 
 
