@@ -13,26 +13,28 @@ is read in turn. After any other use, such as `evolve(s, ...)` or `t = s`, every
 from __future__ import annotations
 
 import ast
-import inspect
-from types import FunctionType
-from typing import Any
+from types import CodeType, FunctionType
+from typing import Any, Literal
 
 import attrs
 
 from checker.frontend.bytecode import names_in
-from checker.frontend.definitions import body_nodes, definition
-from checker.frontend.references import has_hidden_inputs, lookup
+from checker.frontend.definitions import body_nodes
+from checker.frontend.references import lookup
+from checker.lang import source
 from checker.lang.hints import memoize
 from checker.lang.plain import field_names
 
-_REFLECTION = frozenset({"locals", "vars", "super", "f_locals"})
+_REFLECTION = frozenset({"locals", "vars", "super", "f_locals", "eval", "exec"})
 """Ways to reach a parameter without naming it."""
 
-_Use = tuple[Any, int, int | None]
-"""A function, with the positions of its parameters for the state and for the model, if it gets that."""
+_Use = tuple[Any, int, bool]
+"""A function, the position of its parameter for the state, and whether its first parameter is the model."""
+
+_Reference = tuple[Literal["model", "state", "property", "global"], str, int]
+"""Where a callee is looked up, its name, and the position of its parameter for the state."""
 
 
-@memoize
 def find_touched_fields(
     function: Any, position: int, model: type[Any], state: type[Any], *, may_return: bool
 ) -> frozenset[str] | None:
@@ -42,19 +44,35 @@ def find_touched_fields(
     """
     if not _has_independent_fields(state):
         return None
-    fields, touched = frozenset(field_names(state)), set[str]()
-    uses: list[_Use] = [(function, position, 0)]
-    for use in uses:
-        callees = _list_callees(use, model, state, may_return=may_return and use is uses[0])
-        if callees is None:
+    touched: set[str] = set()
+    uses: list[_Use] = [(function, position, True)]
+    for index, (caller, place, has_model) in enumerate(uses):
+        if type(caller) is not FunctionType or hasattr(caller, "__wrapped__"):
             return None
-        touched |= fields.intersection(names_in(use[0].__code__))
-        if may_return and uses[0] in callees:  # its result would be another name for the state
+        found = _scan(caller.__code__, place, field_names(state), has_model, may_return and not index)
+        if found is None:
             return None
-        uses += [callee for callee in dict.fromkeys(callees) if callee not in uses]
+        touched |= found[0]
+        for scope, name, inner in found[1]:
+            callee = (
+                lookup(caller, name)
+                if scope == "global"
+                else _member(model if scope == "model" else state, name)
+            )
+            if scope == "property":  # a bound method would give access to its object
+                callee = callee.fget if type(callee) is property else None
+            if callee is function and may_return:  # its result would be another name for the state
+                return None
+            if (callee, inner, scope == "model") not in uses:
+                uses.append((callee, inner, scope == "model"))
     return frozenset(touched)
 
 
+def _member(cls: type[Any], name: str) -> Any:
+    return next((vars(base)[name] for base in cls.__mro__ if name in vars(base)), None)
+
+
+@memoize
 def _has_independent_fields(state: type[Any]) -> bool:
     """True if building an instance, or accessing one of its fields, runs no code that could touch another field."""
     if issubclass(state, tuple) or (
@@ -69,7 +87,7 @@ def _has_independent_fields(state: type[Any]) -> bool:
         "__del__",
         "__attrs_post_init__",
     )
-    members = [inspect.getattr_static(state, name, None) for name in (*hooks, *field_names(state))]
+    members = [_member(state, name) for name in (*hooks, *field_names(state))]
     return not any(map(_is_users_code, members))
 
 
@@ -81,49 +99,43 @@ def _is_users_code(member: Any) -> bool:
     return not is_generated and not function.__module__.startswith(("attr.", "checker.lang."))
 
 
-def _list_callees(use: _Use, model: type[Any], state: type[Any], *, may_return: bool) -> list[_Use] | None:
-    """Return the functions to which one passes the state. None if it uses the state in an unknown way."""
-    function, position, model_position = use
-    node = definition(function) if type(function) is FunctionType else None
-    if node is None or has_hidden_inputs(function) or not _REFLECTION.isdisjoint(names_in(function.__code__)):
-        return None
-    parameters = [parameter.arg for parameter in (*node.args.posonlyargs, *node.args.args)]
-    if position >= len(parameters):
+@memoize
+def _scan(
+    code: CodeType, position: int, fields: tuple[str, ...], has_model: bool, may_return: bool
+) -> tuple[set[str], list[_Reference]] | None:
+    """Return the fields that code names, and the functions that it gives the state. None for any other use of it."""
+    node, names = source.code_node(code), set(names_in(code))
+    if node is None or not _REFLECTION.isdisjoint(names) or position >= code.co_argcount:
         return None
     nodes = list(body_nodes(node))
     bound = {name for _, inner in nodes if (name := _name_bound_by(inner))}
-    me = None if model_position is None or parameters[model_position] in bound else parameters[model_position]
-    local = bound | set(function.__code__.co_varnames) | set(parameters)
-    has_inner_functions = any(isinstance(inner, ast.FunctionDef | ast.AsyncFunctionDef) for _, inner in nodes)
-    callees: list[_Use] = []
-    calls = {id(inner.func): inner for _, inner in nodes if isinstance(inner, ast.Call)}
+    me = code.co_varnames[0] if has_model and code.co_varnames[0] not in bound else None
+    has_inner_functions = any(isinstance(inner, source.Definition) for _, inner in nodes)
+    called = {id(inner.func) for _, inner in nodes if isinstance(inner, ast.Call)}
+    callees: list[_Reference] = []
     for parent, inner in nodes:
-        if not isinstance(inner, ast.Name) or inner.id != parameters[position]:
+        if not isinstance(inner, ast.Name) or inner.id != code.co_varnames[position]:
             continue
         match parent:
-            case ast.Attribute(attr=name) if name in field_names(state):
+            case ast.Attribute(attr=name) if name in fields:
                 pass
             case ast.Attribute(attr=name, ctx=ast.Load()):
-                member = inspect.getattr_static(state, name, None)
-                if type(member) is not property and id(parent) not in calls:
-                    return None  # a bound method gives access to its object
-                callees.append((member.fget if type(member) is property else member, 0, None))
+                callees.append(("state" if id(parent) in called else "property", name, 0))
             case ast.Return() if may_return and not has_inner_functions:
                 pass
             case ast.Call(func=callee, args=arguments) if inner in arguments and not any(
                 isinstance(argument, ast.Starred) for argument in arguments
             ):
-                index = arguments.index(inner)
                 match callee:
                     case ast.Attribute(value=ast.Name(id=owner), attr=name) if owner == me:
-                        callees.append((inspect.getattr_static(model, name, None), index + 1, 0))
-                    case ast.Name(id=name) if name not in local:
-                        callees.append((lookup(function, name), index, None))
+                        callees.append(("model", name, arguments.index(inner) + 1))
+                    case ast.Name(id=name) if name not in (*bound, *code.co_varnames, *code.co_cellvars):
+                        callees.append(("global", name, arguments.index(inner)))
                     case _:
                         return None
             case _:
                 return None
-    return None if any(type(callee) is not FunctionType for callee, _, _ in callees) else callees
+    return names.intersection(fields), callees
 
 
 def _name_bound_by(node: ast.AST) -> str | None:
