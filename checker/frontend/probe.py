@@ -22,8 +22,11 @@ from checker.frontend.walker import Origin, Walker
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.values import order
 
-CALLS = 1500
-"""The budget of a probe, in calls of actions. A call that finds its action disabled counts as a quarter."""
+CALLS, MAX_CALLS = 750, 6000
+"""A probe ends this many calls of actions after its last widening, or at the second number.
+
+A call that finds its action disabled counts as a quarter.
+"""
 
 MAX_DOUBLINGS = 4
 """The budget doubles whenever a native search outgrows a guess, since each restart costs a compilation."""
@@ -44,15 +47,17 @@ def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declara
     walker.add_class(type(declaration.model))
     for function, _ in marked_methods(type(declaration.model)).values():
         walker.walk(function, Origin())
-    run = _Probe(Random(guesses.misses), CALLS * 2 ** min(guesses.misses, MAX_DOUBLINGS))
-    while run.budget > 0:
+    scale = 2 ** min(guesses.misses, MAX_DOUBLINGS)
+    run, left = _Probe(Random(guesses.misses)), float(MAX_CALLS * scale)
+    while left > 0:
+        run.budget = given = min(CALLS * scale, left)
         assert declaration.adapter is not None
         try:
             with declaration.adapter.probing():
                 run.explore(declaration, guesses.frontier)
             break
         except Outgrown:
-            run.budget -= WIDENING
+            left -= given - run.budget + WIDENING
             declaration = read()
     guesses.needs_probe, guesses.frontier = False, None
     assert declaration.adapter is not None
@@ -80,8 +85,8 @@ class _Literals(Walker):
 class _Probe:
     """A random search that prefers to go deep, and ends early if it has seen every state."""
 
-    def __init__(self, random: Random, budget: float) -> None:
-        self.budget = budget
+    def __init__(self, random: Random) -> None:
+        self.budget = 0.0
         self._random = random
 
     def explore(self, declaration: Declaration, frontier: Any) -> None:
