@@ -14,6 +14,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache, partial
 from math import inf
+from typing import cast
 
 from attrs import evolve
 
@@ -30,7 +31,7 @@ from checker.lang.guesses import Outgrown
 from checker.lang.values import order
 
 TRIAL_STATES = 500
-"""With `auto`, a model with fewer states is compiled only if it is too slow: see `EARLY_WORK` and `TRIAL_S`."""
+"""With `auto`, a model with fewer states is compiled only if it is too slow: see `EARLY_WORK` and `SPENT_WORK`."""
 
 MAX_TRIAL_STATES = 4000
 """With `auto`, a model with this many states is always compiled."""
@@ -45,8 +46,14 @@ about half a second, a third of what the native engine needs to start.
 EARLY_WORK = 3_000_000
 """A search that is heading for more work, and for twice `TRIAL_STATES`, would take seconds and leaves at once."""
 
-TRANSITION_OVERHEAD, PLAIN_SLOWDOWN = 20, 15
+SPENT_WORK = 3_000_000
+"""A search also leaves once it has done this much, counting disabled actions, properties and the validation of symmetry."""
+
+TRANSITION_OVERHEAD, PLAIN_SLOWDOWN = 20, 5
 """The work of a transition apart from its state, and the factor for thawing and freezing plain types."""
+
+CALLS_PER_TRANSITION = 10
+"""The number of calls of the spec's functions that cost as much as a transition."""
 
 TRIAL_S = 5.0
 """Maximum CPU time, in seconds, that `auto` spends in CPython before it switches to native code.
@@ -150,13 +157,18 @@ def _trial(task: Task, empty: Explored) -> tuple[Explored, bool]:
 
 def _is_worth_compiling(task: Task, search: ExhaustiveSearch) -> bool:
     """True if a search in CPython is expected to take longer than starting the native engine."""
+    adapter = task.declaration.adapter
+    slowdown = PLAIN_SLOWDOWN if adapter is not None and adapter.plain else 1
+    index = min(
+        TRIAL_STATES // 2, (len(search.states) - 1) // 50 * 50
+    )  # measuring a state costs a transition
+    work = slowdown * (TRANSITION_OVERHEAD + (_size_of(search.states[index]) if search.states else 0))
+    if cast(ReferenceSystem, search.system).calls * work > SPENT_WORK * CALLS_PER_TRANSITION:
+        return True
     states, transitions = search.estimate_size()
     is_early = len(search.states) < TRIAL_STATES
     if is_early and states <= 2 * TRIAL_STATES:
         return False
-    adapter = task.declaration.adapter
-    slowdown = PLAIN_SLOWDOWN if adapter is not None and adapter.plain else 1
-    work = slowdown * (TRANSITION_OVERHEAD + _size_of(search.states[TRIAL_STATES // 2]))
     return transitions * work > (EARLY_WORK if is_early else TRIAL_WORK)
 
 

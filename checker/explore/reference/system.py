@@ -50,7 +50,7 @@ class ReferenceSystem:
         self.parameter_names: Sequence[Sequence[str]] = [
             [parameter.name for parameter in action.parameters] for action in declaration.actions
         ]
-        self.repeated = 0
+        self.repeated = self._evaluations = 0
         self._tabulation = declaration.tabulation
         self._random = None if seed is None else Random(seed)
         self._enumerator = Enumerator(declaration, self._random)
@@ -67,6 +67,11 @@ class ReferenceSystem:
         self._fields = [(name, checker_of(kind)) for name, kind in declaration.state.fields]
         if declaration.adapter is not None and declaration.adapter.memo.shows_pure is None:
             declaration.adapter.memo.shows_pure = _ask_compiler(declaration)
+
+    @property
+    def calls(self) -> int:
+        """The number of evaluations of actions and predicates so far, whether or not a memo has answered them."""
+        return sum(self._runs) + self._evaluations
 
     # -- states and transitions --
 
@@ -228,6 +233,7 @@ class ReferenceSystem:
         def holds(*states: State) -> bool:
             nonlocal runs
             runs += 1
+            self._evaluations += 1
             try:
                 value = function(model, *states)
                 twice = runs <= ALWAYS_TWICE or not runs & SAMPLE_MASK
