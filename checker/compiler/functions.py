@@ -31,6 +31,7 @@ from checker.compiler.errors import (
     unknown_field,
 )
 from checker.compiler.flavours import (
+    COMMUTING,
     MUTABLE,
     PLAIN,
     UNCHECKED,
@@ -130,7 +131,10 @@ def _with_tuple_of_effects(step: FiniteType, shows_order: bool) -> FiniteType:
     match step:
         case UnionType(parts):
             return evolve(step, options=tuple(_with_tuple_of_effects(part, shows_order) for part in parts))
-        case TupleType([state, SeqType() as effects]) if flavour(effects) in (MUTABLE, PLAIN):
+        case TupleType([state, SeqType() as effects]) if flavour(effects) == MUTABLE or (
+            flavour(effects),
+            order_mark(effects),
+        ) == (PLAIN, COMMUTING):
             # A loop over a set gets the same latitude as a comprehension over it.
             mark = UNCHECKED if disorder(effects) and not shows_order else order_mark(effects)
             return TupleType((state, with_flavour(effects, PLAIN, mark)))

@@ -6,10 +6,13 @@ from textwrap import indent
 
 import pytest
 
-from checker.compiler.compile_model import compile_model
+from checker.api import check
+from checker.compiler.compile_model import ModelCompiler, compile_model
 from checker.compiler.interpreter.stuck import Stuck
+from checker.diagnostics import NoteCode
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import declare
+from checker.lang.errors import SpecError
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.processes.comparisons import load
@@ -182,3 +185,21 @@ def test_a_cluster_that_observes_the_order_of_a_broadcast_is_stuck(tmp_path: Pat
     system = InterpretedSystem(compile_model(declare(load(text, tmp_path).Pings())))
     with pytest.raises(Stuck, match="depends on the order"):
         list(system.successors(next(iter(system.initial()))))
+
+
+def test_a_proof_refuses_a_tuple_of_timers_in_the_order_of_a_set(tmp_path: Path) -> None:
+    body = "out = [SetTimer(t) if node.heard else CancelTimer(t) for t in self.every(Timer)]"
+    text = MIXED.format(body=indent(body, " " * 8), **RECORDS)
+    compiler = ModelCompiler(declare(load(text, tmp_path).Pings()))
+    compiler.unit.checks_order = True
+    with pytest.raises(SpecError, match="no order"):
+        compiler.program(None)
+
+
+def test_the_native_engine_applies_mixed_effects_as_cpython_does(tmp_path: Path) -> None:
+    body = f"{GROWING[5]}\nout = [] if node.heard or timer == {{idle}} else out + [Send(me, {{pong}})]"
+    text = MIXED.format(body=indent(body.format(**STRINGS), " " * 8), **STRINGS)
+    model = load(text, tmp_path).Pings(max_in_flight=3)
+    native, python = (check(model, engine=engine, deadlock=False) for engine in ("native", "python"))
+    assert native.states == python.states
+    assert NoteCode.PYTHON_FALLBACK not in {note.code for note in native.notes}
