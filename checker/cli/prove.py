@@ -192,7 +192,7 @@ def _load_model(spec: str, constants: tuple[str, ...], *, any_size: bool) -> Mod
     from checker.library.discovery import find
 
     model = instantiate(find(spec), constants)
-    if any_size:
+    if any_size and constants:
         _require_free(model, constants)
     return model
 

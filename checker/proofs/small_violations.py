@@ -11,7 +11,7 @@ from contextlib import suppress
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError
-from checker.proofs.clusters.abstraction import real_cluster
+from checker.proofs.clusters.abstraction import is_abstraction
 from checker.proofs.cross_check import is_searchable, search_briefly
 from checker.proofs.first_order.free_constants import FreeConstants
 from checker.proofs.first_order.instances import small_instances
@@ -23,7 +23,7 @@ def find_shallow_violation(
     declaration: Declaration, free: FreeConstants, goals: Collection[str], max_states: int, session: Session
 ) -> Result | None:
     """Return the result of the first search that violates a goal. An error in the spec is left to the proof."""
-    if real_cluster(declaration.model, ()):  # random walks have tested the abstraction
+    if is_abstraction(declaration.model):  # random walks have tested the abstraction
         return None
     session.begin("searching small instances")
     for instance in (small.declaration for small in small_instances(declaration, free)):

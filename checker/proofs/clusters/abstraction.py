@@ -70,12 +70,14 @@ class Abstraction:
 
     `excluded` says for a property or lemma why it need not hold in the cluster if it holds here. The model lacks
     such properties. `ignored` names the spec's restrictions of the environment that the model does not obey.
+    `analysed` declares the same model with all counters, and has the guessed types for it.
     """
 
     model: AnyCluster
     precision: Precision
     excluded: Mapping[str, str]
     ignored: frozenset[str]
+    analysed: Declaration
 
 
 def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstraction:
@@ -122,14 +124,19 @@ def abstract_cluster(declaration: Declaration, precision: Precision) -> Abstract
     excluded |= dict.fromkeys(uncounted, "it reads the number of crashes or requests")
     removed |= uncounted
     ignored = removed & {*_ACTIONS, "may_fire", *(boundary.name for boundary in declaration.boundary)}
-    return Abstraction(_derive(model, precision, removed), precision, excluded, ignored)
+    return Abstraction(_derive(model, precision, removed), precision, excluded, ignored, derived)
+
+
+def is_abstraction(model: object) -> bool:
+    """True for a model that is derived from a cluster."""
+    return hasattr(model, _ORIGIN)
 
 
 def real_cluster(derived: object, proved: Sequence[str]) -> tuple[AnyCluster, list[str]] | None:
     """Return the cluster of a derived model, with room for messages, and its own properties among the proved ones."""
-    cls = getattr(derived, _ORIGIN, None)
-    if cls is None:
+    if not is_abstraction(derived):
         return None
+    cls = getattr(derived, _ORIGIN)
     own = {name for name, (_, role) in marked_methods(cls).items() if role.kind != "lemma"}
     return with_many_messages(_with_constants(cls, derived)), [
         n for n in proved if n.removesuffix(STEPS) in own

@@ -42,6 +42,7 @@ from checker.proofs.clusters.abstraction import (
 )
 from checker.proofs.clusters.lost_outputs import may_prune_lost_outputs
 from checker.proofs.first_order.errors import CODE
+from checker.proofs.guessed_types import declare_like
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
@@ -213,14 +214,15 @@ class _ClusterProver:
 
     @restart_if_outgrown
     def _prove(self, abstraction: Abstraction, goals: Sequence[str]) -> Result:
-        session, derived = self._session, evolve(declare(abstraction.model), diagnostics=())
+        session = self._session
+        derived = evolve(declare_like(abstraction.model, abstraction.analysed), diagnostics=())
         names = [*goals, *(name + STUTTERING for name in goals if name + STUTTERING in names_of(derived))]
         if (key := (abstraction.precision, *names)) not in self._walks:  # they also widen the guessed types
             self._walks[key] = self._walk(abstraction.model, names)
         if self._walks[key].violated:
             return self._walks[key]
         if derived.adapter is not None and derived.adapter.guesses:
-            derived.adapter.saturate()
+            derived.adapter.require_current()
         selection = select(derived, names, deadlock=False)
         refined = prepare_refinements(derived, selection.refinements)
         request = evolve(

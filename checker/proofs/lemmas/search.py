@@ -11,7 +11,7 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from functools import cache
-from itertools import islice, product
+from itertools import islice
 
 from attrs import evolve
 
@@ -20,11 +20,6 @@ from checker.compiler.ir.program import Program
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import QuorateError
-from checker.lang.guesses import guesses_for
-from checker.lang.model import constants_of
-from checker.lang.plain import is_guessed
-from checker.lang.type_parts import all_parts
-from checker.lang.types import MapType
 from checker.proofs.attempt import LemmaSearch, stop_reason_for
 from checker.proofs.counterexamples import CounterexampleBuilder
 from checker.proofs.first_order.free_constants import FreeConstants
@@ -60,16 +55,6 @@ LARGER_GATES = 150_000
 
 TIME_SHARE = 0.75
 """The part of the remaining time that the search may use. The rest is for checking its lemmas."""
-
-
-def _inherit_guesses(declaration: Declaration, constants: Mapping[str, int]) -> None:
-    """Spare another instance the probe that guesses its types, which takes longer than sampling it."""
-    keys = [each.key for each in all_parts(declaration.state) if isinstance(each, MapType)]
-    if declaration.adapter is not None and declaration.adapter.guesses and not is_guessed(*keys):
-        table = guesses_for(type(declaration.model), {**constants_of(declaration.model), **constants})
-        table.absorb(declaration.adapter.table)
-        table.saturate()
-        table.needs_probe = False
 
 
 class LemmaFinder(ExitStack):
@@ -247,11 +232,6 @@ class LemmaFinder(ExitStack):
     def _build_resized(
         self, free: FreeConstants, constants: Mapping[str, int], variant: int = 0
     ) -> Learner | None:
-        members = [range(constants[family.members] + 1) for family in free.quorums.values()]
-        for sizes in product(*members):
-            _inherit_guesses(
-                self._base.instance.declaration, {**constants, **dict(zip(free.quorums, sizes, strict=True))}
-            )
         with suppress(QuorateError, TooLarge):
             admissible = with_each_quorum(self._base.instance.declaration, free, constants)
             for declaration in islice(admissible, variant, None):
