@@ -51,6 +51,7 @@ from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
 from checker.explore.budget import Progress
+from checker.explore.reference.watchdog import Watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
@@ -136,7 +137,9 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
     def compare() -> Difference:
         while True:
             try:
-                comparison = _Comparison(old, new, searching, regressions)
+                # Declaring a version runs its code. A regression must outlast the time limit.
+                watchdog = Watchdog() if regressions else Watchdog(searching.left(), request.stopped)
+                comparison = watchdog.run(lambda: _Comparison(old, new, searching, regressions))
                 difference = comparison.difference()
             except CannotLower:
                 continue
@@ -312,7 +315,8 @@ class _Comparison:
         """Add the actions, processes and fields that are active only in the old version."""
         if {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY} & {warning.code for warning in new.warnings}:
             return diff  # the work may only come later, as the warning says or the recheck has shown
-        before, after = self.searching.declare(self.old_model), self.searching.declare(self.new_model)
+        steps = self.shared or self._start_shared_steps()  # it has most of the states already
+        after = steps.new.declaration
         changed, effects = self._list_changed_actions(diff), None
         is_small = new.states and _count_states(new) <= lost_work.MAX_STATES
         if is_small or after.tabulation is not None:
@@ -320,7 +324,7 @@ class _Comparison:
             for method in map(method_name, properties_of(after).values()):
                 if role_in(after, method):
                     fields |= footprint(as_written(after), method).attributes
-            effects = lost_work.find_lost_effects(before, after, fields, self.searching.is_over)
+            effects = lost_work.find_lost_effects(steps.old, steps.new, fields)
         actions = (
             {}
             if new.stopped or new.violated
@@ -367,16 +371,17 @@ class _Comparison:
             weakened += ["remember"] if old and old != new else []
         return tuple(weakened)
 
+    def _start_shared_steps(self) -> SharedSteps:
+        """Declare both versions again, because searches widen guesses and tables."""
+        old, new = map(self.searching.declare, (self.old_model, self.new_model))
+        return SharedSteps(old, new, self.searching.is_over, self.request.progress)
+
     def _with_steps(self, diff: Difference) -> Difference:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
             return attrs.evolve(diff, behaviours="not all behaviours were compared: the run was stopped")
-        may_be_outdated = diff.lost or self.searching.obstacle  # searches widen guesses and tables
-        if self.shared is not None and may_be_outdated:
-            declared = map(self.searching.declare, (self.old_model, self.new_model))
-            self.shared = SharedSteps(
-                next(declared), next(declared), self.searching.is_over, self.request.progress
-            )
+        if self.shared is not None:
+            self.shared = self._start_shared_steps()
         if self.shared is not None and self.request.max_states is not None:
             self.shared.limit(self.request.max_states)
         elif self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
@@ -784,7 +789,7 @@ class _Comparison:
             self.new_model,
             names,
             self.searching.progress(),
-            self.request.stopped,
+            self.searching.is_over,
             self.request.workers,
         )
         return attrs.evolve(diff, needs=needs, needs_decided=decided)

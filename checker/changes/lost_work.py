@@ -7,7 +7,7 @@ as work only if a violation can still be avoided after it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -55,16 +55,15 @@ def find_lost_actions(
     return lost
 
 
-def find_lost_effects(
-    old: Declaration, new: Declaration, fields: Collection[str], stopped: Callable[[], bool]
-) -> list[str] | None:
+def find_lost_effects(before: Graph, after: Graph, fields: Collection[str]) -> list[str] | None:
     """Return the processes or instances that have lost every effect, and the `fields` that no longer change.
 
     Return None if the new version cannot be searched in Python. A tabulated one has no awaits to count
     instead, so its first states have to do.
     """
     # Without symmetry reduction, so every instance takes its own steps.
-    graph = Graph(new, MAX_STATES, stopped)
+    before.limit = after.limit = MAX_STATES
+    old, new = before.declaration, after.declaration
     instances = {
         _name_instance(each.process, each.identity): each.process.name for each in ProcessView(new).instances
     }
@@ -79,10 +78,10 @@ def find_lost_effects(
         }
     is_active = False
     try:
-        states = list(dict.fromkeys(move.state for move in graph.moves(None)))
+        states = list(dict.fromkeys(move.state for move in after.moves(None)))
         seen = set(states)
         for state in states:
-            for move in graph.moves(state):
+            for move in after.moves(state):
                 if move.state not in seen:
                     seen.add(move.state)
                     states.append(move.state)
@@ -92,7 +91,7 @@ def find_lost_effects(
     except (TooLarge, SpecError):
         if new.tabulation is None:
             return None
-    steps = _list_work(old, stopped, with_bugs=not is_active) if idle else ()
+    steps = _list_work(before, with_bugs=not is_active) if idle else ()
     idle &= {name for step in steps for name in _list_effects(old, *step)}
     return sorted({instances[name] if instances.get(name) in idle else name for name in idle})
 
@@ -102,9 +101,9 @@ def _name_instance(process: Process, arguments: Sequence[Any]) -> str:
     return f"{process.name}({show(arguments[0])})" if process.identity else process.name
 
 
-def _list_work(old: Declaration, stopped: Callable[[], bool], *, with_bugs: bool) -> list[tuple[State, Move]]:
+def _list_work(graph: Graph, *, with_bugs: bool) -> list[tuple[State, Move]]:
     """Return the steps after which a violation can be avoided; if it never can, those before the violation."""
-    graph = Graph(old, MAX_STATES, stopped)
+    old = graph.declaration
     names = [prop.name for prop in old.properties if prop.kind == "always" and not with_bugs]
     invariants = ReferenceSystem(old).predicates(names)
     moves: dict[State | None, list[Move]] = {}

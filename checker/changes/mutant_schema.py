@@ -11,7 +11,6 @@ import ast
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from copy import deepcopy
-from functools import partial
 from typing import Annotated, Any
 
 from attrs import evolve
@@ -98,7 +97,10 @@ def _choice(self_name: str, group: Mapping[int, Mutant]) -> Rewrite:
 
 
 def select_joinable(
-    cls: type[Any], mutants: Mapping[int, Mutant], constants: Mapping[str, Any]
+    cls: type[Any],
+    mutants: Mapping[int, Mutant],
+    constants: Mapping[str, Any],
+    stopped: Callable[[], bool] = bool,
 ) -> dict[int, Mutant]:
     """Return the mutants that can be compiled together. Each of the others needs its own library."""
     if lowering_for(cls) is not None:  # coroutines are mutated in place
@@ -109,7 +111,10 @@ def select_joinable(
         # A function that is mutated in place has no model from which to read the running mutant.
         if not mutant.in_place and not _narrows_type(mutant.text)
     }
-    compiles = partial(_compiles, cls, constants)
+
+    def compiles(some: Mapping[int, Mutant]) -> bool:
+        return not stopped() and _compiles(cls, constants, some)
+
     return _compilable(candidates, compiles) if compiles({}) else {}
 
 

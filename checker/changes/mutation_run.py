@@ -38,6 +38,7 @@ from checker.checking.lowered_only import require_lowered
 from checker.checking.selection import select
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.explore.reference.projection import Graph
+from checker.explore.reference.watchdog import Watchdog
 from checker.frontend.declarations import declare
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
@@ -126,7 +127,9 @@ def mutate(
         return evolve(_empty_result(cls, request, accepted, elsewhere), unmutated=unmutated)
     mutants = {number: mutant for number, mutant in enumerate(every_mutant(cls), 1) if number in numbers}
     constants = _constants(cls, request.constants)
-    together = tuple(select_joinable(cls, mutants, constants))
+    watchdog = Watchdog(request.budget.left_s, stopped)  # declaring a model runs its code
+    watchdog.run(lambda: declare(cls(**constants)))
+    together = tuple(select_joinable(cls, mutants, constants, should_stop))
     family = build_schema(cls, {number: mutants[number] for number in together}) if together else cls
     with_guesses(family(**constants), save_guesses(cls(**constants)))
     sizes = [check_original(family, request, stopped)]
@@ -378,14 +381,15 @@ def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
     size = next(size for size in task.sizes if size.is_requested)
     if not declare(with_guesses(original, size.guesses)).adapter:
         return describe_difference(original, mutated(cls, [mutant])(**constants), stopped)
-    if size.states > MAX_STATES or (own := _original_graph(cls, task.texts, stopped)) is None:
+    if size.states > MAX_STATES or (own := _original_graph(task.spec, task.texts, stopped)) is None:
         return ""
     with applied(cls, mutant) as changed:
         return describe_shared_difference(own, with_guesses(changed(**constants), size.guesses), stopped)
 
 
 @lru_cache(maxsize=1)  # every survivor is compared with it
-def _original_graph(cls: type[Any], texts: tuple[str, ...], stopped: Callable[[], bool]) -> Graph | None:
+def _original_graph(spec: str, texts: tuple[str, ...], stopped: Callable[[], bool]) -> Graph | None:
+    cls = _loaded(spec)[0]
     return complete_graph(cls(**_constants(cls, texts)), stopped)
 
 

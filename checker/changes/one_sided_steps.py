@@ -43,7 +43,7 @@ class OneSidedSteps:
     def compare(self) -> tuple[OneSided | None, OneSided | None, str | None]:
         """Return the first new-only step, the first old-only step, and a message if the comparison is incomplete."""
         old, new = declare(self.old), declare(self.new)
-        options: tuple[dict[str, Any], dict[str, Any]] = {"larger_bounds": self.free}, {"alike": True}
+        options: tuple[dict[str, Any], dict[str, Any]] = {"larger_bounds": self.free}, {}
         if old.state != new.state:
             if not same_shape(old.state, new.state):
                 return None, None, f"behaviours were not compared: {_describe_state_difference(old, new)}"

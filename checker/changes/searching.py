@@ -142,7 +142,6 @@ class Searching:
         self,
         model: Model[Any] | Declaration,
         *,
-        alike: bool = False,
         larger_bounds: bool | Collection[str] = False,
         max_states: int | None = None,
         max_depth: int | None = None,
@@ -150,10 +149,9 @@ class Searching:
     ) -> Result:
         """Check a model within the remaining time. `options` are fields of `CheckOptions`.
 
-        Once a search has been too large for the reference engine, later ones start on the native engine. Pass
-        `alike` if this search will be as slow as the last one.
+        Once a search has been too large or too slow for the reference engine, later ones start on the native engine.
         """
-        large = self.most > TRIAL_STATES or (alike and self.engine == "native")
+        large = self.most > TRIAL_STATES or self.engine == "native"
         options |= {"engine": "tables"} if self._runs(model) else {}
         usual, python_states = max_states or self.max_states, self.python_states
         max_states = usual

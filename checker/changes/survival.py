@@ -174,6 +174,8 @@ def _check_applied(
             with skipping_trial(is_compiled):  # an obstacle to the native engine must not count as a kill
                 result = _check(model, properties, limits, size.distinct, stopped)
         except SpecError as error:
+            if error.problem.code == "run/unfinished":
+                return tried(mutant, "undecided", note=error.problem.what)
             return tried(mutant, "noticed", (f"error {error.problem.code}",), note=error.problem.what)
         except InternalError as error:
             return tried(mutant, "undecided", note=f"internal error: {error}")

@@ -58,7 +58,9 @@ def _test_condition(
                 instance = changed(**constants)
                 known = names_of(declare(instance))  # without the condition, no process may be able to fail
                 result = check(instance, properties=[p for p in properties if p in known], larger_bounds=True)
-        except SpecError:
+        except SpecError as error:
+            if error.problem.code == "run/unfinished":
+                return "no time"
             return "raises"  # it guards something like `s.queue[0]`: needed, but that tests no property
         if result.stopped and not result.violated:
             return "no time"
