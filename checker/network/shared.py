@@ -50,6 +50,10 @@ class HistoryCountsIdleSteps(BaseException):
     """A step that changes no node can change the history."""
 
 
+class CallFailed(Exception):
+    """The spec's code has raised an exception, or returned a value of the wrong type."""
+
+
 def describe_excess(fault: Fault) -> BoundReached:
     """Return the bound that a fault exceeds. Raises TypeError unless a search may stop there."""
     if fault.bound is None or fault.guess is Guess.OPEN:
@@ -105,9 +109,9 @@ class SharedStates:
             and all(map(can_be_opaque, self.kinds[HISTORY:]))
         )
         self._computed: dict[tuple[Shared, Effect], Shared | None] = {}
+        self._changes: dict[tuple[int, int], Effect | None] = {}
         self.number_atom = cache(self._number_atom)
         self.decode = lru_cache(4096)(self._decode)
-        self.find_effect = cache(self._find_effect)
 
     # -- atoms --
 
@@ -168,18 +172,29 @@ class SharedStates:
 
     # -- effects --
 
-    def _find_effect(self, before: int, after: int) -> Effect:
-        if not self.has_history:
-            return Effect()
-        changes = None
-        if self._is_symbolic:
-            changes = find_changes(self.kinds[HISTORY:], lambda parts: self._remember(parts, before, after))
-        if changes is None:
-            return Effect(edge=(before, after))
+    def find_effect(self, before: int, after: int) -> Effect:
+        """Return what `remember` does when a node's state changes in this way. Raises CallFailed."""
+        if not self._is_symbolic:
+            return Effect(edge=(before, after)) if self.has_history else _NOTHING
+        if (before, after) not in self._changes:
+            self._changes[before, after] = self._compute_effect(before, after)
+        if (effect := self._changes[before, after]) is None:
+            raise CallFailed
+        return effect
+
+    def _compute_effect(self, before: int, after: int) -> Effect | None:
+        changes = find_changes(self.kinds[HISTORY:], lambda parts: self._remember(parts, before, after))
+        if not changes:
+            return Effect(edge=(before, after)) if changes is None else _NOTHING
         added, removed = [], []
-        for index, more, fewer in changes:
-            added += self._number_members(HISTORY + index, more)
-            removed += self._number_members(HISTORY + index, fewer)
+        try:
+            for index, more, fewer in changes:
+                added += self._number_members(HISTORY + index, more)
+                removed += self._number_members(HISTORY + index, fewer)
+        except MemoryError:
+            raise
+        except Exception:
+            return None
         return Effect(frozenset(added), frozenset(removed))
 
     def _remember(self, parts: Sequence[Any], before: int, after: int) -> Sequence[Any]:
@@ -282,7 +297,17 @@ class SharedStates:
         )
 
     def audit(self, poll: Callable[[], None]) -> None:
-        """Repeat each call on a real history under every permutation. Raises Asymmetric if a result differs."""
+        """Repeat each call of `remember` and `record` under every permutation. Raises Asymmetric if a result differs."""
+        images, recompute, permute = (
+            self._nodes.list_images,
+            cache(self._compute_effect),
+            cache(self.permute_effect),
+        )
+        for (before, after), change in self._changes.items():
+            poll()
+            for p, edge in enumerate(zip(images(before), images(after), strict=True)):
+                if recompute(*edge) != (change and permute(change, p)):
+                    raise Asymmetric("`remember`")
         for (shared, effect), result in self._computed.items():
             poll()
             for p in range(self._group.count):
@@ -294,4 +319,5 @@ class SharedStates:
                     raise Asymmetric("`remember`" if effect.edge else "`record`")
 
 
+_NOTHING = Effect()
 _cached_order = lru_cache(4096)(order)

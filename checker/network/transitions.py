@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from enum import Enum
-from functools import cache, cached_property
+from functools import cache, cached_property, lru_cache
 from itertools import combinations, starmap
 from typing import Any, NamedTuple
 
@@ -16,15 +17,19 @@ from checker.explore.reference.validity import checker_of
 from checker.lang.cluster import Cluster
 from checker.lang.freezing import thaw
 from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
+from checker.lang.types import FiniteType
 from checker.lang.values import Bag, Map, order
 from checker.lang.world import Packet
 from checker.network.conditions import Unsupported
 from checker.network.handlers import Handlers
 from checker.network.initial import list_fuller_worlds
-from checker.network.shared import HISTORY, REPLIES, Effect, SharedStates, describe_excess
+from checker.network.shared import HISTORY, REPLIES, CallFailed, Effect, SharedStates, describe_excess
 from checker.network.symmetry import Asymmetric, OrbitNumbering, Permutations
 from checker.network.tracking import Local, Tracker
 from checker.tables.system import GUARDED, MAX_NODES, Domain, Outcome, Place, Shared, State, encode_event
+
+MAX_CACHED = 1 << 14
+"""Maximum number of cached rows, which traces need repeatedly, and of lists of outputs."""
 
 
 class Cause(Enum):
@@ -45,6 +50,20 @@ class Event(NamedTuple):
     node: Any
     sender: Any
     content: Any = None
+
+
+class Outputs(NamedTuple):
+    """The outputs of a handler, in a canonical order. `excess` is the bound that a further message exceeds."""
+
+    sends: tuple[int, ...] = ()
+    replies: tuple[Any, ...] = ()
+    started: frozenset[Any] = frozenset()
+    cancelled: frozenset[Any] = frozenset()
+    excess: BoundReached | None = None
+
+
+Result = tuple[int, int]
+"""What a handler returns: the numbers of the node's next state and of its `Outputs`."""
 
 
 class ClusterTransitions:
@@ -74,21 +93,22 @@ class ClusterTransitions:
         )
         self._build_numberings(any_crashes)
         self.tracker = Tracker(system.declaration, handlers, self._nodes, self._locals, self.shared)
-        self._rows: dict[tuple[int, int], Sequence[Outcome]] = {}
+        self._results: defaultdict[int, dict[int, Result | None]] = defaultdict(dict)  # by event and node
+        self._find_row = lru_cache(MAX_CACHED)(self._compute_row)
+        self._number_outputs = lru_cache(MAX_CACHED)(self._read_outputs)
         self._own_events: dict[int, Sequence[int]] = {}
         self._number_message = cache(self._check_message)
         self._find_excess = cache(self._check_local)
-        self._recover = cache(self._crash)
         self.list_images = cache(self._list_images)
         self.initial = [*map(self._split_initial, self.worlds + list_fuller_worlds(system, self.worlds))]
 
     def _build_numberings(self, any_crashes: bool) -> None:
         group, handlers = self.group, self._handlers
-        identity, node, timers, message, timer, command = map(
+        identity, node, timers, message, timer, command, reply = map(
             group.make_permuter,
             (
                 handlers.identity_type, handlers.node_type, handlers.timers_type,
-                handlers.message_type, handlers.timer_type, handlers.command_type,
+                handlers.message_type, handlers.timer_type, handlers.command_type, handlers.reply_type,
             ),
         )  # fmt: skip
         contents = {Cause.MESSAGE: message, Cause.TIMER: timer, Cause.REQUEST: command}
@@ -99,6 +119,16 @@ class ClusterTransitions:
 
         def permute_local(local: Local, p: int) -> Local:
             return Local(self._nodes.list_images(local.node)[p], timers(local.timers, p), local.is_down)
+
+        def permute_outputs(outputs: Outputs, p: int) -> Outputs:
+            sends, replies, started, cancelled, excess = outputs
+            return Outputs(
+                tuple(self._permute_events(sends, p)),
+                _sort(reply(value, p) for value in replies),
+                timers(started, p),
+                timers(cancelled, p),
+                excess,
+            )
 
         self.node_images = [
             [self._slots[identity(me, p)] for me in self.identities] for p in range(group.count)
@@ -111,6 +141,7 @@ class ClusterTransitions:
         )
         self._locals = OrbitNumbering(group, permute_local)
         self._events = OrbitNumbering(group, permute_event)
+        self._outputs = OrbitNumbering(group, permute_outputs, Outputs())
         self._effects = OrbitNumbering(group, self.shared.permute_effect, Effect())
 
     def _list_commands(self) -> list[Any]:
@@ -250,14 +281,70 @@ class ClusterTransitions:
             raise Unsupported("`may_fire` reads more of the world than `w.nodes[node]`")
         return result
 
-    # -- rows --
+    # -- calls of handlers --
+
+    def _call(self, node: int, event: int, checks_type: bool = True) -> Result | None:
+        """Run a handler. Returns None if it fails. `event` is an index of `_events`, or `_RECOVERY`."""
+        me, before = self._nodes.values[node]
+        cause, _, sender, content = _CRASH if event == _RECOVERY else self._events.values[event]
+        handlers = self._handlers
+        try:
+            if cause is _MESSAGE:
+                after, outputs = handlers.receive(me, before, sender, content)
+            elif cause is Cause.TIMER:
+                after, outputs = handlers.timeout(me, before, content)
+            elif cause is Cause.REQUEST:
+                after, outputs = handlers.request(me, before, content)
+            elif cause is Cause.RESTART:
+                after, outputs = handlers.start(me, before)
+            else:
+                after, outputs = handlers.recover(me, before), ()
+            if after is not before:
+                if checks_type:  # 1.0 and True would get the number of a valid state with 1
+                    _require_type(handlers.node_type, after)
+                node = self._nodes.number((me, after))
+            return node, 0 if outputs == () else self._number_outputs(me, *outputs)
+        except MemoryError:
+            raise
+        except Exception:
+            return None
+
+    def _read_outputs(self, me: Any, *outputs: Any) -> int:
+        sends, replies, timers, excess = [], [], {}, None
+        for output in outputs:
+            if isinstance(output, Send):
+                message, bound = self._number_message(me, output.to, output.message)
+                if bound:
+                    excess = min(excess or bound, bound, key=str)
+                else:
+                    sends.append(message)
+            elif isinstance(output, SetTimer | CancelTimer):
+                timers[output.timer] = isinstance(output, SetTimer)
+            elif isinstance(output, Reply):
+                _require_type(self._handlers.reply_type, output.value)
+                replies.append(output.value)
+            else:
+                raise TypeError(output)
+        started = frozenset(filter(timers.get, timers))
+        _require_type(self._handlers.timers_type, started)
+        return self._outputs.number(
+            Outputs(tuple(sorted(sends)), _sort(replies), started, frozenset(timers) - started, excess)
+        )
+
+    def _find_result(self, node: int, event: int) -> Result:
+        """Call a handler at most once, whatever the node's timers are. Raises CallFailed."""
+        results = self._results[event]
+        if node not in results:
+            results[node] = self._call(node, event)
+        if (result := results[node]) is None:
+            raise CallFailed
+        return result
+
+    # -- rows. They may run the spec only through `_find_result` and `find_effect`, whose calls are audited. --
 
     def step(self, local: int, event: int) -> Sequence[Outcome]:
         """See `Transitions`. An outcome that does nothing is omitted."""
-        row = self._rows.get((local, event))
-        if row is None:
-            row = self._rows[local, event] = self._compute_row(local, event, checks_type=True)
-        return row
+        return self._find_row(local, (event >> 8) - 1)
 
     def apply(self, shared: Shared, effect: int) -> tuple[Place, Shared]:
         """See `Transitions`."""
@@ -265,46 +352,35 @@ class ClusterTransitions:
             self.shared.apply(shared, self._effects.values[effect >> 2]) if effect else (Place.INSIDE, shared)
         )
 
-    def _compute_row(self, local: int, event: int, *, checks_type: bool = False) -> Sequence[Outcome]:
-        cause, me, sender, content = self._events.values[(event >> 8) - 1]
+    def _compute_row(self, local: int, event: int) -> Sequence[Outcome]:
+        cause, me, _, content = self._events.values[event]
         number, timers, is_down = self._locals.values[local]
-        node, handlers, effect = self._nodes.values[number][1], self._handlers, _NOTHING
+        effect = _NOTHING
         try:
             if cause is _MESSAGE:
-                after, outputs = (node, ()) if is_down else handlers.receive(me, node, sender, content)
-                if outputs == () and after is node and (is_down or self._skips_idle_steps):
+                if is_down or (self._skips_idle_steps and self._find_result(number, event) == (number, 0)):
                     return ()
             elif cause is Cause.TIMER:
-                (after, outputs), timers = handlers.timeout(me, node, content), timers - {content}
+                timers -= {content}
             elif cause is Cause.REQUEST:
                 effect = Effect(requests=True, call=(me, content) if self.shared.records_requests else None)
-                after, outputs = handlers.request(me, node, content)
-            elif cause is Cause.RESTART:
-                after, outputs = handlers.start(me, node)
             elif cause is Cause.CRASH:
                 effect = Effect(crashes=not self.shared.any_crashes)
-                return self._list_outcomes(self._recover(number), effect, [], None)
-            else:
+                return self._list_outcomes(self._recover(number), effect, (), None)
+            elif cause is Cause.PROBE:
                 effect = Effect(is_probe=True)
                 idle = self.shared.find_effect(number, number)
                 return [(local, self._number_effect(idle._replace(is_probe=True)))] * (idle != _NOTHING)
-            if checks_type and after is not node:  # 1.0 and True would get the number of a valid state with 1
-                self._require_node_type(after)
-            target = number if after is node else self._nodes.number((me, after))
+            target, outputs = self._find_result(number, event)
             may_skip = self._skips_idle_steps and not is_down and not effect.call
             row = self._finish_step(
-                me, target, timers, self._add_history(effect, number, target, may_skip), outputs
+                target, timers, self._add_history(effect, number, target, may_skip), outputs
             )
             return [outcome for outcome in row if outcome != (local, 0)]
         except MemoryError:
             raise
         except Exception:
             return [(local, self._number_effect(effect._replace(fails=True)))]
-
-    def _require_node_type(self, node: Any) -> None:
-        fault = self._handlers.node_type.fault(node)
-        if fault is not None and fault.bound is None:
-            raise TypeError(fault)
 
     def _add_history(self, effect: Effect, before: int, after: int, may_skip: bool) -> Effect:
         """Leave out what an idle step would do, since the probe shows that the history has it already."""
@@ -316,33 +392,16 @@ class ClusterTransitions:
         idle = self.shared.find_effect(before, before) if may_skip else _NOTHING
         return Effect(change.added - idle.added, change.removed - idle.removed, change.edge, *effect[3:])
 
-    def _finish_step(
-        self, me: Any, node: int, timers: frozenset[Any], effect: Effect, outputs: Any
-    ) -> list[Outcome]:
-        sends, replies, excess = [], [], None
-        for output in outputs:
-            if isinstance(output, Send):
-                message, bound = self._number_message(me, output.to, output.message)
-                if bound:
-                    excess = min(excess or bound, bound, key=str)
-                else:
-                    sends.append(message)
-            elif isinstance(output, SetTimer):
-                timers |= {output.timer}
-            elif isinstance(output, CancelTimer):
-                timers -= {output.timer}
-            elif isinstance(output, Reply):
-                replies.append(self.shared.number_atom(REPLIES, output.value))
-            else:
-                raise TypeError(output)
-        sends.sort()
+    def _finish_step(self, node: int, timers: frozenset[Any], effect: Effect, outputs: int) -> list[Outcome]:
+        sends, values, started, cancelled, excess = self._outputs.values[outputs]
+        replies = [self.shared.number_atom(REPLIES, value) for value in values]
         # The last of these delivers every reply.
         effects = [effect]
         for count in range(1, len(replies) + 1):
             effects += [
                 effect._replace(added=effect.added.union(some)) for some in combinations(replies, count)
             ]
-        target, row = self._locals.number(Local(node, timers, False)), []
+        target, row = self._locals.number(Local(node, timers - cancelled | started, False)), []
         for option in effects[:-1] if "network_loses" in self._actions else ():
             row += self._list_outcomes(target, _mark_lossy(option), sends, excess)
         row += self._list_outcomes(target, effects[-1], sends, excess)
@@ -353,7 +412,7 @@ class ClusterTransitions:
         return row
 
     def _list_outcomes(
-        self, target: int, effect: Effect, sends: list[int], excess: BoundReached | None
+        self, target: int, effect: Effect, sends: Sequence[int], excess: BoundReached | None
     ) -> list[Outcome]:
         """A message that exceeds its type, as `excess` says, is lost in one outcome and ends the behaviour in another."""
         bound = self._find_excess(target)
@@ -362,10 +421,8 @@ class ClusterTransitions:
             row.append((target, self._number_effect(effect._replace(bound=bound or excess))))
         return row
 
-    def _crash(self, number: int) -> int:
-        me, node = self._nodes.values[number]
-        recovered = self._nodes.number((me, self._handlers.recover(me, node)))
-        return self._locals.number(Local(recovered, frozenset(), True))
+    def _recover(self, node: int) -> int:
+        return self._locals.number(Local(self._find_result(node, _RECOVERY)[0], frozenset(), True))
 
     # -- symmetry --
 
@@ -394,44 +451,52 @@ class ClusterTransitions:
         return {state: index for index, state in enumerate(self.initial)}
 
     def audit(self, poll: Callable[[], None]) -> None:
-        """Compute every row again, under every permutation. Raises Asymmetric if one differs.
+        """Repeat every call of the spec's code under every permutation. Raises Asymmetric if a result differs.
 
-        The identity is among them, so a handler with hidden state fails this too.
+        The identity is among them, so a handler with hidden state fails this too. The rows need no audit of their own:
+        they are built from these results by code that treats all identities alike.
         """
-        self._recover.cache_clear()
-        self.shared.find_effect.cache_clear()
         for local, events in self._own_events.items():
             poll()
             compute = cache(self._compute_events)
             for p, image in enumerate(self._locals.list_images(local)):
                 if sorted(compute(image)) != self._permute_events(events, p):
                     raise Asymmetric("`request` or `may_fire`")
-        for (local, event), row in reversed(self._rows.items()):
-            poll()
-            if not self._is_symmetric(local, event, row):
-                raise Asymmetric(f"`{self.describe_event(event).cause.value}` or `remember`")
+        for event, results in self._results.items():
+            events = [event] * self.group.count if event == _RECOVERY else self._events.list_images(event)
+            for node, result in results.items():
+                poll()
+                if not self._is_symmetric(node, events, result):
+                    cause = Cause.CRASH if event == _RECOVERY else self._events.values[event].cause
+                    raise Asymmetric(f"`{cause.value}`")
         self.shared.audit(poll)
 
-    def _is_symmetric(self, local: int, event: int, row: Sequence[Outcome]) -> bool:
-        locals_, images = self._locals.list_images, self.list_images
-        pairs = list(zip(locals_(local), images(_EVENT, event), strict=True))
-        if not row:
-            return not any(starmap(self._compute_row, set(pairs)))
-        rows = {pair: set(self._compute_row(*pair)) for pair in set(pairs)}
-        orbits = [
-            zip(
-                locals_(target),
-                images(_EFFECT, effect),
-                *[images(_EVENT, send) for send in sends],
-                strict=True,
-            )
-            for target, effect, *sends in row
-        ]
-        return all(
-            rows[pair]
-            == {outcome if len(outcome) < 4 else (*outcome[:2], *sorted(outcome[2:])) for outcome in image}
-            for pair, image in set(zip(pairs, zip(*orbits, strict=True), strict=True))
-        )
+    def _is_symmetric(self, node: int, events: Sequence[int], result: Result | None) -> bool:
+        images, call = self._nodes.list_images, self._call
+        if result is None:
+            return not any(starmap(call, set(zip(images(node), events, strict=True))))
+        try:
+            outputs = self._outputs.list_images(result[1])
+        except MemoryError:
+            raise
+        except Exception:  # it cancels something that is no timer
+            return False
+        for before, event, after, output in set(
+            zip(images(node), events, images(result[0]), outputs, strict=True)
+        ):
+            if call(before, event, False) != (after, output):
+                return False
+        return True
+
+
+def _require_type(kind: FiniteType, value: Any) -> None:
+    """Raise TypeError unless a value has a type, or exceeds only a bound at which a search may stop."""
+    if fault := kind.fault(value):
+        describe_excess(fault)
+
+
+def _sort(values: Iterable[Any]) -> tuple[Any, ...]:
+    return tuple(sorted(values, key=order))
 
 
 def _mark_lossy(effect: Effect) -> Effect:
@@ -443,4 +508,7 @@ def _every_command(model: Any) -> frozenset[Any]:
 
 
 # Reading a member of an Enum class is slow.
-_NOTHING, _MESSAGE, _EVENT, _EFFECT = Effect(), Cause.MESSAGE, Domain.EVENT, Domain.EFFECT
+_NOTHING, _MESSAGE = Effect(), Cause.MESSAGE
+
+_RECOVERY, _CRASH = -1, Event(Cause.CRASH, None, None)
+"""Stands for the event in a call of `recover`, which also follows other events."""
