@@ -39,6 +39,7 @@ from checker.network.fields import find_reads
 from checker.network.properties import Goal
 from checker.network.search import Findings, Settings, search_cluster
 from checker.result.result import Result
+from checker.tables.engine import build_engine_ahead
 from checker.temporal.refinement.check import RefinementCheck, refining
 from checker.temporal.refinement.fairness import without_fairness
 
@@ -67,6 +68,7 @@ def check_with_unbounded_network(
 
     If any is left, `check_bounded` follows: the ordinary search with its recheck.
     """
+    build_engine_ahead()
     given, subject = subject, _with_a_crash(subject) if options.any_crashes else subject
     meter = options.start_meter()
     if subject is not given and _reads_crashes(declare(given)):  # with crashes=1, it may be another protocol

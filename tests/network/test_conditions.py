@@ -5,6 +5,7 @@ import inspect
 import pytest
 from quorate import Cluster, NoteCode, SpecError, WarningCode
 
+from checker.checking import unbounded
 from checker.frontend.declarations import declare
 from checker.network.conditions import Unsupported, require_conditions
 from tests.network.oracle import load
@@ -435,3 +436,11 @@ def test_record_without_a_result_is_an_error(run):
     record = write_method("record(self, w, node, command)", "None")
     with pytest.raises(SpecError):
         run(write_spec(record, write_property(BELOW_THREE), base="RecordingCluster"))
+
+
+def test_engine_compiles_while_the_spec_is_declared(run, monkeypatch):
+    events = []
+    monkeypatch.setattr(unbounded, "build_engine_ahead", lambda: events.append("build"))
+    monkeypatch.setattr(unbounded, "declare", lambda model: events.append("declare") or declare(model))
+    run(write_spec(HOLDS))
+    assert events[:2] == ["build", "declare"]
