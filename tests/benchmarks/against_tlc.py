@@ -19,10 +19,19 @@ from tests.benchmarks.table import NOTHING, head, row
 
 WORKERS = 2
 
+TWIN_INVARIANTS = {
+    TWO_PHASE: {"consistency": "consistency", "commit_validity": "validity"},
+    "paxos": {"agreement": "agreement", "last_vote_is_highest": "promised_is_highest"},
+}
+"""The invariants of each plain spec, by the closest one of the module."""
+
 
 @frozen
 class Case:
-    """One instance of a protocol, as a library spec and as a TLA+ module with the same invariant names."""
+    """One instance of a protocol, as a library spec and as a TLA+ module with the same states.
+
+    `properties` and `generated` are the spec's, where they differ from the module's `invariants` and count.
+    """
 
     spec: str
     constants: str
@@ -31,6 +40,8 @@ class Case:
     invariants: tuple[str, ...]
     expected: Counts
     liveness: str = ""
+    properties: tuple[str, ...] = ()
+    generated: int = 0
 
     @property
     def model(self) -> str:
@@ -63,17 +74,31 @@ def build_paxos(max_ballot: int, expected: Counts) -> Case:
     )
 
 
+def build_plain(case: Case, generated: int) -> Case:
+    """Return the same instance with plain types, where an action that changes nothing generates no state."""
+    twins = TWIN_INVARIANTS[case.spec]
+    return evolve(
+        case,
+        spec=f"simple-{case.spec}",
+        invariants=(*twins,),
+        properties=(*twins.values(),),
+        generated=generated,
+    )
+
+
 def list_cases(*, quick: bool) -> list[Case]:
-    """Return a small instance of each protocol and, unless `quick`, a medium one."""
+    """Return a small instance of each protocol and, unless `quick`, a medium one, and most with plain types too."""
     small = [build_two_phase(3), build_paxos(1, PAXOS_TWO_BALLOTS)]
     live = evolve(build_two_phase(6), liveness="termination")
-    return small if quick else [*small, live, build_two_phase(7), build_paxos(2, PAXOS_THREE_BALLOTS)]
+    medium = [build_two_phase(7), build_paxos(2, PAXOS_THREE_BALLOTS)]
+    plain = map(build_plain, (small[1], *medium), (9_915, 1_735_810, 525_868))
+    return small if quick else [*small, live, *medium, *plain]
 
 
 def run_quorate(case: Case) -> Process:
     """Check a case with an empty cache. The engine is left to `quorate check`, as it is for a user."""
     options = ["--workers", str(WORKERS), "--format", "json", "--no-symmetry", "--no-larger-bounds"]
-    names = filter(None, (*case.invariants, case.liveness, "deadlock_freedom"))
+    names = filter(None, (*(case.properties or case.invariants), case.liveness, "deadlock_freedom"))
     options += [word for name in names for word in ("--property", name)]
     options += [word for pair in case.constants.split() for word in ("-c", pair)]
     with tempfile.TemporaryDirectory() as cache:
@@ -84,7 +109,10 @@ def run_quorate(case: Case) -> Process:
             f"Quorate, {case.model}: exit {process.exit_code}\n{process.output}{process.errors}"
         )
     states = json.loads(process.output)["states"]
-    require_counts("Quorate", case, Counts(states["distinct"], states["generated"]))
+    expected = evolve(case.expected, generated=case.generated or case.expected.generated)
+    require_counts(
+        "Quorate", evolve(case, expected=expected), Counts(states["distinct"], states["generated"])
+    )
     return process
 
 

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Mapping
+from itertools import chain
 from pathlib import Path
 from statistics import median
 
@@ -15,7 +16,7 @@ from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.page import ROOT
 from tests.benchmarks.table import head, row
 
-RELEASED = "3cd727d6"
+RELEASED = "1e4bb2c7"
 PACKAGES = ("checker", "specs", "impl")
 
 TOLERANCE = 1.25
@@ -35,7 +36,30 @@ COMMANDS = [
     Command("diff two-phase-commit two-phase-commit-decides-early", 1),
     Command("diff raft raft-keeps-conflicts", 1),
     Command("mutate two-phase-commit", 0),
+    Command("check simple-raft", 0),
 ]
+
+SEARCH = "--workers 2 --no-symmetry --no-larger-bounds"
+TEMPLATES = {
+    "check {0}paxos": 0,
+    f"check {{0}}paxos {SEARCH}": 0,
+    f"check {{0}}paxos -c max_ballot=2 {SEARCH}": 0,
+    f"check {{0}}two-phase-commit -c rms=7 {SEARCH}": 0,
+    "prove {0}two-phase-commit": None,
+    "diff {0}paxos {0}paxos-ignores-reports": 1,
+    "mutate {0}two-phase-commit": 0,
+}
+TWINS = {
+    **{
+        Command(text.format("simple-"), code): Command(text.format(""), code)
+        for text, code in TEMPLATES.items()
+    },
+    **{
+        Command(f"check {spec}", 0): Command(f"check {spec} --engine tables", 0)
+        for spec in ("cache-aside", "outbox")
+    },
+}
+"""Commands that should not take much longer than their twins, which have bounded types or run the coroutines."""
 
 
 def export(commit: str, folder: Path) -> None:
@@ -57,11 +81,21 @@ def format_table(seconds: Mapping[Command, list[tuple[float, float]]], commit: s
     return [*lines, "", f"Slower by {TOLERANCE - 1:.0%} or more: {', '.join(slower) or 'none'}."]
 
 
+def format_twins(seconds: Mapping[Command, list[tuple[float, float]]], commit: str) -> list[str]:
+    """Format the time of each command as a multiple of its twin's in the same round, for both versions."""
+    lines = head(["command", "twin", f"ratio at {commit}", "ratio now"])
+    for command, twin in TWINS.items():
+        rounds = list(zip(seconds[command], seconds[twin], strict=True))
+        ratios = (median(own[side] / other[side] for own, other in rounds) for side in (0, 1))
+        names = (f"`{each.arguments}`" for each in (command, twin))
+        lines.append(row([*names, *(f"{ratio:.2f}" for ratio in ratios)]))
+    return lines
+
+
 def section(commit: str, *, runs: int, quick: bool) -> list[str]:
-    """Measure both versions in turn, and return the table."""
-    seconds: dict[Command, list[tuple[float, float]]] = {
-        each: [] for each in COMMANDS[: 1 if quick else None]
-    }
+    """Measure both versions in turn, and return the tables."""
+    commands = COMMANDS[:1] if quick else [*COMMANDS, *chain.from_iterable(TWINS.items())]
+    seconds: dict[Command, list[tuple[float, float]]] = {command: [] for command in commands}
     with tempfile.TemporaryDirectory() as folder:
         released = Path(folder)
         export(commit, released)
@@ -72,4 +106,4 @@ def section(commit: str, *, runs: int, quick: bool) -> list[str]:
             for command, pairs in seconds.items():
                 print(f"quorate {command.arguments}", file=sys.stderr, flush=True)
                 pairs.append((command.run(released).wall_s, command.run().wall_s))
-    return format_table(seconds, commit)
+    return [*format_table(seconds, commit), "", *([] if quick else format_twins(seconds, commit))]

@@ -10,6 +10,7 @@ from attrs import evolve
 from tests.benchmarks import against_tlc
 from tests.benchmarks.against_tlc import (
     Round,
+    build_plain,
     build_two_phase,
     format_table,
     list_cases,
@@ -68,6 +69,11 @@ def test_tlc_gets_the_configuration_and_must_count_the_expected_states(tmp_path:
 def test_quorate_must_count_the_expected_states() -> None:
     with pytest.raises(WrongResult, match=r"rms=2: counted Counts\(distinct=56, generated=154\)"):
         run_quorate(evolve(build_two_phase(2), expected=Counts(57, 154)))
+
+
+def test_a_plain_spec_has_its_own_invariants_and_generated_states() -> None:
+    case = build_plain(build_two_phase(2), 106)
+    assert '"validity"' in run_quorate(case).output
 
 
 def test_the_modules_define_every_invariant() -> None:
