@@ -114,9 +114,9 @@ def explore(task: Task) -> Explored:
             return _search_slowly(task)
         if options.engine == "native" or options.is_large:
             return _search_natively(task)
-        if not _skip_trial.get():
-            so_far, more = _trial(task, so_far)
-            if not more:
+        if not _skip_trial.get() and not task.trial.is_lost:
+            so_far, task.trial.is_lost = _trial(task, so_far)
+            if not task.trial.is_lost:
                 return so_far
         return _search_natively_if_possible(task)
     except SpecError as error:

@@ -27,7 +27,7 @@ from checker.checking.selection import (
     without_temporal,
 )
 from checker.checking.service_limits import describe_service_limits
-from checker.checking.task import Task
+from checker.checking.task import Task, Trial
 from checker.checking.time_limits import explore_with_time_limits
 from checker.checking.verdicts import build_result
 from checker.checking.widening import search_with_widening
@@ -70,7 +70,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     start_meter = cache(options.start_meter)  # all attempts share one budget
-    attempts, obstacles = count(), list[Problem]()
+    attempts, obstacles, trial = count(), list[Problem](), Trial()
     prefers_tables = options.engine == "auto"
     needs_native = options.engine == "native" or options.is_large
 
@@ -104,9 +104,14 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
             if not checkpoint.exists(disk.folder):  # a search that outgrows a guess deletes its states
                 note = Diagnostic(NoteCode.SEARCH_RESTARTED, OUTGROWN.format(folder=disk.folder))
                 return _check(
-                    declaration, evolve(options, disk=evolve(disk, resume=False)), start_meter, compare, note
+                    declaration,
+                    evolve(options, disk=evolve(disk, resume=False)),
+                    start_meter,
+                    compare,
+                    trial,
+                    note,
                 )
-        return _check(declaration, options, start_meter, compare, may_tabulate=may_tabulate)
+        return _check(declaration, options, start_meter, compare, trial, may_tabulate=may_tabulate)
 
     result = search_with_widening(attempt, start_meter, options)
     is_cut = not result.violated and any(bound.guessed for bound in result.bounds_reached)
@@ -142,6 +147,7 @@ def _check(
     options: CheckOptions,
     start_meter: Callable[[], Meter],
     compare: bool,
+    trial: Trial,
     *notes: Diagnostic,
     may_tabulate: bool = False,
 ) -> Result:
@@ -172,6 +178,7 @@ def _check(
         deadlock=chosen.deadlock,
         refinements=refined.steps,
         may_tabulate=may_tabulate,
+        trial=trial,
         liveness=None
         if declaration.tabulation
         else liveness_of(

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import Factory, define, evolve, frozen
 
 from checker.diagnostics import Diagnostic, NoteCode, all_with_code
 from checker.explore.budget import Meter
@@ -20,6 +20,13 @@ from checker.explore.symmetry.reduction import Reduction, reduction_of
 from checker.explore.system import Predicate
 from checker.frontend.declarations import Declaration, Property
 from checker.temporal.check import Liveness
+
+
+@define
+class Trial:
+    """Whether a model has proved too large for CPython. Wider types do not change that, so a restart skips the trial."""
+
+    is_lost: bool = False
 
 
 @frozen
@@ -42,6 +49,7 @@ class Task:
     """`sometimes` properties that are looked for, but get no witness."""
     may_tabulate: bool = False
     """If true, what keeps the spec from the native engine is raised, so that the caller can run the coroutines."""
+    trial: Trial = Factory(Trial)
 
     def checks(self, system: ReferenceSystem) -> Checks:
         """Return the properties of this task as predicates for a search."""
