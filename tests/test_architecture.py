@@ -26,7 +26,7 @@ ALLOWED = {
     "impl.node": {"checker.lang", "attrs"},
     "checker.files": {"checker.lang"},
     "checker.installation": {"checker.library.imports"},
-    "checker.explore": {"checker.compiler.expression_types", "checker.installation", "checker.lang", "attrs", "psutil", "ray"},
+    "checker.explore": {"checker.compiler.expression_types", "checker.compiler.facts", "checker.installation", "checker.lang", "attrs", "psutil", "ray"},
     "checker.compiler": {"checker.lang", "attrs"},
     "checker.compiler.ir": {"checker.lang", "attrs"},
     "checker.result": {"checker.explore.reference.system", "checker.explore.exploration", "checker.explore.system", "checker.lang", "attrs"},

@@ -74,7 +74,8 @@ class Adapter:
         self.sharing_step: Function | None = None
         self.memo = Memo()
         self._replayed: Collection[Function] = ()
-        self._is_probing, self._excesses = False, 0
+        self._is_probing = self._has_mutable_parameter = False
+        self._excesses = 0
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -172,6 +173,7 @@ class Adapter:
         may_discard = source.is_generated(function.__code__.co_filename)
         mutable = [n for n, kind in enumerate(kinds) if n and any(map(is_mutable, all_parts(kind)))]
 
+        self._has_mutable_parameter |= bool(mutable)
         calls, view = self.memo.add(function), self._project(function, 1, may_return=True)
 
         def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration | None) -> Any:
@@ -490,7 +492,8 @@ class Adapter:
 
         def isolate(name: str, handler: Function) -> Function:
             def handle(*arguments: Any) -> Any:
-                result = handler(*map(copy.deepcopy, arguments))
+                is_immutable = self._drafts.is_immutable and not self._has_mutable_parameter
+                result = handler(*(arguments if is_immutable else map(copy.deepcopy, arguments)))
                 is_step = name not in ("recover", "remember") and type(result) is tuple and len(result) == 2
                 return (result[0], seal(result[1])) if is_step else result
 

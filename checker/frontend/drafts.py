@@ -14,7 +14,7 @@ from operator import attrgetter, call, is_
 from typing import Any
 
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
-from checker.lang.plain import builder_of, field_names, is_mutable, python_class
+from checker.lang.plain import builder_of, field_names, is_mutable, is_plain, python_class
 from checker.lang.thawed import Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, MapType, RecordType, SetType
@@ -69,6 +69,11 @@ class _Field:
         self.spare: list[_Copy] = []
         # Sets hold messages in flight, so those must be hashable.
         self.is_sealed = name == "links" and issubclass(state, World) and _has_objects(kind)
+        self.has_order = any(
+            isinstance(part, SetType | MapType)
+            and (part.mutable or (isinstance(part, SetType) and is_plain(part)))
+            for part in all_parts(kind)
+        )
         self.hides_objects = self.is_sealed or any(
             _has_objects(part.key if isinstance(part, MapType) else part.item)
             if isinstance(part, SetType | BagType | MapType)
@@ -78,7 +83,7 @@ class _Field:
 
     def take(self, frozen: Any, iteration: Iteration | None) -> _Copy:
         try:
-            spare = None if iteration else self.spare.pop()
+            spare = None if iteration and self.has_order else self.spare.pop()
         except IndexError:
             spare = None
         if spare is not None and spare.frozen is frozen:
@@ -97,6 +102,7 @@ class Drafts:
         self.cls = python_class(state.cls)
         self.fields = [_Field(name, kind, self.cls, respects_frozen) for name, kind in state.fields]
         self.names = [field.name for field in self.fields]
+        self.is_immutable = respects_frozen and not _has_objects(state)
         self.values_of = _getter(self.names)
         self.build_frozen, self.build = builder_of(state.cls), builder_of(self.cls)
 
@@ -121,11 +127,11 @@ class View:
 class Draft:
     """The Python `value` of a frozen state for one call. It lacks the fields outside the view.
 
-    With an `iteration`, every collection is new and reports to it. Otherwise they are Python's own, in any order.
+    With an `iteration`, every dict and set is new and reports to it. Otherwise they are Python's own, in any order.
     """
 
     def __init__(self, view: View, state: Any, iteration: Iteration | None) -> None:
-        self._view, self._state, self._may_return = view, state, iteration is None
+        self._view, self._state, self._is_watched = view, state, iteration is not None
         self._copies = [field.take(getattr(state, field.name), iteration) for field in view.fields]
         values = {name: copy.value for name, copy in zip(view.names, self._copies, strict=True)}
         self.value: Any = view.drafts.build(values) if view.is_whole else object.__new__(view.drafts.cls)
@@ -162,8 +168,8 @@ class Draft:
                 return None
             if freezing.exceeds or freezing.shares or freezing.holds_any(outside):
                 return None
-        for index, field in enumerate(view.fields) if self._may_return else ():
-            if intact[index]:
+        for index, field in enumerate(view.fields):
+            if intact[index] and not (self._is_watched and field.has_order):
                 field.spare = [self._copies[index]]
         return tuple(part)
 

@@ -72,7 +72,7 @@ class UnknownField(Misfit):
 
 
 class Freezing:
-    """One call of `freeze`. It finds out whether the value `exceeds` a bound, and whether it `shares` an object."""
+    """One call of `freeze`. It finds out whether the value `exceeds` a guessed bound, and whether it `shares` an object."""
 
     def __init__(self, *, exclusive: bool = False) -> None:
         self.exclusive = exclusive
@@ -175,7 +175,7 @@ def _scalar(kind: FiniteType) -> tuple[Thaw, Freeze]:
         if (fault := kind.fault(value)) is not None:
             if fault.bound is None:
                 raise Misfit(value, describe(kind))
-            freezing.exceeds = True
+            freezing.exceeds |= is_guessed(kind)
         return value
 
     return _unchanged, convert
@@ -272,7 +272,9 @@ def _sequence(kind: SeqType) -> tuple[Thaw, Freeze]:
             raise Misfit(value, describe(kind))
         if kind.mutable:
             freezing.hold(value)
-        freezing.exceeds |= kind.limit is not None and len(value) > kind.limit
+        freezing.exceeds |= (
+            kind.limit is not None and len(value) > kind.limit and kind.guess is not Guess.NONE
+        )
         return tuple([_part(part.freeze, item, freezing, "[{}]", n) for n, item in enumerate(value)])
 
     return lambda value, iteration: cls([part.thaw(item, iteration) for item in value]), convert
@@ -298,7 +300,9 @@ def _set(kind: SetType) -> tuple[Thaw, Freeze]:
         members = frozenset([_part(freeze_item, item, freezing, "{{}}") for item in members_of(value)])
         if len(members) < len(value):
             raise Misfit(value, "a set whose members differ in their fields")
-        freezing.exceeds |= kind.capacity is not None and len(members) > kind.capacity
+        freezing.exceeds |= (
+            kind.capacity is not None and len(members) > kind.capacity and kind.guess is not Guess.NONE
+        )
         return members
 
     return restore, convert
@@ -315,7 +319,7 @@ def _bag(kind: BagType) -> tuple[Thaw, Freeze]:
             raise Misfit(value, describe(kind))
         frozen = {id(item): _part(freeze_item, item, freezing, "{{}}") for item in value}
         bag = Bag(frozen[id(item)] for item in value.elements())
-        freezing.exceeds |= kind.excess(bag) is not None
+        freezing.exceeds |= kind.guess is not Guess.NONE and kind.excess(bag) is not None
         return bag
 
     return restore, convert
@@ -324,9 +328,12 @@ def _bag(kind: BagType) -> tuple[Thaw, Freeze]:
 def _map(kind: MapType) -> tuple[Thaw, Freeze]:
     thaw_key, freeze_key, part = _thaw_member(kind.key), _converter(kind.key).freeze, _converter(kind.value)
     partial = is_partial(kind)
+    has_own_keys = not (kind.mutable or partial or is_plain(kind.key))  # both forms have the same keys
     blank: Map[Any, Any] | None = None  # built on first use, because a type may have very many keys
 
     def restore(value: Any, iteration: Iteration) -> Any:
+        if has_own_keys:
+            return value.map(lambda item: part.thaw(item, iteration))
         entries = []
         for key, item in value.pairs():
             if item is not ABSENT:
@@ -345,6 +352,9 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
         nonlocal blank
         if blank is None:
             blank = Map.fill(kind.key.members(), ABSENT)
+        if has_own_keys and type(value) is Map and value.has_keys_of(blank):
+            order_of_keys = iter(value)
+            return value.map(lambda item: _part(part.freeze, item, freezing, "[{!r}]", next(order_of_keys)))
         if class_of(value) is dict and (kind.mutable or not freezing.exclusive):
             freezing.hold(value)
             entries = dict(dict.items(value))

@@ -22,7 +22,7 @@ from checker.explore.reference.witnesses import ALWAYS_TWICE, SAMPLE_MASK, Enume
 from checker.explore.system import Arguments, OutOfBudget, Predicate, State, Transition
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.lang.errors import SpecError
-from checker.lang.types import Fault
+from checker.lang.types import Fault, Guess
 
 if TYPE_CHECKING:
     from checker.compiler.facts import Facts
@@ -205,7 +205,10 @@ class ReferenceSystem:
                 continue
             error = fault_of(value)
             if error is not None:
-                self.declaration.widen(state)
+                if (
+                    error.guess is not Guess.NONE or not self.declaration.plain
+                ):  # freezing saw the other guesses
+                    self.declaration.widen(state)
                 return error.under(name)
         return None
 
