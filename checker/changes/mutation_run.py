@@ -112,7 +112,9 @@ def mutate(
     """
     start = time.monotonic()
     request = _with_pinned_constants(request)
-    cls = find(request.spec)
+    _loaded.cache_clear()  # the file may have changed since the last run
+    _joined.cache_clear()
+    cls = _loaded(request.spec)
     if any(role.kind == "process" for _, role in marked_methods(cls).values()):
         require_lowered(instantiate(cls, request.constants), "Mutation testing")
 
@@ -130,7 +132,7 @@ def mutate(
     watchdog = Watchdog(request.budget.left_s, stopped)  # declaring a model runs its code
     watchdog.run(lambda: declare(cls(**constants)))
     together = tuple(select_joinable(cls, mutants, constants, should_stop))
-    family = build_schema(cls, {number: mutants[number] for number in together}) if together else cls
+    family = _joined(request.spec, together) if together else cls
     with_guesses(family(**constants), save_guesses(cls(**constants)))
     sizes = [check_original(family, request, stopped)]
     tried: list[MutantResult] = []
@@ -365,19 +367,19 @@ def _results(
 
 
 def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
-    cls, mutants = _loaded(task.spec)
+    cls = _loaded(task.spec)
     among = (_joined(task.spec, task.together), task.number) if task.number in task.together else None
     own = _constants(cls, task.texts)
     sizes = [evolve(size, constants=own) if size.is_requested else size for size in task.sizes]
-    mutant = mutants[task.number - 1]
+    mutant = every_mutant(cls)[task.number - 1]
     return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
 
 
 def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
     """Describe the nearest step that distinguishes a mutant from the original."""
-    cls, mutants = _loaded(task.spec)
+    cls = _loaded(task.spec)
     constants = _constants(cls, task.texts)
-    original, mutant = cls(**constants), mutants[task.number - 1]
+    original, mutant = cls(**constants), every_mutant(cls)[task.number - 1]
     size = next(size for size in task.sizes if size.is_requested)
     if not declare(with_guesses(original, size.guesses)).adapter:
         return describe_difference(original, mutated(cls, [mutant])(**constants), stopped)
@@ -389,17 +391,17 @@ def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
 
 @lru_cache(maxsize=1)  # every survivor is compared with it
 def _original_graph(spec: str, texts: tuple[str, ...], stopped: Callable[[], bool]) -> Graph | None:
-    cls = _loaded(spec)[0]
+    cls = _loaded(spec)
     return complete_graph(cls(**_constants(cls, texts)), stopped)
 
 
 @lru_cache(maxsize=4)
 def _joined(spec: str, numbers: tuple[int, ...]) -> type[Any]:
-    cls, mutants = _loaded(spec)
-    return build_schema(cls, {number: mutants[number - 1] for number in numbers})
+    cls = _loaded(spec)
+    return build_schema(cls, {number: every_mutant(cls)[number - 1] for number in numbers})
 
 
 @lru_cache(maxsize=4)
-def _loaded(spec: str) -> tuple[type[Any], list[Mutant]]:
-    cls = find(spec)
-    return cls, every_mutant(cls)
+def _loaded(spec: str) -> type[Any]:
+    """Load a spec once in each process. Loading a file again makes new classes, to which no guess applies."""
+    return find(spec)

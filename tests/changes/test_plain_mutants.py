@@ -22,6 +22,7 @@ from checker.library.discovery import load_file
 from checker.native import compiled_model
 
 FILE = Path(__file__).parent / "tickets.py"
+SPEC = f"{FILE}:Tickets"
 TICKETS = load_file(FILE).Tickets
 MUTANTS = dict(enumerate(mutants_of(TICKETS), 1))
 LIMITS = MutationLimits()
@@ -78,9 +79,21 @@ def test_an_obstacle_to_the_native_engine_kills_no_mutant(monkeypatch: pytest.Mo
 def test_the_original_is_explored_once_for_all_survivors(monkeypatch: pytest.MonkeyPatch) -> None:
     graphs = spy(monkeypatch, mutation_run, "complete_graph")
     request = MutationRequest(
-        str(FILE), properties=("deadlock_freedom",), operators=(OFF_BY_ONE, DROPPED), at_once=1
+        SPEC, properties=("deadlock_freedom",), operators=(OFF_BY_ONE, DROPPED), at_once=1
     )
     notes = [result.note for result in mutate(request).tried if result.survives]
     assert len(notes) > 1
     assert all("only the mutant does this" in note for note in notes)
     assert graphs.call_count == 1
+
+
+def test_a_file_is_probed_once_for_all_mutants(monkeypatch: pytest.MonkeyPatch) -> None:
+    probes = spy(monkeypatch, declarations, "probe")
+    assert mutate(MutationRequest(SPEC, operators=(DROPPED,), at_once=1)).total > 1
+    assert probes.call_count == 1
+
+
+def test_a_schema_recovers_a_node_once() -> None:
+    module = load_file(FILE)
+    schema = build_schema(module.Restarts, dict(enumerate(mutants_of(module.Restarts), 1)))
+    assert schema().recover(None, module.Life(0)) == module.Life(1)

@@ -1,6 +1,8 @@
-"""A spec with plain types and guessed bounds, whose mutants drop statements, outgrow a guess, or change `Queue`."""
+"""Specs with plain types. The mutants of `Tickets` drop statements, outgrow a guess, or change `Queue`."""
 
-from quorate import Model, Shared, action, always, final, frozen
+from dataclasses import dataclass
+
+from quorate import Cluster, Durable, Model, Shared, Size, Sort, action, always, final, frozen
 
 
 class Queue(Shared):
@@ -37,3 +39,26 @@ class Tickets(Model[State]):
     @final
     def all_served(self, s: State) -> bool:
         return s.served >= 3
+
+
+class Node(Sort): ...
+
+
+@dataclass
+class Life:
+    restarts: Durable[int]
+
+
+@frozen
+class Restarts(Cluster[Node, Life, None, None]):
+    """Its `recover` changes the node in place."""
+
+    nodes: Size[Node] = 1
+    crashes: int = 1
+
+    def boot(self, me: Node) -> Life:
+        return Life(0)
+
+    def recover(self, me: Node, node: Life) -> Life:
+        node.restarts += 1
+        return node
