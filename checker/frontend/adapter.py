@@ -76,6 +76,7 @@ class Adapter:
         self._replayed: Collection[Function] = ()
         self._is_probing = self._has_mutable_parameter = False
         self._excesses = 0
+        self._handlers: dict[str, Function] = {}
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -252,18 +253,25 @@ class Adapter:
                 for n, kind in enumerate(kinds)
             ):
                 raise misuse.changed_state(function, state)
-            if iteration is None:
-                return finish(result, state)
-            sites = dict(iteration.sites)
-            result = finish(result, state)
-            iteration.sites = sites
-            return result
+            return _finish_unwatched(iteration, finish, result, state)
 
         def run(model: Any, *frozen: Any) -> Any:
             key = tuple([views[n].part_of(value) if n in views else value for n, value in enumerate(frozen)])
             return self._evaluate(calls, key, attempt, model, frozen)
 
         return self._adapted(run, function, kinds)
+
+    def handler(self, name: str, kinds: Sequence[FiniteType], finish: Function) -> Function:
+        """Wrap a handler of a `Cluster` for a caller that memoises it. It may change its arguments, which are new."""
+
+        def call(_: Any, *arguments: Any) -> Any:
+            return self._handlers[name](*arguments)
+
+        def attempt(frozen: Sequence[Any], iteration: Iteration) -> Any:
+            result = self._call(call, self._model, self._thaw_all(kinds, frozen, iteration))
+            return _finish_unwatched(iteration, finish, result)
+
+        return lambda *frozen: self._in_any_order(call, None, partial(attempt, frozen))[0]
 
     def domain(self, parameter: Parameter, parameters: Sequence[Parameter], action: Function) -> Function:
         """Return a function that lists the frozen values of a parameter that ranges over a field or a function."""
@@ -504,7 +512,8 @@ class Adapter:
             self.widen_state(node, initial=True)  # compiled code stores it, even if `start` then changes it
             return node
 
-        handlers = {name: isolate(name, getattr(model, name)) for name in HANDLERS}
+        self._handlers = {name: getattr(model, name) for name in HANDLERS}
+        handlers = {name: isolate(name, handler) for name, handler in self._handlers.items()}
         return _with_methods(model, {**handlers, "boot": boot})
 
     def _successor(self, function: Function, value: Any, before: Any) -> Any:
@@ -555,6 +564,16 @@ def _other_orders(first: Iteration) -> Iterator[tuple[Arrange, set[int] | None]]
     read = dict(enumerate((index for index, part in enumerate(first.parts) if part.size), bool(first.size)))
     for bit in range(max(read, default=0).bit_length()):
         yield OTHER_ORDERS[0], {index for number, index in read.items() if number >> bit & 1}
+
+
+def _finish_unwatched(iteration: Iteration | None, finish: Function, *arguments: Any) -> Any:
+    """Convert a result. That may iterate over it, which is not the spec's doing."""
+    if iteration is None:
+        return finish(*arguments)
+    sites = dict(iteration.sites)
+    result = finish(*arguments)
+    iteration.sites = sites
+    return result
 
 
 def _has_changed(kind: FiniteType, value: Any, frozen: Any) -> bool:

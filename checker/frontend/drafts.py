@@ -28,11 +28,11 @@ class _Copy:
     """The Python value of one field, with its mutable `objects` by id."""
 
     def __init__(self, field: _Field, frozen: Any, iteration: Iteration) -> None:
-        start = len(iteration.objects)
-        self.frozen, self.value = frozen, thaw(field.kind, frozen, iteration)
+        objects: list[Any] = []
+        self.frozen, self.value = frozen, thaw(field.kind, frozen, iteration, objects)
         if field.is_sealed:
             self.value = seal(self.value)
-        self.objects = {id(item): item for item in iteration.objects[start:]}
+        self.objects = {id(item): item for item in objects}
         self._is_known = not field.hides_objects
         self._readers: list[Callable[[Any], Iterable[Any]]] = []
         self._containers: list[Any] = []

@@ -96,9 +96,19 @@ class Freezing:
         return not self._held.keys().isdisjoint(objects.keys())
 
 
-def thaw(kind: FiniteType, frozen: Any, iteration: Iteration | None = None) -> Any:
-    """Return the Python value of a frozen value, which may exceed its bounds. All mutable parts are new."""
-    return _converter(kind).thaw(frozen, iteration or Iteration())
+def thaw(
+    kind: FiniteType, frozen: Any, iteration: Iteration | None = None, objects: list[Any] | None = None
+) -> Any:
+    """Return the Python value of a frozen value, which may exceed its bounds.
+
+    All mutable parts are new, and are added to `objects`.
+    """
+    iteration = iteration or Iteration()
+    value = _converter(kind).thaw(frozen, iteration)
+    if objects is not None:
+        objects += iteration.objects
+    iteration.objects.clear()  # they refer to the iteration, and a search may pause the garbage collector
+    return value
 
 
 def freeze(kind: FiniteType, value: Any, freezing: Freezing | None = None) -> Any:

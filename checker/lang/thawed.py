@@ -42,7 +42,7 @@ class Iteration:
     `arrange` changes the canonical order everywhere, or else `only_at` one site, or `only_in` the `parts` with
     these indices. A part is the order of one collection, which is independent of the others unless its type
     `is_tied`. `sites` has the largest number of items that each site has read, and `size` the largest that was
-    read in this very order. `objects` lists the mutable objects that were thawed. Unless it `is_watched`, the dicts and
+    read in this very order. `objects` lists the mutable objects that are being thawed. Unless it `is_watched`, the dicts and
     sets are Python's own.
     """
 

@@ -48,11 +48,7 @@ class Handlers:
         model, adapter = self._declaration.model, self._declaration.adapter
         if adapter is None or not adapter.plain:
             return self._declaration.guard.wrap(getattr(model, name))
-
-        def call(isolated: Any, *arguments: Any) -> Any:
-            return getattr(isolated, name)(*arguments)
-
-        return partial(adapter.reader(call, kinds, lambda result, _: finish(result)), model)
+        return adapter.handler(name, kinds, finish)
 
     def _freeze_step(self, step: Any) -> Any:
         """Sort the effects too, since the adapter compares the results for several orders of iteration."""

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.diagnostics import Diagnostic, NoteCode, StopReason
-from checker.explore.behaviour import format_steps
+from checker.explore.behaviour import format_steps, gc_paused
 from checker.explore.budget import Meter, out_of_states
 from checker.explore.exploration import Exploration, Move, Violation
 from checker.explore.reference.system import ReferenceSystem
@@ -89,7 +89,7 @@ def search_cluster(
         )
         search = _Search(tables, goals, meter, settings)
         try:
-            with speculate():  # garbage is collected, since each call of a plain handler leaves cycles
+            with gc_paused(), speculate():
                 exploration = search.run()
         except Abandoned as name:
             raise Unsupported(
