@@ -7,7 +7,8 @@
 The compiler refuses code that changes anything but its draft, and where the order of a set or dict could show, it
 refuses the code or makes it stuck. So the claim holds for every call in which compiled code is not stuck. Where it is
 stuck, Python may go on through code that was never compiled. Hence a function may be stuck only where Python
-certainly raises, and not inside `any` or `all` of an unordered collection, which could stop before that.
+certainly raises, and not in a comprehension over an unordered collection: a reader such as `any` or `isdisjoint` may
+stop before the item that raises. The claim assumes that no function changes a global; `Guard` watches that.
 `tests/compiler/test_facts.py` compares the claim with runs in every order.
 """
 
@@ -102,22 +103,19 @@ class _Inspection:
         return not is_numbered or all(map(self._keeps_fixed_order, parts))
 
     def _is_exact_here(self, node: Expr, facts: FactSet) -> bool:
-        loops = [each for each in getattr(node, "qualifiers", ()) if isinstance(each, For)]
-        unordered = [loop for loop in loops if is_unordered(loop.domain.type)]
         match node:
             case nodes.Stuck():
                 return node.raises
             case nodes.As():  # a missing key raises, but a value of another class may be passed on
                 others = [option for option in options(node.value.type) if option not in options(node.type)]
                 return others == [EnumType(Absent)] or is_safe_downcast(node, facts)
-            case nodes.Quantifier() if unordered:
-                return not self._analysis.may_be_stuck(node, facts)
-            case _ if flavour(node.type) == ITERATOR and is_unordered(node.type):  # its reader may stop early
-                return not self._analysis.may_be_stuck(node, facts)
-            case nodes.MapComprehension() if unordered:  # of two entries for a key, the last wins
-                return (
-                    len(loops) == 1 and isinstance(node.key, nodes.Local) and node.key.name == loops[0].name
-                )
+        if flavour(node.type) == ITERATOR and is_unordered(node.type):
+            return not self._analysis.may_be_stuck(node, facts)
+        domains = [each.domain for each in getattr(node, "qualifiers", ()) if isinstance(each, For)]
+        if any(is_unordered(domain.type) and not self._has_fixed_order(domain) for domain in domains):
+            return not any(
+                self._analysis.may_be_stuck(*part) for part in self._analysis.operands_with_facts(node, facts)
+            )
         return True
 
     def _keeps_fixed_order(self, node: Expr) -> bool:

@@ -14,7 +14,7 @@ from attrs import evolve
 from checker.compiler import build, dicts
 from checker.compiler.context import Context
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import DICT, disorder, flavour, present_type
+from checker.compiler.flavours import DICT, UNORDERED, disorder, flavour, present_type
 from checker.compiler.ir.nodes import (
     BOOL,
     INT,
@@ -53,6 +53,7 @@ from checker.compiler.iteration import (
     compile_clauses,
     compile_collection,
     compile_domain,
+    disorder_mark,
     domain_of,
     is_lazy,
     items_domain,
@@ -131,7 +132,7 @@ def compile_map(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType
     changed = _compile_map_copy(ctx, source, scope, expected) if isinstance(source, ast.Dict) else None
     if changed is not None:
         return changed
-    qualifiers, key, value = compile_pairs(ctx, source, scope, hint)
+    qualifiers, key, value = _compile_entries(ctx, source, scope, hint)
     _require_storable(ctx, value, node)
     type_ = MapType(infer_key_type(ctx, hint, key, qualifiers, node), value.type)
     key = ctx.coerce(key, scope, type_.key, ctx.at(node))
@@ -252,11 +253,28 @@ def _dict_of(ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None) -
     ctx.require_immutable(key, ctx.at(node))
     pair = build.make_tuple([key, ctx.require_reusable(value, ctx.at(node))])
     pairs = collect(ctx, Domain(qualifiers, pair, ordered=True), SeqType, node)
-    loops = [clause for clause in qualifiers if isinstance(clause, For)]
-    parts = list(_components(key, {q.name: q.value for q in qualifiers if isinstance(q, With)}))
-    if all(any(_has_distinct_keys(loop, part) for part in parts) for loop in loops):
+    if _are_keys_distinct(qualifiers, key):
         return dicts.from_pairs(pairs, disorder(pairs.type))
     return dicts.deduplicate(ctx, pairs, node)
+
+
+def _compile_entries(
+    ctx: Context, node: ast.expr, scope: Scope, hint: MapType | None
+) -> tuple[tuple[Qualifier, ...], Expr, Expr]:
+    """Like `compile_pairs`, for code in which a key's last value wins. It is stuck if the order of a set decides that."""
+    qualifiers, key, value = compile_pairs(ctx, node, scope, hint)
+    domain = Domain(qualifiers, build.make_tuple([key, value]), ordered=True)
+    if disorder_mark(ctx, domain) != UNORDERED or _are_keys_distinct(qualifiers, key):
+        return qualifiers, key, value
+    entries = items_domain(ctx, dicts.deduplicate(ctx, collect(ctx, domain, SeqType, node), node), "item")
+    assert entries is not None
+    return entries.qualifiers, build.tuple_item(entries.item, 0), build.tuple_item(entries.item, 1)
+
+
+def _are_keys_distinct(qualifiers: tuple[Qualifier, ...], key: Expr) -> bool:
+    loops = [clause for clause in qualifiers if isinstance(clause, For)]
+    parts = list(_components(key, {q.name: q.value for q in qualifiers if isinstance(q, With)}))
+    return all(any(_has_distinct_keys(loop, part) for part in parts) for loop in loops)
 
 
 def _components(key: Expr, definitions: dict[str, Expr]) -> Iterator[Expr]:
@@ -329,7 +347,7 @@ def compile_update(ctx: Context, owner: Expr, node: ast.expr, scope: Scope) -> E
             result = compile_put(ctx, result, ctx.expr(key, scope, owner.type.key), value, scope)
         return result
     type_, at = owner.type, ctx.at(node)
-    qualifiers, new_key, new_value = compile_pairs(ctx, node, scope, type_)
+    qualifiers, new_key, new_value = _compile_entries(ctx, node, scope, type_)
     new_key = ctx.coerce(new_key, scope, type_.key, at)
     new_value = ctx.coerce(new_value, scope, type_.value, at)
     name = ctx.names.fresh("map")
@@ -399,7 +417,7 @@ def compile_of_counts(ctx: Context, node: ast.Call, scope: Scope, expected: Fini
     """Compile `Bag.of_counts({member: count})`."""
     arguments = CallArguments.of(ctx, node)
     at = ctx.at(node)
-    qualifiers, key, value = compile_pairs(ctx, arguments.positional[0], scope, None)
+    qualifiers, key, value = _compile_entries(ctx, arguments.positional[0], scope, None)
     type_ = BagType(key.type, None, None)
     pair = MakeTuple((key, value), type=TupleType((key.type, INT)), at=at)
     entries = Comprehension(qualifiers, pair, type=SeqType(pair.type, None), at=at)

@@ -50,7 +50,20 @@ def _definition(ctx: Context, node: ast.FunctionDef, scope: Scope, flow: Flow) -
     is_generator = any(isinstance(part, ast.Yield | ast.YieldFrom) for part in ast.walk(node))
     if node.decorator_list or is_generator or scope.enclosing is not None:
         raise unsupported_statement(node, ctx.at(node))
-    return flow.rest(scope.commit_walrus().bind(node.name, Closure(node)))
+    return flow.rest(scope.commit_walrus().bind(node.name, _make_closure(ctx, node)))
+
+
+def _make_closure(ctx: Context, node: ast.FunctionDef | ast.Lambda) -> Closure:
+    for default in filter(None, (*node.args.defaults, *node.args.kw_defaults)):
+        if not isinstance(default, ast.Constant | ast.Name):
+            raise subset_error(
+                "subset/arguments",
+                "a nested function has a computed default",
+                "Python computes it where the function is defined, and the compiler only reads calls.",
+                "Assign the value to a variable, and use that in the function.",
+                ctx.at(default),
+            )
+    return Closure(node)
 
 
 # -- assignments ----------------------------------------------------------------------------------
@@ -85,7 +98,7 @@ def compile_assignment(
         assign_part(edit, target, node)
         return edit.finish(flow.rest)
     if isinstance(target, ast.Name) and isinstance(node, ast.Lambda):
-        return flow.rest(scope.commit_walrus().bind(target.id, Closure(node)))
+        return flow.rest(scope.commit_walrus().bind(target.id, _make_closure(ctx, node)))
     value = ctx.expr(node, scope, type_)
     if isinstance(target, ast.Name):
         if type_ is not None and not (ctx.unit.guessed and changeable_classes(value.type)):

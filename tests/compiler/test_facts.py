@@ -11,10 +11,15 @@ import pytest
 from checker.compiler.facts import Facts
 from checker.frontend import memo
 from checker.frontend.declarations import declare
-from checker.lang import Between, MaxLen, Model, action, always, frozen, one_of
+from checker.lang import Bag, Between, Map, MaxLen, Model, action, always, frozen, one_of
 from checker.lang.wrappers import as_written
 
 Small = Annotated[int, Between(0, 2)]
+
+
+@dataclass
+class Entry:
+    n: Small = 0
 
 
 @dataclass
@@ -23,6 +28,7 @@ class State:
     table: dict[Small, Small] = field(default_factory=dict)
     log: Annotated[list[Small], MaxLen(3)] = field(default_factory=list)
     pick: Small | None = None
+    entries: dict[Small, Entry] = field(default_factory=dict)
 
 
 def is_even(number: int) -> bool:
@@ -106,6 +112,31 @@ class Functions(Model[State]):
     @action
     def repeats_a_key(self, s: State) -> None:
         s.table = {n % 2: n for n in s.members}
+
+    @action
+    def repeats_a_key_of_a_map(self, s: State) -> None:
+        s.pick = Map.fill(range(1), 1).update({0: n for n in s.members})[0]  # noqa: B035
+
+    @action
+    def repeats_a_key_of_a_new_map(self, s: State) -> None:
+        s.pick = Map({n == 0: n for n in s.members}).get(False, 0)
+
+    @action
+    def repeats_a_key_of_a_bag(self, s: State) -> None:
+        s.pick = Bag.of_counts({0: n for n in s.members})[0]  # noqa: B035
+
+    @always
+    def stops_reading_early(self, s: State) -> bool:
+        return 0 not in s.table or {1}.isdisjoint(s.table[key] for key in s.members)
+
+    @always
+    def tests_a_missing_record(self, s: State) -> bool:
+        return any(key == 0 or s.entries[key] for key in s.members)
+
+    @action
+    def pops_in_a_default(self, s: State) -> None:
+        def unused(member=s.members.pop()):  # noqa: B008
+            return member
 
     @action
     def picks_behind_a_wrong_type(self, s: State) -> None:
