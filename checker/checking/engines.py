@@ -111,6 +111,8 @@ def explore(task: Task) -> Explored:
     options, so_far = task.options, unexplored(task)
     try:
         if options.engine == "python":
+            if (adapter := task.declaration.adapter) is not None:
+                adapter.memo.shows_pure = lambda _: False  # the reference engine does not trust the compiler
             return _search_slowly(task)
         if options.engine == "native" or options.is_large:
             return _search_natively(task)

@@ -183,15 +183,16 @@ class Adapter:
             before = Draft(view, state, iteration)
             values = [before.value, *self._thaw_all(kinds[1:], frozen[1:], iteration)]
             pinned = list(self._pinned(before.value))
-            result = self._call(function, model, values, state, is_pure=bool(calls.is_pure))
+            result = self._call(function, model, values, state, is_pure=bool(calls.is_pure) and not iteration)
             for position in mutable if iteration else ():
                 if _has_changed(kinds[position], values[position], frozen[position]):
                     raise misuse.changed_argument(function, parameters[position - 1].name, state)
             if result is None and not draft:
-                if not may_discard and self._has_changed_draft(before, view, state):
+                if not may_discard and self._close_and_compare(before, view, state):
                     raise misuse.discarded_changes(function, state)
                 return None
             after = before.value if result is None else result
+            assert after is before.value or view.is_whole
             if (part := before.close(after, self.outside_objects)) is None:
                 before.complete()
                 part = view.part_of(self._successor(function, after, state))
@@ -243,11 +244,11 @@ class Adapter:
                 for n, kind in enumerate(kinds)
             ]
             result, state = (
-                self._call(function, model, values, is_pure=bool(calls.is_pure)),
+                self._call(function, model, values, is_pure=bool(calls.is_pure) and not iteration),
                 self._find_state(frozen),
             )
             if any(
-                self._has_changed_draft(drafts[n], views[n], frozen[n])
+                self._close_and_compare(drafts[n], views[n], frozen[n])
                 if n in drafts
                 else _has_changed(kind, values[n], frozen[n])
                 for n, kind in enumerate(kinds)
@@ -357,9 +358,12 @@ class Adapter:
 
     @cached_property
     def _drafts(self) -> Drafts:
-        return Drafts(self._state, respects_frozen=not self._guard.needs_sandbox)
+        return Drafts(
+            self._state, respects_frozen=not self._guard.needs_sandbox, exclusive=self._lowering is not None
+        )
 
-    def _has_changed_draft(self, draft: Draft, view: View, state: Any) -> bool:
+    def _close_and_compare(self, draft: Draft, view: View, state: Any) -> bool:
+        """Close a draft. True if it has been changed."""
         if (part := draft.close(draft.value, {})) is None:
             return _has_changed(self._state, draft.complete(), state)
         return part != view.part_of(state)
@@ -377,30 +381,37 @@ class Adapter:
         self, calls: Calls, key: Hashable, attempt: Function, model: Any, frozen: Sequence[Any]
     ) -> Any:
         """Return the result of a call: from the memo, from one run, or from runs under all guards."""
-        may_reuse = model is self._model and not self._guard.has_seen_change
-        if may_reuse and (result := calls.results.get(key, MISSING)) is not MISSING:
+        if model is not self._model or self._guard.has_seen_change:  # neither results nor purity carry over
+            if self._is_probing:
+                return attempt(model, frozen, None)
+            return self._run_guarded(calls, attempt, model, frozen)[0]
+        if (result := calls.results.get(key, MISSING)) is not MISSING:
             return result
-        earlier, excesses = calls.unconfirmed.get(key, MISSING) if may_reuse else MISSING, self._excesses
-        result, is_confirmed = MISSING, bool(calls.is_pure)
+        earlier, excesses = calls.unconfirmed.get(key, MISSING), self._excesses
         if self._is_probing or calls.is_pure:
-            try:
-                result = attempt(model, frozen, None) if earlier is MISSING else earlier
-            except (
-                Exception
-            ) as error:  # which item fails first depends on the order, so report the canonical one
-                if self._is_probing or isinstance(error, SpecError):
-                    raise
-        if result is MISSING:
-            result, runs = self._in_any_order(
-                calls.function, self._find_state(frozen), partial(attempt, model, frozen)
-            )
+            result = self._run_once(calls, attempt, model, frozen) if earlier is MISSING else earlier
+            is_confirmed = bool(calls.is_pure)
+        else:
+            result, runs = self._run_guarded(calls, attempt, model, frozen)
             is_confirmed = runs > 1 or result == earlier
             self.memo.count_runs(calls, runs)
-        if (
-            may_reuse and self._excesses == excesses
-        ):  # a value beyond a guess must widen it, when that is allowed
+        if self._excesses == excesses:  # a value beyond a guess must widen it, once that is allowed
             self.memo.store(calls, key, result, is_confirmed=is_confirmed)
         return result
+
+    def _run_once(self, calls: Calls, attempt: Function, model: Any, frozen: Sequence[Any]) -> Any:
+        try:
+            return attempt(model, frozen, None)
+        except Exception as error:
+            if self._is_probing or isinstance(error, SpecError):
+                raise
+        # Which item fails first depends on the order, so raise the error of the canonical one.
+        return self._run_guarded(calls, attempt, model, frozen)[0]
+
+    def _run_guarded(
+        self, calls: Calls, attempt: Function, model: Any, frozen: Sequence[Any]
+    ) -> tuple[Any, int]:
+        return self._in_any_order(calls.function, self._find_state(frozen), partial(attempt, model, frozen))
 
     def _in_any_order(
         self, function: Function, state: Any, attempt: Callable[[Iteration], T]

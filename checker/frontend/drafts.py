@@ -98,7 +98,8 @@ def _has_objects(kind: FiniteType) -> bool:
 class Drafts:
     """The fields of one type of state. Code that can name `object.__setattr__` or `vars` never `respects_frozen` records."""
 
-    def __init__(self, state: RecordType, *, respects_frozen: bool) -> None:
+    def __init__(self, state: RecordType, *, respects_frozen: bool, exclusive: bool) -> None:
+        self.exclusive = exclusive
         self.cls = python_class(state.cls)
         self.fields = [_Field(name, kind, self.cls, respects_frozen) for name, kind in state.fields]
         self.names = [field.name for field in self.fields]
@@ -156,7 +157,7 @@ class Draft:
             value is copy.value and copy.is_intact() for value, copy in zip(values, self._copies, strict=True)
         ]
         if not all(intact):
-            freezing = Freezing()
+            freezing = Freezing(exclusive=view.drafts.exclusive)
             for index, copy in enumerate(self._copies):
                 if intact[index]:
                     freezing.hold_all(copy.objects)

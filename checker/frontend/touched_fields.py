@@ -6,7 +6,8 @@
 
 This is sound because the state is reached only through the parameter that holds it. Three uses of that parameter are
 understood: a field, a method or property of the state's class, and a positional argument of a function whose source
-is read in turn. After any other use, such as `evolve(s, ...)` or `t = s`, every field counts as touched.
+is read in turn. After any other use, such as `evolve(s, ...)` or `t = s`, every field counts as touched. So it
+does if an action can return anything but that parameter or None: a new state replaces every field.
 `tests/explore/test_memoised_calls.py` tries such uses.
 """
 
@@ -105,16 +106,24 @@ def _scan(
 ) -> tuple[set[str], list[_Reference]] | None:
     """Return the fields that code names, and the functions that it gives the state. None for any other use of it."""
     node, names = source.code_node(code), set(names_in(code))
+    if may_return and isinstance(node, ast.Lambda):
+        return None
     if node is None or not _REFLECTION.isdisjoint(names) or position >= code.co_argcount:
         return None
     nodes = list(body_nodes(node))
     bound = {name for _, inner in nodes if (name := _name_bound_by(inner))}
+    state = code.co_varnames[position]
+    results = (inner.value for _, inner in nodes if isinstance(inner, ast.Return) and inner.value)
+    if state in bound or (
+        may_return and any(ast.unparse(result) not in (state, "None") for result in results)
+    ):
+        return None
     me = code.co_varnames[0] if has_model and code.co_varnames[0] not in bound else None
     has_inner_functions = any(isinstance(inner, source.Definition) for _, inner in nodes)
     called = {id(inner.func) for _, inner in nodes if isinstance(inner, ast.Call)}
     callees: list[_Reference] = []
     for parent, inner in nodes:
-        if not isinstance(inner, ast.Name) or inner.id != code.co_varnames[position]:
+        if not isinstance(inner, ast.Name) or inner.id != state:
             continue
         match parent:
             case ast.Attribute(attr=name) if name in fields:

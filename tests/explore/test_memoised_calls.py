@@ -139,6 +139,14 @@ class Uses:
     def rebuilt(self, s):
         return evolve(s, left=1)
 
+    def new_state(self, s):
+        return Pair(s.left, 1)
+
+    def rebound(self, s):
+        match Pair():
+            case s:
+                return s
+
     def via_static(self, s):
         return self.static(s)
 
@@ -159,7 +167,9 @@ KNOWN = {
 
 @pytest.mark.parametrize("name", [n for n in vars(Uses) if not n.startswith("__") and n != "same"])
 def test_only_understood_uses_of_the_state_limit_the_touched_fields(name):
-    touched = find_touched_fields(vars(Uses)[name], 1, Uses, Pair, may_return=name != "recursion")
+    touched = find_touched_fields(
+        vars(Uses)[name], 1, Uses, Pair, may_return=name in ("new_state", "rebound")
+    )
     assert touched == KNOWN.get(name)
 
 
@@ -227,6 +237,10 @@ def swap_member(self, s: Store) -> None:
         s.members ^= {0, 2}
 
 
+def rebuild(self, s: Store) -> Store:
+    return Store(s.tick, second=[1])
+
+
 def set_slot(self, s: Store) -> None:
     s.slotted.n = 1
 
@@ -236,10 +250,12 @@ def force_frozen_field(self, s: Store) -> None:
 
 
 @pytest.mark.usefixtures("_either_way")
-@pytest.mark.parametrize("step", [move_between_lists, rename_key, swap_member, set_slot, force_frozen_field])
+@pytest.mark.parametrize(
+    "step", [rebuild, move_between_lists, rename_key, swap_member, set_slot, force_frozen_field]
+)
 def test_every_transition_is_that_of_a_deep_copy(step):
     model = frozen(type("Edit", (Ticking,), {"edit": action(step)}))()
-    assert check(model, engine="python").states.distinct == 16
+    assert check(model).states.distinct == 16
     declaration = declare(model)
     system = ReferenceSystem(declaration)
     states = list(system.initial())
@@ -247,7 +263,7 @@ def test_every_transition_is_that_of_a_deep_copy(step):
     for state in states * 2:
         for index, _, successor in system.successors(state):
             expected = copy.deepcopy(declaration.thaw(state))
-            getattr(model, system.action_names[index])(expected)
+            expected = getattr(model, system.action_names[index])(expected) or expected
             assert declaration.thaw(successor) == expected
 
 
@@ -298,10 +314,28 @@ class MisspellsField(Ticking):
             s.flgs = []
 
 
+ALARM = False
+
+
+@frozen
+class ReadsChangedGlobal(Ticking):
+    @action
+    def ring(self, s: Store) -> None:
+        global ALARM
+        if s.tick == 6:
+            ALARM = True
+
+    @action
+    def react(self, s: Store) -> None:
+        if s.tick and ALARM:
+            s.flags = []
+
+
 @pytest.mark.usefixtures("_either_way")
 @pytest.mark.parametrize(
     ("cls", "text"),
     [
+        (ReadsChangedGlobal, "ALARM"),
         (StoresBool, "True"),
         (ChangesInProperty, "changes"),
         (ChangesAndDisables, "returned None"),
@@ -312,7 +346,7 @@ class MisspellsField(Ticking):
 )
 def test_a_mistake_after_many_harmless_calls_is_refused(cls, text):
     with pytest.raises(SpecError, match=text):
-        check(cls(), engine="python")
+        check(cls())
 
 
 @frozen
@@ -330,7 +364,7 @@ class SharesEqualLists(Ticking):
 @pytest.mark.usefixtures("_either_way")
 def test_an_object_that_two_equal_fields_share_is_noticed():
     with pytest.raises(SpecError, match="stored in `first` and in `second`"):
-        check(SharesEqualLists(), engine="python")
+        check(SharesEqualLists())
 
 
 # -- how much is shared --
@@ -350,7 +384,7 @@ def runs(monkeypatch):
 
 
 def test_paxos_runs_its_functions_a_few_times_for_each_transition(runs):
-    result = check(find("simple-paxos")(), engine="python", larger_bounds=False)
+    result = check(find("simple-paxos")(), larger_bounds=False)
     assert result.states.distinct == 443
     assert runs.total() < 10 * result.states.generated
     assert runs["propose", "direct"] > runs["propose", "guarded"] > 0
@@ -360,6 +394,11 @@ def test_paxos_runs_its_functions_a_few_times_for_each_transition(runs):
 @pytest.mark.usefixtures("_either_way")
 def test_a_full_memo_changes_no_count(monkeypatch):
     model = find("simple-two-phase-commit")()
-    expected = check(model, engine="python", larger_bounds=False).states
+    expected = check(model, larger_bounds=False).states
     monkeypatch.setattr(memo, "MAX_RESULTS", 3)
-    assert check(model, engine="python", larger_bounds=False).states == expected
+    assert check(model, larger_bounds=False).states == expected
+
+
+def test_the_reference_engine_keeps_every_guard(runs):
+    check(find("simple-paxos")(), engine="python", larger_bounds=False)
+    assert {how for _, how in runs} == {"guarded"}
