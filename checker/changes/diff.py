@@ -55,6 +55,7 @@ from checker.explore.reference.watchdog import Watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
+from checker.frontend.probe import ending_probes_when
 from checker.frontend.same_code import SameCode
 from checker.lang.errors import MANUAL, CallError, SpecError
 from checker.lang.former_names import declared_names
@@ -148,7 +149,8 @@ def compare_versions(old: Version, new: Version, request: ComparisonRequest) -> 
             if comparison.knew_all_classes():
                 return difference
 
-    return compare()
+    with ending_probes_when(searching.is_over):
+        return compare()
 
 
 class _Comparison:

@@ -43,6 +43,7 @@ from checker.frontend.declarations import declare
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
+from checker.frontend.probe import ending_probes_when
 from checker.lang.errors import CallError
 from checker.lang.former_names import declared_name
 from checker.library.constants import instantiate
@@ -372,7 +373,8 @@ def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
     own = _constants(cls, task.texts)
     sizes = [evolve(size, constants=own) if size.is_requested else size for size in task.sizes]
     mutant = every_mutant(cls)[task.number - 1]
-    return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
+    with ending_probes_when(stopped):
+        return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
 
 
 def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:

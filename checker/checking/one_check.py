@@ -70,6 +70,7 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     start_meter = cache(options.start_meter)  # all attempts share one budget
+    start_meter()  # which includes the probe
     attempts, obstacles, trial = count(), list[Problem](), Trial()
     prefers_tables = options.engine == "auto"
     needs_native = options.engine == "native" or options.is_large

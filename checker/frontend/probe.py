@@ -2,12 +2,14 @@
 
 The probe decides nothing, and leaves errors in the spec to the search. It is seeded, and its budget counts
 calls and not seconds, so it guesses the same types on every machine, and compiled code can be cached.
+Only the time limit of a whole command, or Ctrl-C, ends it sooner.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from itertools import islice
 from random import Random
 from types import FunctionType
@@ -39,6 +41,18 @@ WALK = 60
 
 MAX_CHOICES = 64
 """Maximum number of values that the probe takes from the type of a parameter."""
+
+_stop_conditions: ContextVar[tuple[Callable[[], bool], ...]] = ContextVar("stop_conditions", default=())
+
+
+@contextmanager
+def ending_probes_when(stopped: Callable[[], bool]) -> Iterator[None]:
+    """End a probe in this block once `stopped` is true. Its guesses stand, and a search can still widen them."""
+    token = _stop_conditions.set((*_stop_conditions.get(), stopped))
+    try:
+        yield
+    finally:
+        _stop_conditions.reset(token)
 
 
 def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declaration]) -> Declaration:
@@ -130,6 +144,8 @@ class _Probe:
                         declaration.model, *([] if state is None else [state]), *arguments
                     )
                     self.budget -= 0.25 if after is None else 1
+                    if any(stopped() for stopped in _stop_conditions.get()):
+                        self.budget = 0
                     if self.budget <= 0:
                         return
                     if after is not None:

@@ -22,7 +22,7 @@ from checker.explore.reference import projection, watchdog
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.where_interrupted import unfinished
 from checker.frontend import probe
-from checker.lang.errors import SpecError
+from checker.lang.errors import QuorateError
 from checker.library.discovery import load_file
 from tests.changes.comparing import IMPORTS
 
@@ -116,8 +116,11 @@ def test_an_endless_action_ends_at_the_time_limit(
     monkeypatch.setattr(watchdog, "CALL_S", 0.0)
     monkeypatch.setattr(watchdog, "LOOK_EVERY_S", 0.01)
     request = MutationRequest(f"{file}:Endless", budget=MutationLimits(deadline=time.time()), at_once=1)
-    with pytest.raises(SpecError, match="stopped without a result"):
-        mutate(request) if command == "mutate" else compare(file, "Endless", timeout_s=0.01)
+    try:
+        outcome = mutate(request) if command == "mutate" else compare(file, "Endless", timeout_s=0.01)
+    except QuorateError as error:  # if the time runs out before there is a result
+        outcome = error.problem
+    assert getattr(outcome, "cut_short", False) or "time budget" in str(outcome)
 
 
 def test_no_mutant_is_joined_after_the_time_limit(file: Path) -> None:

@@ -38,6 +38,7 @@ from checker.explore.reference.where_interrupted import (
 )
 from checker.explore.system import NO_MEMORY, OutOfBudget
 from checker.frontend.owners import is_spec_file
+from checker.frontend.probe import ending_probes_when
 from checker.lang.errors import SpecError
 
 P = ParamSpec("P")
@@ -194,7 +195,8 @@ class Watchdog:
         """Run `work` and return its result, adding a note on where the spec was if it had to be interrupted."""
         try:
             # A browser has no threads; there the page stops a check by terminating the worker.
-            result = work() if sys.platform == "emscripten" else self._run_watched(work)
+            with ending_probes_when(lambda: not self._finished.is_set() and self._stop_reason() is not None):
+                result = work() if sys.platform == "emscripten" else self._run_watched(work)
         except OutOfBudget as error:
             if self._endless is not None:
                 raise self._endless from None
