@@ -18,6 +18,7 @@ from checker.compiler.conditions import Condition, compile_condition
 from checker.compiler.context import RESULT, Context
 from checker.compiler.control_flow import assigned_names, used_names
 from checker.compiler.edits import Edit
+from checker.compiler.errors import subset_error
 from checker.compiler.flavours import DICT, changeable_classes, flavour, require_flavour
 from checker.compiler.heap import Source
 from checker.compiler.ir.nodes import Expr, MakeTuple, Stuck
