@@ -23,6 +23,7 @@ from checker.compiler.flavours import DICT, changeable_classes, flavour, require
 from checker.compiler.heap import Source
 from checker.compiler.ir.nodes import Expr, MakeTuple, Stuck
 from checker.compiler.join_points import Branch, compile_branches
+from checker.compiler.log_calls import compile_log_call
 from checker.compiler.mutations import assign_part, delete_part, kind_of
 from checker.compiler.results import compile_return_value
 from checker.compiler.scope import Closure, Scope, is_contradictory
@@ -41,7 +42,7 @@ def _expression(ctx: Context, node: ast.Expr, scope: Scope, flow: Flow) -> Expr:
     """Compile an expression statement. Skip a docstring; evaluate anything else, since it may raise."""
     if isinstance(node.value, ast.Constant):
         return flow.rest(scope)
-    value = ctx.expr(node.value, scope)
+    value = compile_log_call(ctx, node.value, scope) or ctx.expr(node.value, scope)
     if isinstance(value, Stuck):
         return value
     return build.let(ctx.names.fresh("unused"), value, flow.rest(scope))
