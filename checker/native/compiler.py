@@ -189,11 +189,12 @@ def require_compiler() -> Compiler:
         )
     compiler = find_compiler()
     if compiler is None:
+        commands = dict.fromkeys([format_install_hint(), f"`{install_command('compiler')}`"])
         raise CallError(
             "native/no-compiler",
             "there is no C compiler on this machine",
             why="The native engine compiles a spec to C.",
-            instead=f"Install one: {format_install_hint()}, or anywhere `{install_command('compiler')}`. Or run with --engine python.",
+            instead=f"Install one: {', or anywhere '.join(commands)}. Or run with --engine python.",
         )
     return compiler
 

@@ -61,7 +61,7 @@ def _describe_pass(result: Result) -> str:
     holding = f"{counted(count, 'property')} {'holds' if count == 1 else 'hold'}"
     parts = [holding if count else "no property was checked", str(result.verdict)]
     if result.proof is not None:
-        if result.proof.bounds:
+        if result.proof.bounds and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
             parts[-1] += " within bounds"
         if _skips_temporal(result) and _proves_safety(result):
             return f"safety is {parts[-1]} ({counted(count, 'property')})"

@@ -261,6 +261,8 @@ class Watchdog:
     def _on_interrupt(self, frame: FrameType) -> None:
         if self._finished.is_set() or self._inspecting:
             return
+        if frame.f_globals.get("__name__") in ("weakref", "_weakrefset"):
+            return  # Python prints and drops an exception in a callback, so wait for the next request
         self._inspecting = True
         try:
             if (frames := _user_frames(frame, self._base)) is not None:
