@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import weakref
 from collections import Counter
 from dataclasses import dataclass, field
 
@@ -402,3 +403,9 @@ def test_a_full_memo_changes_no_count(monkeypatch):
 def test_the_reference_engine_keeps_every_guard(runs):
     check(find("simple-paxos")(), engine="python", larger_bounds=False)
     assert {how for _, how in runs} == {"guarded"}
+
+
+def test_a_thawed_state_is_freed_without_the_garbage_collector():
+    declaration = declare(Ticking())
+    members = weakref.ref(declaration.thaw(declaration.adapter.default_state).members)
+    assert members() is None

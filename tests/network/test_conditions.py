@@ -1,6 +1,5 @@
 """Specs that break a condition of the search get the right verdict, or keep the bounded search with the reason."""
 
-import gc
 import inspect
 
 import pytest
@@ -9,7 +8,6 @@ from quorate import Cluster, NoteCode, SpecError, WarningCode
 from checker.checking import unbounded
 from checker.frontend.declarations import declare
 from checker.network.conditions import Unsupported, require_conditions
-from checker.network.transitions import ClusterTransitions
 from tests.network.oracle import load
 from tests.network.pings import (
     BELOW_THREE,
@@ -446,10 +444,3 @@ def test_engine_compiles_while_the_spec_is_declared(run, monkeypatch):
     monkeypatch.setattr(unbounded, "declare", lambda model: events.append("declare") or declare(model))
     run(write_spec(HOLDS))
     assert events[:2] == ["build", "declare"]
-
-
-def test_garbage_of_handlers_is_collected_during_a_search(run, monkeypatch):
-    collects = []
-    monkeypatch.setattr(ClusterTransitions, "audit", lambda *_: collects.append(gc.isenabled()))
-    run(write_spec(HOLDS))
-    assert collects == [True]
