@@ -112,7 +112,7 @@ def explore(task: Task) -> Explored:
     try:
         if options.engine == "python":
             if (adapter := task.declaration.adapter) is not None:
-                adapter.memo.shows_pure = lambda _: False  # the reference engine does not trust the compiler
+                adapter.memo.distrust_compiler()  # the reference engine is its oracle
             return _search_slowly(task)
         if options.engine == "native" or options.is_large:
             return _search_natively(task)

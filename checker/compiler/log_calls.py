@@ -8,6 +8,9 @@ from __future__ import annotations
 
 import ast
 import logging
+from enum import Enum
+
+import attrs
 
 from checker.compiler import build
 from checker.compiler.context import Context
@@ -61,5 +64,9 @@ def _compile_field(ctx: Context, field: ast.FormattedValue, scope: Scope) -> Exp
 
 
 def _formats_itself(cls: type) -> bool:
+    if attrs.has(cls) and any(callable(field.repr) for field in attrs.fields(cls)):
+        return True
+    if issubclass(cls, Enum) and any(type(member.value) not in (int, str) for member in cls):
+        return True
     users = [base for base in cls.__mro__ if is_user_class(base)]
     return any(name in vars(base) and is_hand_written(base, name) for base in users for name in _FORMATTERS)

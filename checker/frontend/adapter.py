@@ -8,6 +8,7 @@ those guards, and when it need not run at all.
 from __future__ import annotations
 
 import copy
+import sys
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from enum import Enum
@@ -75,13 +76,18 @@ class Adapter:
         self.memo = Memo()
         self._replayed: Collection[Function] = ()
         self._is_probing = self._has_mutable_parameter = False
-        self._excesses = 0
+        self._excesses, self._generation = 0, guard.generation
         self._handlers: dict[str, Function] = {}
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
         """True unless a guess has been widened since the model was declared."""
         return self._types.is_current()
+
+    def is_outdated(self) -> bool:
+        """True if a global or a method may have been replaced since the model was declared, so that the memo is wrong."""
+        self._guard.include(())
+        return self.plain and self._guard.generation != self._generation
 
     def saturate(self) -> None:
         """Widen all guessed integers and sizes to their caps. Raises Outgrown if that changes a type."""
@@ -381,7 +387,8 @@ class Adapter:
         self, calls: Calls, key: Hashable, attempt: Function, model: Any, frozen: Sequence[Any]
     ) -> Any:
         """Return the result of a call: from the memo, from one run, or from runs under all guards."""
-        if model is not self._model or self._guard.has_seen_change:  # neither results nor purity carry over
+        is_traced = sys.gettrace() is not None or sys.getprofile() is not None  # as when an error is located
+        if is_traced or model is not self._model or self._guard.has_seen_change:
             if self._is_probing:
                 return attempt(model, frozen, None)
             return self._run_guarded(calls, attempt, model, frozen)[0]

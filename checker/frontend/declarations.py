@@ -168,7 +168,9 @@ def redeclare(declaration: Declaration) -> Declaration:
         with at_cap_level(max(tabulation.level, cap_level.get())):
             return declare_tabulated(declaration.model, tabulation.obstacles)
     adapter = declaration.adapter
-    if adapter is None or (adapter.is_current() and adapter.table.level >= cap_level.get()):
+    if adapter is None or (
+        adapter.is_current() and adapter.table.level >= cap_level.get() and not adapter.is_outdated()
+    ):
         return declaration
     with at_cap_level(max(adapter.table.level, cap_level.get())):
         fresh = declare(declaration.model)

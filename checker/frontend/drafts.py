@@ -46,6 +46,7 @@ class _Copy:
             else:
                 self._readers.append(set.__iter__ if isinstance(container, set) else iter)
                 self._containers.append(container)
+        self._classes = list(map(type, self.objects.values()))  # code may assign to `__class__`
         self._sizes, self._contents = list(map(len, self._containers)), list(self._read())
 
     def _read(self) -> Iterator[Any]:
@@ -56,6 +57,7 @@ class _Copy:
             not self._containers
             or (
                 list(map(len, self._containers)) == self._sizes
+                and list(map(type, self.objects.values())) == self._classes
                 and all(map(is_, self._read(), self._contents))
             )
         )
@@ -178,6 +180,9 @@ class Draft:
         """Give the value its other fields, and return it."""
         for field in self._view.drafts.fields:
             if field.name not in self._view.names:
+                assert field.name not in getattr(self.value, "__dict__", ()), (
+                    "the view lacks a field that was set"
+                )
                 object.__setattr__(self.value, field.name, thaw(field.kind, getattr(self._state, field.name)))
         return self.value
 

@@ -66,6 +66,14 @@ class Memo:
         if is_due and calls.is_pure is None and self.shows_pure is not None:
             calls.is_pure = self.shows_pure(calls.function)
 
+    def distrust_compiler(self) -> None:
+        """Guard every function from now on."""
+        self.shows_pure = lambda _: False
+        for calls in self._calls:
+            if calls.is_pure and calls.runs:
+                calls.is_pure = False
+                calls.results.clear()
+
     def clear(self) -> None:
         """Forget all results."""
         self._size = 0

@@ -20,7 +20,7 @@ from typing import Any, Literal
 import attrs
 
 from checker.frontend.bytecode import names_in
-from checker.frontend.definitions import body_nodes
+from checker.frontend.definitions import body_nodes, matches_file
 from checker.frontend.references import lookup
 from checker.lang import source
 from checker.lang.hints import memoize
@@ -105,6 +105,8 @@ def _scan(
     code: CodeType, position: int, fields: tuple[str, ...], has_model: bool, may_return: bool
 ) -> tuple[set[str], list[_Reference]] | None:
     """Return the fields that code names, and the functions that it gives the state. None for any other use of it."""
+    if not matches_file(code):  # it was edited after the import
+        return None
     node, names = source.code_node(code), set(names_in(code))
     if may_return and isinstance(node, ast.Lambda):
         return None

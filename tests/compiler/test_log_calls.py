@@ -9,6 +9,7 @@ from checker.lang.errors import SpecError
 from tests.processes.comparisons import load
 
 SPEC = """
+import attrs
 import logging
 from dataclasses import dataclass
 from quorate import *
@@ -26,7 +27,12 @@ class Job:
     def __str__(self):
         raise ValueError
 
+@frozen
+class Ratio:
+    n: int = attrs.field(default=0, repr=lambda n: str(1 // n))
+
 class State(Shared):
+    ratio: Ratio = Ratio()
     queue: list[int] = [1, 2, 3]
     seen: set[int] = set()
     job: Job = Job()
@@ -74,6 +80,7 @@ def test_the_engines_agree(tmp_path, call, expected):
         'log.error("x", job=1)',
         'log.info(f"{s.job}")',
         'log.info(f"{s.queue:d}")',
+        'log.info(f"{s.ratio}")',
         'loud.info("x")',
     ],
 )

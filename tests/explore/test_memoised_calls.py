@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import copy
+import operator
+import sys
 import weakref
 from collections import Counter
 from dataclasses import dataclass, field
@@ -17,6 +19,7 @@ from checker.frontend.touched_fields import find_touched_fields
 from checker.lang import Model, action, always, evolve, frozen
 from checker.lang.errors import SpecError
 from checker.library.discovery import find
+from tests.processes.comparisons import load
 
 
 @pytest.fixture(params=["compiler asked at once", "compiler never asked"])
@@ -366,6 +369,95 @@ class SharesEqualLists(Ticking):
 def test_an_object_that_two_equal_fields_share_is_noticed():
     with pytest.raises(SpecError, match="stored in `first` and in `second`"):
         check(SharesEqualLists())
+
+
+EDITED = """
+from dataclasses import dataclass
+from quorate import *
+
+@dataclass
+class State:
+    done: bool = False
+    broken: bool = False
+
+@frozen
+class Spec(Model[State]):
+    def damage(self, s):
+        s.broken = True
+
+    @action
+    def go(self, s: State) -> None:
+        s.done = True
+        self.damage(s)
+
+    @always
+    def intact(self, s: State) -> bool:
+        return not s.broken
+"""
+
+
+def test_source_that_was_edited_after_the_import_is_not_believed(tmp_path):
+    model = load(EDITED, tmp_path).Spec()
+    (file,) = tmp_path.glob("*.py")
+    file.write_text(file.read_text().replace("self.damage(s)", "pass"))
+    assert check(model, deadlock=False).violated
+
+
+IS_BUGGY = False
+
+
+@frozen
+class ReadsSetting(Ticking):
+    @always
+    def holds(self, s: Store) -> bool:
+        return not (IS_BUGGY and s.tick)
+
+
+def test_a_declaration_sees_a_global_that_its_caller_has_changed(monkeypatch):
+    declaration = declare(ReadsSetting())
+    assert not check(declaration).violated
+    monkeypatch.setitem(globals(), "IS_BUGGY", True)
+    assert check(declaration).violated
+
+
+@dataclass
+class Open:
+    n: int = 0
+
+
+@dataclass
+class Closed:
+    n: int = 0
+
+
+@dataclass
+class Door:
+    state: Open | Closed = field(default_factory=Open)
+
+
+@frozen
+class Closing(Model[Door]):
+    @action
+    def close(self, s: Door) -> None:
+        s.state.__class__ = Closed
+
+
+def test_a_change_of_class_is_a_step():
+    assert check(Closing(), deadlock=False).states.distinct == 2
+
+
+def test_a_traced_call_runs_again():
+    declaration, lines = declare(Ticking()), []
+    call = (declaration.actions[0].function, declaration.model, declaration.adapter.default_state)
+    for _ in range(3):
+        operator.call(*call)
+    before = sys.gettrace()
+    sys.settrace(lambda frame, *_: lines.append(frame.f_code.co_name))
+    try:
+        operator.call(*call)
+    finally:
+        sys.settrace(before)
+    assert "advance" in lines
 
 
 # -- how much is shared --

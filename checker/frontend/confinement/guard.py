@@ -63,10 +63,13 @@ class Guard:
         self._roots, self._is_plain, self._is_lowered = list(roots), plain, is_lowered
         self._changed: dict[str, None] = {}
         self._is_inside = self._keeps_changes = self.needs_sandbox = False
+        self.generation = 0
+        """Grows whenever the caller is found to have changed something that the code can name."""
         self._start()
 
     def _start(self) -> None:
         with lock:
+            self.generation += 1
             self._changes: dict[Cell, list[Any]] = {}
             self._culprit: tuple[Function, Cell] | None = None
             forbidden = find_objects_of_threads() if self._roots else {}
