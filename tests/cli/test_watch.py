@@ -141,7 +141,9 @@ IN_C = """
 import sys
 from checker.cli import streams
 from checker.cli.app import main
+from checker.explore.reference import watchdog
 streams.KILL_GRACE_S = 0.3
+watchdog.LOOK_EVERY_S = 60  # the spec gets into C before the watchdog's first tick
 main()
 """
 
@@ -152,7 +154,7 @@ def test_c_code_that_does_not_end_is_ended_by_the_system(tmp_path):
     file = tmp_path / "sums.py"
     file.write_text("from itertools import count\nsum(count())\n")
     command = [sys.executable, "-c", IN_C, "check", str(file), "--timeout", "0.3"]
-    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
     assert done.returncode == -signal.SIGVTALRM
     assert 'sums.py", line 2 in <module>' in done.stderr
 

@@ -222,6 +222,9 @@ class Watchdog:
     def _run_watched(self, work: Callable[[], R]) -> R:
         interrupter = Interrupter(self._on_interrupt)
         timer = threading.Thread(target=self._tick, args=(interrupter,), name="quorate-watchdog", daemon=True)
+        if self._until is not None:
+            for listener in alive:  # the thread never runs if `work` soon enters C code that keeps the GIL
+                listener(max(0.0, self._until - time.monotonic()))
         timer.start()
         try:
             return self._enter(work)
