@@ -27,6 +27,7 @@ from checker.lang.values import order
 from checker.library.discovery import find, library
 from specs.consensus.zab_store import ZabStore
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
+from specs.store.world import Image
 from tests.compiler.interpreter.system import InterpretedSystem
 from tests.compiler.ir.verifier import verify
 from tests.conftest import Golden
@@ -90,11 +91,23 @@ def keep_one_copy_per_key(node: Any) -> Any:
     return evolve(node, copies=frozenset(copies.values()))
 
 
+def keep_one_value_per_key(image: Image) -> Image:
+    """The same for the tables of a store, which are sets of pairs."""
+    tables = {
+        name: getattr(image, name) for name in ("entries", "counters", "locks", "sessions", "ends", "due")
+    }
+    return evolve(
+        image, **{name: frozenset(dict(sorted(pairs, key=order)).items()) for name, pairs in tables.items()}
+    )
+
+
 def states_of(declaration: Declaration, number: int) -> list[tuple[Any, Any]]:
     """Pairs of states to ask about: reached ones and random ones."""
     samples = sampled(declaration, number)
     if isinstance(declaration.model, QuorumReplicas | ZabStore):
         samples = [evolve(state, nodes=state.nodes.map(keep_one_copy_per_key)) for state in samples]
+    if isinstance(getattr(samples[0], "store", None), Image):
+        samples = [evolve(state, store=keep_one_value_per_key(state.store)) for state in samples]
     found = [*reachable(declaration, number), *samples]
     return list(zip(found, found[1:] + found[:1], strict=True))
 
