@@ -65,12 +65,12 @@ def marked(instance: tuple[str, dict[str, Any]]) -> Any:
     return pytest.param(instance, id=name)
 
 
-RARE_AWAITS = {"cache-aside", "lease-client", "lease-client-proof"}
-"""Specs with steps that only a full search reaches. Until then, the types of their locals are too narrow."""
+RARE_STEPS = {"cache-aside", "lease-client", "lease-client-proof", "store-leases"}
+"""Specs with steps that only a full search reaches. Until then, their guessed types are too narrow."""
 
 
 def declared(spec: str, constants: dict[str, Any]) -> Declaration:
-    if spec in RARE_AWAITS:
+    if spec in RARE_STEPS:
         check(find(spec)(**constants), engine="native")
     return declare(find(spec)(**constants))
 
