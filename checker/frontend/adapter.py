@@ -31,7 +31,7 @@ from checker.lang.errors import SpecError
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import Model, constants_of
-from checker.lang.plain import is_mutable, is_mutable_value, python_class
+from checker.lang.plain import has_mutable_part, is_mutable_value, python_class
 from checker.lang.resolve import Resolver
 from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
 from checker.lang.type_parts import all_parts
@@ -178,7 +178,7 @@ class Adapter:
         kinds = [self._state, *(parameter.type for parameter in parameters)]
         guard = getattr(function, GUARD, None)
         may_discard = source.is_generated(function.__code__.co_filename)
-        mutable = [n for n, kind in enumerate(kinds) if n and any(map(is_mutable, all_parts(kind)))]
+        mutable = [n for n, kind in enumerate(kinds) if n and has_mutable_part(kind)]
 
         self._has_mutable_parameter |= bool(mutable)
         calls, view = self.memo.add(function), self._project(function, 1, may_return=True)
@@ -249,10 +249,8 @@ class Adapter:
                 drafts[n].value if n in drafts else self._thaw_all([kind], [frozen[n]], iteration)[0]
                 for n, kind in enumerate(kinds)
             ]
-            result, state = (
-                self._call(function, model, values, is_pure=bool(calls.is_pure) and not iteration),
-                self._find_state(frozen),
-            )
+            result = self._call(function, model, values, is_pure=bool(calls.is_pure) and not iteration)
+            state = self._find_state(frozen)
             if any(
                 self._close_and_compare(drafts[n], views[n], frozen[n])
                 if n in drafts

@@ -14,7 +14,7 @@ from operator import attrgetter, call, is_
 from typing import Any
 
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
-from checker.lang.plain import builder_of, field_names, is_mutable, is_plain, python_class
+from checker.lang.plain import builder_of, field_names, has_mutable_part, is_mutable, is_plain, python_class
 from checker.lang.thawed import Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import BagType, FiniteType, MapType, RecordType, SetType
@@ -70,14 +70,14 @@ class _Field:
         self.name, self.kind = name, kind
         self.spare: list[_Copy] = []
         # Sets hold messages in flight, so those must be hashable.
-        self.is_sealed = name == "links" and issubclass(state, World) and _has_objects(kind)
+        self.is_sealed = name == "links" and issubclass(state, World) and has_mutable_part(kind)
         self.has_order = any(
             isinstance(part, SetType | MapType)
             and (part.mutable or (isinstance(part, SetType) and is_plain(part)))
             for part in all_parts(kind)
         )
         self.hides_objects = self.is_sealed or any(
-            _has_objects(part.key if isinstance(part, MapType) else part.item)
+            has_mutable_part(part.key if isinstance(part, MapType) else part.item)
             if isinstance(part, SetType | BagType | MapType)
             else isinstance(part, RecordType) and not is_mutable(part) and not respects_frozen
             for part in all_parts(kind)
@@ -93,10 +93,6 @@ class _Field:
         return _Copy(self, frozen, iteration or Iteration(is_watched=False))
 
 
-def _has_objects(kind: FiniteType) -> bool:
-    return any(map(is_mutable, all_parts(kind)))
-
-
 class Drafts:
     """The fields of one type of state. Code that can name `object.__setattr__` or `vars` never `respects_frozen` records."""
 
@@ -105,7 +101,7 @@ class Drafts:
         self.cls = python_class(state.cls)
         self.fields = [_Field(name, kind, self.cls, respects_frozen) for name, kind in state.fields]
         self.names = [field.name for field in self.fields]
-        self.is_immutable = respects_frozen and not _has_objects(state)
+        self.is_immutable = respects_frozen and not has_mutable_part(state)
         self.values_of = _getter(self.names)
         self.build_frozen, self.build = builder_of(state.cls), builder_of(self.cls)
 

@@ -15,6 +15,7 @@ from checker.lang.plain import (
     ABSENT,
     Text,
     builder_of,
+    has_mutable_part,
     is_guessed,
     is_mutable,
     is_partial,
@@ -32,7 +33,6 @@ from checker.lang.thawed import (
     members_of,
     seal,
 )
-from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -166,7 +166,7 @@ def _unchanged(value: Any, _: Any) -> Any:
 def _thaw_member(kind: FiniteType) -> Thaw:
     """Return the function that thaws a member of a set or bag, or a key. Its results are hashable."""
     inner = _converter(kind).thaw
-    if any(map(is_mutable, all_parts(kind))):
+    if has_mutable_part(kind):
         return lambda value, iteration: seal(inner(value, iteration))
     return inner
 

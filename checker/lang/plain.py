@@ -134,6 +134,11 @@ def is_mutable(kind: FiniteType) -> bool:
     return isinstance(kind, SeqType | SetType | MapType) and kind.mutable
 
 
+def has_mutable_part(kind: FiniteType) -> bool:
+    """True if the Python value of a type, or any part of it, can be changed in place."""
+    return any(map(is_mutable, all_parts(kind)))
+
+
 def is_mutable_value(value: object) -> bool:
     """Like `is_mutable`, for a Python value."""
     cls = type(value)
