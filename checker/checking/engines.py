@@ -161,9 +161,8 @@ def _is_worth_compiling(task: Task, search: ExhaustiveSearch) -> bool:
     """True if a search in CPython is expected to take longer than starting the native engine."""
     adapter = task.declaration.adapter
     slowdown = PLAIN_SLOWDOWN if adapter is not None and adapter.plain else 1
-    index = min(
-        TRIAL_STATES // 2, (len(search.states) - 1) // 50 * 50
-    )  # measuring a state costs a transition
+    # Measuring a state costs a transition, so only every 50th is measured.
+    index = min(TRIAL_STATES // 2, (len(search.states) - 1) // 50 * 50)
     work = slowdown * (TRANSITION_OVERHEAD + (_size_of(search.states[index]) if search.states else 0))
     if cast(ReferenceSystem, search.system).calls * work > SPENT_WORK * CALLS_PER_TRANSITION:
         return True

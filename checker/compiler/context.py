@@ -338,10 +338,9 @@ class Context:
         always = isinstance(value.type, EnumType | RecordType) or not isinstance(value.type, NoneType)
         items = getattr(value.type, "fields" if issubclass(cls, tuple) else "items", None)
         answer = build.TRUE if always and items != () else build.FALSE
-        is_narrowed = (
-            isinstance(value, As) and build.is_present(value.value) == build.TRUE
-        )  # else a key may be missing
-        operand = value.value if isinstance(value, As) and is_narrowed else value
+        operand = value
+        if isinstance(value, As) and build.is_present(value.value) == build.TRUE:
+            operand = value.value  # it only narrows a union, and does not stand for a missing key
         return self.share(operand, "value", lambda _: answer)  # still evaluate it, since it may be stuck
 
     def integer(self, node: ast.expr, scope: Scope) -> Expr:

@@ -1,7 +1,7 @@
 """Decides how often a function with plain types runs, and under which guards.
 
 The probe, the search, the validation of symmetry, the audit and the replay all evaluate the same calls. A call is
-identified by its parameters and by the fields that it touches (`touched_fields`), so many states share one result.
+identified by its parameters and by the fields that it touches (`touched_fields`), so states that agree on those share a result.
 
 Reusing a result is sound because confinement makes a function depend on nothing but its arguments; once any call has
 changed a global, nothing is reused. A result is reused only after it has passed every guard and two runs have agreed

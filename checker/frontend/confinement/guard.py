@@ -191,7 +191,7 @@ class Guard:
 
     @property
     def has_seen_change(self) -> bool:
-        """True once a call has changed a watched place, whoever owns it."""
+        """True once a call has changed a watched place, the user's or a package's."""
         return self._culprit is not None
 
     def list_changed(self) -> list[str]:
