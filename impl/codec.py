@@ -18,6 +18,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import is_dataclass
 from functools import cached_property, partial
+from inspect import isabstract
 from operator import eq
 from threading import get_ident
 from types import NoneType, UnionType
@@ -29,10 +30,10 @@ import msgpack
 from attrs import frozen
 from cattrs.gen import make_dict_structure_fn_from_attrs, make_dict_unstructure_fn_from_attrs
 
-from checker.lang import Bag, Map, Sort
-from checker.lang.hints import Place, evaluate_hint, field_hints_of, own_arguments
-from checker.lang.introspection import is_named_tuple
-from checker.lang.plain import build
+from checker.lang import Bag, Map, Sort, thawed
+from checker.lang.hints import Place, evaluate_hint, field_hints, field_hints_of, own_arguments
+from checker.lang.introspection import is_named_tuple, is_plain_class
+from checker.lang.plain import build, field_names
 from checker.lang.values import order
 from impl.packing import pack_in_chunks
 from specs.store.tables import Table
@@ -338,7 +339,8 @@ class Codec:
         converted = next((option for option in alternatives(type_) if option in self._values), None)
 
         def to_data(value: Any) -> Any:
-            cls = type(value) if type(value) in hooks or converted is None else converted
+            cls = thawed.class_of(value)
+            cls = cls if cls in hooks or converted is None else converted
             return None if value is None else {cls.__name__: hooks[cls](value)}
 
         return to_data
@@ -392,9 +394,15 @@ def is_record(type_: Any) -> bool:
 
 
 def is_plain_record(type_: Any) -> bool:
-    """True if the type is a dataclass or a named tuple."""
+    """True if the type is a dataclass, a named tuple, or another class whose fields all have annotations."""
     cls = get_origin(type_) or type_
-    return isinstance(cls, type) and (is_dataclass(cls) or is_named_tuple(cls))
+    if not is_plain_class(cls) or getattr(cls, "_is_protocol", False) or isabstract(cls):
+        return False
+    return (
+        is_dataclass(cls)
+        or is_named_tuple(cls)
+        or bool(field_names(cls) and {*field_names(cls)} <= {*field_hints(cls)})
+    )
 
 
 def is_any_record(type_: Any) -> bool:

@@ -21,6 +21,7 @@ from typing import Any, Protocol
 from attrs import Factory, define, frozen
 
 from checker.lang import CancelTimer, NodeProtocol, Receive, Reply, Request, Send, SetTimer, Start, Timeout
+from checker.lang.node_steps import isolate
 
 Instance = str
 """Identifies one execution of the protocol, such as a transaction. A protocol that runs once uses ``""``."""
@@ -80,7 +81,7 @@ class Node:
     """The states of a node's instances and its active timers. Only the protocol's `step` changes them."""
 
     def __init__(self, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], me: Any) -> None:
-        self.protocol = protocol
+        self.protocol = isolate(protocol)
         self.me = me
         self.states: dict[Instance, Any] = {}
         self.over: Container[Instance] = ()

@@ -6,6 +6,7 @@ import sys
 from enum import Enum
 from typing import Any, Literal, TypeGuard
 
+from checker.changes.counterparts import pair_classes, pair_node_classes
 from checker.changes.written import is_plain, python_classes, written_class
 from checker.frontend.classes import declared_attributes, functions_in, user_classes
 from checker.frontend.declarations import Declaration
@@ -24,6 +25,8 @@ from checker.lang import source
 from checker.lang.hints import all_type_arguments, field_hints, function_hints
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Universe, constants_of
+from checker.lang.node_class import BaseNode
+from checker.lang.node_handlers import is_generated_cluster
 from checker.result.difference import ChangedMethod
 
 
@@ -60,7 +63,8 @@ def _by_name(cls: type[Any]) -> dict[str, Method]:
     """Index a version's step methods by name. An override takes precedence over the method that `super()` reaches."""
     methods: dict[str, Method] = {}
     for method in steps_of(cls):
-        methods.setdefault(method.name, method)
+        if not is_generated_cluster(method.owner):
+            methods.setdefault(method.name, method)
     return methods
 
 
@@ -116,13 +120,17 @@ def changed_records(old: Declaration, new: Declaration, same: SameCode) -> tuple
         for version in (old, new)
     )
     changes: list[ChangedMethod] = []
+    pairs = pair_node_classes(pair_classes(old.state, new.state))
+    same_method = SameCode(
+        {cls: before for cls, before in pairs.items() if issubclass(cls, BaseNode)}
+    ).functions
     for name, cls in new_globals.items():
         before = old_globals.get(name)
         if not (_is_value_class(cls) and _is_value_class(before)) or same.classes(before, cls):
             continue
         old_methods, new_methods = dict(functions_in(before)), dict(functions_in(cls))
         for method, function in new_methods.items():
-            if method not in old_methods or not same.functions(old_methods[method], function):
+            if method not in old_methods or not same_method(old_methods[method], function):
                 where: Literal["changed", "added"] = "changed" if method in old_methods else "added"
                 changes.append(ChangedMethod(f"{name}.{method}", source.at_function(function), where))
         changes += [

@@ -10,7 +10,8 @@ from typing import Any
 import attrs
 
 from checker.lang.introspection import is_record_class
-from checker.lang.plain import build, field_names, is_text
+from checker.lang.node_class import BaseNode
+from checker.lang.plain import build, field_names, is_text, python_class
 from checker.lang.thawed import class_of
 from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import EnumType, FiniteType, Guess, IntType, RecordType, SortType, UnionType
@@ -48,6 +49,15 @@ def pair_classes(old: RecordType, new: RecordType) -> Counterparts:
         if counterpart is not None and cls not in before:
             pairs[cls] = counterpart
     return pairs
+
+
+def pair_node_classes(counterparts: Counterparts) -> Counterparts:
+    """Add the node classes themselves, which code names to test a role, to the pairs of their frozen records."""
+    written = ((python_class(new), python_class(old)) for new, old in counterparts.items())
+    return {
+        **counterparts,
+        **{new: old for new, old in written if issubclass(new, BaseNode) and new.__name__ == old.__name__},
+    }
 
 
 def translate(value: Any, counterparts: Counterparts) -> Any:

@@ -34,6 +34,7 @@ from checker.changes.footprint import footprint
 from checker.changes.mixtures import explain_unmixable
 from checker.changes.moved_steps import find_moved_step
 from checker.changes.newly_needed import newly_needed
+from checker.changes.node_versions import with_old_methods
 from checker.changes.observation import observers
 from checker.changes.old_properties import check_old_properties
 from checker.changes.one_sided_steps import OneSidedSteps
@@ -62,6 +63,7 @@ from checker.lang.former_names import declared_names
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
+from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import NodeProtocol, S
 from checker.library.constants import instantiate, unassigned_constants
 from checker.result.difference import (
@@ -185,7 +187,7 @@ class _Comparison:
                 "call/nothing-to-roll",
                 f"`{identify(new.cls)}` is not a node protocol, so it has no rolling upgrade to check",
                 why="With --rolling some nodes run the handlers of the old version, and others those of the new one.",
-                instead=f"Omit --rolling, or write the protocol as a NodeProtocol: see {MANUAL}/language.md.",
+                instead=f"Omit --rolling, or write the protocol with node classes: see {MANUAL}/nodes.md.",
             )
 
     def _old_with(self, raised: Mapping[str, Any]) -> Model[Any]:
@@ -798,16 +800,22 @@ class _Comparison:
 
     # -- old and new nodes in one cluster --
 
+    @cached_property
+    def _old_nodes(self) -> type[Any]:
+        """The model whose handlers the old nodes run."""
+        old, new = self.old.cls, self.new.cls
+        return (with_old_methods(old, new) if parts_of(old) and parts_of(new) else None) or old
+
     def _unmixed(self, diff: Difference) -> str | None:
         """Return the reason why the two versions cannot run in one cluster, or None if they can."""
         if diff.same_steps:
             return None
-        if len({type_arguments(version.cls, NodeProtocol)[S] for version in (self.old, self.new)}) > 1:
+        if len({type_arguments(cls, NodeProtocol)[S] for cls in (self._old_nodes, self.new.cls)}) > 1:
             return "the two versions have different node state types"
         if diff.other_constants:
             names = ", ".join(name for name, _, _ in diff.other_constants)
             return f"the constants of the protocol differ ({names}), and a cluster has one set of constants"
-        return explain_unmixable(self.old.cls, self.new.cls, self.same)
+        return explain_unmixable(self._old_nodes, self.new.cls, self.same)
 
     def _with_rolling_upgrade(self, diff: Difference) -> Difference:
         """Check the safety properties that both versions satisfy during a rolling upgrade, and add the
@@ -824,7 +832,9 @@ class _Comparison:
             return diff
         if (why := self._unmixed(diff)) is not None:
             return attrs.evolve(diff, mixture=Mixture((), None, why))
-        rolling = Rolling(self.old.cls, self.new.cls, self.new_model, tuple(kept), self.searching, self.same)
+        rolling = Rolling(
+            self._old_nodes, self.new.cls, self.new_model, tuple(kept), self.searching, self.same
+        )
         mixture = rolling.mixture()
         broken = mixture.refuted
         if broken is None:

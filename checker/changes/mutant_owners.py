@@ -17,7 +17,7 @@ from itertools import takewhile
 from pathlib import Path
 from typing import Any
 
-from checker.changes.mutants import Mutant
+from checker.changes.mutants import Mutant, node_methods
 from checker.frontend.classes import modules_of
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import methods_reached
@@ -48,7 +48,7 @@ def find_other_owners(
 
 def _runs(cls: type[Any], changes: Collection[Mutant]) -> bool:
     """True if a model runs any of the mutated methods. This is cheaper than listing all of its mutants."""
-    own = {*methods_reached(cls, [*HANDLERS, *marked_methods(cls)])}
+    own = {*methods_reached(cls, [*HANDLERS, *marked_methods(cls)]), *node_methods(cls)}
     return any(mutant.method in own or mutant.method.is_of_language for mutant in changes)
 
 

@@ -15,7 +15,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
 from types import CellType, CodeType, FunctionType, ModuleType
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from attrs import evolve, frozen
 
@@ -33,6 +33,7 @@ from checker.lang.introspection import (
     type_parameters_in_scope,
 )
 from checker.lang.model import ROLE, Role
+from checker.lang.node_class import BaseNode
 from checker.lang.records import frozen as as_model
 
 Naming = Callable[[Method], str | None]
@@ -172,7 +173,7 @@ def derived(
     constants: Mapping[str, tuple[Any, Any]] | None = None,
     more_bases: tuple[Any, ...] = (),
 ) -> type[Any]:
-    """Generate a subclass of a model with the drafted methods and extra `constants`, each a type and a default."""
+    """Generate a subclass of a model or a node class with the drafted methods and extra `constants`, each a type and a default."""
     number = next(_numbers[name])
     module = ModuleType(f"quorate_written_{name}_{number}")
     module.__file__ = file = f"<{name} {number}>"
@@ -202,10 +203,11 @@ def derived(
     namespace |= annotated_namespace({constant: kind for constant, (kind, _) in extra.items()})
     namespace |= {constant: default for constant, (_, default) in extra.items()}
     sys.modules[module.__name__] = module
-    cls = as_model(types.new_class(name, (base, *more_bases), exec_body=lambda body: body.update(namespace)))
+    cls = types.new_class(name, (base, *more_bases), exec_body=lambda body: body.update(namespace))
+    cls = cls if issubclass(base, BaseNode) else as_model(cls)
     keep_aliases(cls, base)
     setattr(module, name, cls)
-    return cast("type[Any]", cls)
+    return cls
 
 
 def _inherited_hints(cls: type[Any], function: Any) -> dict[str, Any]:

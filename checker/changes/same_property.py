@@ -16,7 +16,7 @@ from typing import Any
 import attrs
 
 from checker.changes.assertions import find_weakened_assertions
-from checker.changes.counterparts import pair_classes, translate
+from checker.changes.counterparts import pair_classes, pair_node_classes, translate
 from checker.changes.footprint import Footprint, footprint
 from checker.changes.renamed_actions import fairness_of, pair_actions
 from checker.changes.same_program import implies
@@ -64,7 +64,7 @@ class PropertyMatcher:
         self.code = StepCode(old), StepCode(new)
         self.old, self.new = old, new = as_written(old), as_written(new)
         self.counterparts = pair_classes(old.state, new.state)
-        self.same = SameCode(self.counterparts)
+        self.same = SameCode(pair_node_classes(self.counterparts))
         self.strict = SameCode()
         self.renaming = pair_actions(old, new)
         self.same_constants = self.same.values(constants_of(old.model), constants_of(new.model))

@@ -9,7 +9,7 @@ from typing import Any, Literal
 
 from attrs import frozen
 
-from checker.changes.mutants import Mutant, applied, in_place_methods, mutants_of
+from checker.changes.mutants import Mutant, applied, in_place_methods, mutants_of, node_methods
 from checker.changes.operators import REMOVE_CONDITION
 from checker.checking.selection import names_of
 from checker.frontend.declarations import declare
@@ -94,9 +94,11 @@ def changed_conditions(old: type[Any], new: type[Any]) -> list[list[Mutant]]:
                 by_condition.setdefault((method, candidate.at), []).append(candidate)
     known = {
         (mutant.method.name, mutant.text)
-        for mutant in mutants_of(old, in_place_methods(old), [REMOVE_CONDITION])
+        for mutant in mutants_of(old, [*in_place_methods(old), *node_methods(old)], [REMOVE_CONDITION])
     }
-    for candidate in mutants_of(new, {*in_place_methods(new)} - {*steps_of(new)}, [REMOVE_CONDITION]):
+    for candidate in mutants_of(
+        new, {*in_place_methods(new), *node_methods(new)} - {*steps_of(new)}, [REMOVE_CONDITION]
+    ):
         if (candidate.method.name, candidate.text) not in known:
             by_condition.setdefault((candidate.method, candidate.at), []).append(candidate)
     return [*by_condition.values()]

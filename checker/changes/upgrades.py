@@ -9,6 +9,7 @@ used.
 from __future__ import annotations
 
 import ast
+import dataclasses
 import types
 from collections.abc import Iterable, Iterator
 from typing import Any
@@ -27,10 +28,14 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
-from checker.lang.introspection import annotated_namespace
+from checker.lang.introspection import annotated_namespace, is_named_tuple, is_record_class, signature
 from checker.lang.model import ROLE, Model, Role
+from checker.lang.node_class import BaseNode
+from checker.lang.node_handlers import parts_of
+from checker.lang.node_system import with_parts
+from checker.lang.plain import is_mutable_record
 from checker.lang.protocol import HANDLERS, NodeProtocol, S
-from checker.lang.records import extend, frozen, is_frozen
+from checker.lang.records import extend, frozen
 
 RUNS_OLD = "runs_old_version"
 """The name of the field that records a node's version."""
@@ -56,18 +61,30 @@ def build_rolling_upgrade(old: type[Any], new: type[Any]) -> type[Any]:
     if not issubclass(new, Cluster):
         raise _no_upgrade_error(f"`{new.__name__}` is not a Cluster")
     state = type_arguments(new, NodeProtocol)[S]
-    if not (isinstance(state, type) and is_frozen(state)) or getattr(state, "__parameters__", None):
-        raise _no_upgrade_error("the node state is not a non-generic frozen record")
-    versions = _Upgrading(old, new, _with_version(state))
+    bases: tuple[Any, ...] = ()
+    if parts := parts_of(new):
+        states = [_with_version(part.state) for part in parts]
+        old, new = (
+            with_parts(
+                new, [evolve(part, state=each) for part, each in zip(parts_of(cls), states, strict=True)]
+            )
+            for cls in (old, new)
+        )
+        versions = _Upgrading(old, new, states[0])
+    elif is_record_class(state) and not getattr(state, "__parameters__", None) and not is_named_tuple(state):
+        versions = _Upgrading(old, new, _with_version(state))
+        bases = tuple(_extended_bases(new, state, versions.state))
+    else:
+        raise _no_upgrade_error("the node state is not a class to which a field can be added")
     handlers = [name for name in HANDLERS if name != "boot" and versions.differs(name)]
     drafts = [versions.draft_dispatcher(name, f"{{1}}.{RUNS_OLD}") for name in handlers]
-    drafts += [versions.draft_boot(), versions.upgrade()]
+    drafts += [*versions.draft_boot(), versions.upgrade()]
     return derived(
         new,
         f"{new.__name__}Upgraded",
         [*drafts, *versions.draft_renamed()],
         extra_constants(old, new),
-        tuple(_extended_bases(new, state, versions.state)),
+        bases,
     )
 
 
@@ -127,8 +144,11 @@ def _with_version(state: type[Any]) -> type[Any]:
         "__doc__": state.__doc__,
     }
     cls = types.new_class(f"{state.__name__}OfVersion", (state,), exec_body=lambda space: space.update(body))
-    record: type[Any] = frozen(cls)
-    return record
+    if attrs.has(state):
+        cls = frozen(cls)
+    elif dataclasses.is_dataclass(state) and not issubclass(state, BaseNode):
+        cls = dataclasses.dataclass(cls, frozen=not is_mutable_record(state), kw_only=True)
+    return cls
 
 
 def _no_upgrade_error(what: str) -> SpecError:
@@ -157,12 +177,13 @@ class _Upgrading(Versions):
             self._differing[name] = makes or super().differs(name)
         return self._differing[name]
 
-    def draft_boot(self) -> Draft:
-        """Draft the `boot` method, which starts every node on the old version."""
-        boot = find_method(self.old, "boot")
-        assert boot is not None
-        name = self.name_of(self.old, boot)
-        return self._draft_of(f"def boot(self, me):\n    return self.{name}(me)", "boot", self.old)
+    def draft_boot(self) -> Iterator[Draft]:
+        """Draft the methods that boot a node, which starts on the old version."""
+        for name in ("boot", "_boot_as"):  # the second is for nodes with roles or an order
+            if (boot := find_method(self.old, name)) is not None:
+                given = ", ".join(list(signature(boot.function).parameters)[1:])
+                text = f"def {name}(self, {given}):\n    return self.{self.name_of(self.old, boot)}({given})"
+                yield self._draft_of(text, name, self.old)
 
     def upgrade(self) -> Draft:
         """Draft the action that upgrades a node."""

@@ -18,7 +18,7 @@ from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.display.process_view import ProcessView, format_place
 from checker.explore.system import OutOfBudget
 from checker.explore.twin.replay import can_replay
-from checker.frontend.declarations import Declaration
+from checker.frontend.declarations import Declaration, is_isolated
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.frontend.owners import is_within
 from checker.lang import source
@@ -235,6 +235,8 @@ def _check_sharing(
 ) -> Iterator[Diagnostic]:
     assert declaration.adapter is not None
     identity_tests = any(problem.code == "lint/identity" for problem in diagnose(declaration))
+    if is_isolated(declaration) and not identity_tests:
+        return
     if (function := declaration.adapter.sharing_step) is not None:
         places = [source.at_class(function) if isinstance(function, type) else source.at_function(function)]
     elif identity_tests:

@@ -85,6 +85,7 @@ from checker.compiler.sharing import may_hold_twice, sources_of
 from checker.compiler.targets import as_tuple
 from checker.frontend.lowering.support import bare_exception
 from checker.lang import collections, processes, protocol, records
+from checker.lang.node_steps import copy_value
 from checker.lang.plain import is_plain, record_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import (
@@ -503,6 +504,7 @@ BUILTINS: dict[Any, Handler] = {
     dict: compile_dict_call,
     dict.fromkeys: compile_from_keys,
     copy.deepcopy: _deep_copy,
+    copy_value: _deep_copy,
     processes.snapshot: _deep_copy,
     bare_exception: _exception,
     dataclasses.replace: compile_replace,

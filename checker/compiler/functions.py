@@ -61,7 +61,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import Errors, InternalError, Location, QuorateError, SpecError
 from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
-from checker.lang.introspection import signature
+from checker.lang.introspection import is_record_class, signature
 from checker.lang.plain import python_class
 from checker.lang.types import FiniteType, IntType, SeqType, TupleType, UnionType
 
@@ -73,7 +73,7 @@ MAX_DEPTH = 8
 class Callee:
     """The target of a call: the function's source and, for a bound method, the value and the syntax of `self`.
 
-    An `isolated` function gets copies of its arguments.
+    An `isolated` function gets copies of its arguments, in which no object occurs twice.
     """
 
     source: Source
@@ -169,7 +169,7 @@ Argument = ast.expr | Binding
 def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) -> Expr:
     """Compile a call of `target` with the arguments at the call site `node`."""
     supplied = CallArguments.of(ctx, node) if isinstance(node, ast.Call) else CallArguments((), {})
-    matched = _match_arguments(ctx, target, supplied, node)
+    target, matched = _bind_classes(ctx, target, _match_arguments(ctx, target, supplied, node), scope)
     arguments = {
         name: _argument(ctx, target, name, given, scope) if isinstance(given, ast.expr) else given
         for name, given in matched.items()
@@ -179,10 +179,11 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
     def perform(scope: Scope, flow: Flow, variable: str) -> Expr:
         return _inline(ctx, target, matched, node, scope, flow, variable)
 
+    # The environment of a cluster changes no object, so what it passes to itself need not be followed exactly.
+    is_environment = _is_environment(ctx.source) and _is_environment(target.source)
+    holds_twice = (is_environment and ctx.unit.plain) or any(may_hold_twice(ctx, n, scope) for n in syntax)
     try:
-        call, borrows = _build_call(
-            ctx, target, arguments, node, any(may_hold_twice(ctx, n, scope) for n in syntax)
-        )
+        call, borrows = _build_call(ctx, target, arguments, node, holds_twice)
     except ChangesCaller as change:
         if isinstance(node, ast.Call):
             raise Hoist(node, perform) from None
@@ -206,11 +207,35 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
             target.receiver_node is not None
             and len(scope.possible_options(ctx.compiled[target.receiver_node])) > 1
         )
-        ctx.borrowing[node] = None if target.isolated or is_split else perform
+        ctx.borrowing[node] = None if target.isolated or is_split or is_environment else perform
         ctx.built.pop(node, None)
     elif node not in ctx.borrowing:
         ctx.built[node] = []
     return call
+
+
+def _is_environment(source: Source) -> bool:
+    return (
+        source.owner is not None
+        and issubclass(source.owner, Cluster)
+        and not is_user_function(source.function)
+    )
+
+
+def _bind_classes(
+    ctx: Context, target: Callee, matched: dict[str, Argument], scope: Scope
+) -> tuple[Callee, dict[str, Argument]]:
+    """Take out the arguments that name a record class, which is not a value, and specialise the callee to them."""
+    classes = {
+        name: value
+        for name, given in matched.items()
+        if isinstance(given, ast.Name)
+        and is_record_class(value := ctx.source.static(given, {*scope.names, *ctx.local_names}))
+        and name not in ctx.unit.locals_of(target.source.node)
+    }
+    if classes:
+        target = evolve(target, source=evolve(target.source, classes=classes))
+    return target, {name: given for name, given in matched.items() if name not in classes}
 
 
 def call_values(ctx: Context, target: Callee, values: list[Binding]) -> Expr:
@@ -236,7 +261,7 @@ def _build_call(
     values = [value for value in arguments.values() if isinstance(value, Expr)]
     if any(ctx.unit.types.is_empty(value.type) for value in values):
         return ctx.stuck("an argument of this call has no possible value", node), False
-    holds_twice &= not (target.isolated and ctx.unit.inspects_handlers)
+    holds_twice &= not target.isolated
     try:
         instance = specialise(
             ctx.unit, target.source, arguments, holds_twice=holds_twice, isolated=target.isolated
@@ -361,6 +386,7 @@ def specialise(
     key = (
         source.function,
         source.owner,
+        *source.classes.items(),
         depth,
         holds_twice,
         isolated,

@@ -28,6 +28,7 @@ from checker.compiler.type_table import is_hand_written
 from checker.frontend.compile_time import factories_of, is_pure
 from checker.lang.hints import Place, durability
 from checker.lang.introspection import is_plain_class, is_record_class, signature
+from checker.lang.node_class import STATE
 from checker.lang.plain import Text, field_names, is_mutable, python_class, record_class
 from checker.lang.records import combined
 from checker.lang.shared import NO_DEFAULT, Shared, default_of, initial_value
@@ -68,6 +69,8 @@ def compile_constructor(
     Type arguments come from the expected type, from the call (`Packet[N, M](...)`), or from the field values.
     """
     frozen_class = record_class(cls)
+    if STATE in vars(cls) and frozen_class not in ctx.unit.records:
+        ctx.unit.declare_running_node(cls)
     ctx.unit.types.check_record(frozen_class)
     if is_hand_written(cls, "__init__") or is_hand_written(cls, "__post_init__"):
         return _run_constructor(ctx, cls, node, scope)

@@ -17,6 +17,7 @@ from checker.compiler.heap import ANY, CONSTANT, SEALED, Place, Ref, Source, Ste
 from checker.compiler.ir.nodes import Expr
 from checker.compiler.ir.typing import options
 from checker.compiler.scope import Closure, Keywords, Scope
+from checker.lang.node_steps import copy_value
 from checker.lang.processes import snapshot
 from checker.lang.type_parts import direct_parts
 from checker.lang.types import FiniteType, NoneType, RecordType
@@ -162,7 +163,7 @@ def _comprehension(
         case ast.Name(id=name) if name in names:
             return items  # a filter repeats no item
         case ast.Call(func=function, args=[ast.Name(id=name)]) if name in names:
-            is_copy = ctx.source.static(function, scope.names) in (copy.deepcopy, snapshot)
+            is_copy = ctx.source.static(function, scope.names) in (copy.deepcopy, copy_value, snapshot)
             if is_copy and not _may_repeat(items, scope) and SEALED not in scope.heap.partners(items):
                 return []
     return _by_mentions(ctx, node, scope)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -38,6 +38,8 @@ class Source:
     node: ast.FunctionDef
     owner: type[Any] | None
     given: TypeArguments
+    classes: Mapping[str, type[Any]] = field(factory=dict)
+    """The parameters that a call has given a class. The function is compiled for it, and reads them as globals."""
     places: dict[tuple[int, int, int], Location] = field(factory=dict)
 
     @property
@@ -63,6 +65,8 @@ class Source:
 
     def lookup(self, name: str) -> Any:
         """Return the value of a non-local name, or MISSING. Annotations can also name type parameters."""
+        if name in self.classes:
+            return self.classes[name]
         parameters = type_parameters_in_scope(self.function)
         if name in parameters and name not in self.function.__code__.co_freevars:
             return parameters[name]

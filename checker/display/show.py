@@ -15,6 +15,7 @@ from typing import Any
 import attrs
 
 from checker.lang.introspection import is_named_tuple
+from checker.lang.node_class import ROLES
 from checker.lang.plain import ABSENT, build, field_names, is_plain
 from checker.lang.shared import Shared
 from checker.lang.thawed import class_of, members_of
@@ -54,7 +55,7 @@ def show(value: Any) -> str:
         counts = sorted(value.items(), key=lambda item: order(item[0]))
         return "[" + ", ".join(show(m) + (f" x{n}" if n > 1 else "") for m, n in counts) + "]"
     if attrs.has(cls) or dataclasses.is_dataclass(cls) or is_named_tuple(cls) or issubclass(cls, Shared):
-        fields = [(name, getattr(value, name)) for name in field_names(cls)]
+        fields = [(name, getattr(value, name)) for name in field_names(cls) if name != ROLES]
         template = getattr(cls, "shown_as", None)
         if template is not None:
             return str(template).format(**{name: show(item) for name, item in fields})

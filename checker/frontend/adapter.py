@@ -31,6 +31,7 @@ from checker.lang.errors import SpecError
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import Model, constants_of
+from checker.lang.node_steps import STEPS, accept_step, copy_value, without_order
 from checker.lang.plain import has_mutable_part, is_mutable_value, python_class
 from checker.lang.resolve import Resolver
 from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
@@ -42,7 +43,7 @@ from checker.lang.wrappers import as_written, mark_adapted
 T = TypeVar("T")
 Function = Callable[..., Any]
 
-HANDLERS = ("start", "receive", "timeout", "request", "recover", "remember")
+HANDLERS = (*STEPS, "recover", "remember")
 """The methods to which a `Cluster` passes parts of the state before the step."""
 
 THAW_STEP = "__quorate_thaw_step__"
@@ -78,6 +79,7 @@ class Adapter:
         self._is_probing = self._has_mutable_parameter = False
         self._excesses, self._generation = 0, guard.generation
         self._handlers: dict[str, Function] = {}
+        self._first_effects: dict[Hashable, Any] | None = None
         self._mutable = [name for name, value in constants_of(model).items() if not _is_hashable(value)]
 
     def is_current(self) -> bool:
@@ -266,17 +268,24 @@ class Adapter:
 
         return self._adapted(run, function, kinds)
 
-    def handler(self, name: str, kinds: Sequence[FiniteType], finish: Function) -> Function:
-        """Wrap a handler of a `Cluster` for a caller that memoises it. It may change its arguments, which are new."""
+    def handler(
+        self, name: str, kinds: Sequence[FiniteType], finish: Function, *, memoised: bool = False
+    ) -> Function:
+        """Wrap a handler of a `Cluster`, which may change its arguments. Unless `memoised`, the caller has its own memo."""
 
         def call(_: Any, *arguments: Any) -> Any:
-            return self._handlers[name](*arguments)
+            result = self._handlers[name](*arguments)
+            return self._in_first_order(name, arguments[0], accept_step(result)) if name in STEPS else result
 
-        def attempt(frozen: Sequence[Any], iteration: Iteration) -> Any:
-            result = self._call(call, self._model, self._thaw_all(kinds, frozen, iteration))
+        def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration | None) -> Any:
+            result = self._call(call, model, self._thaw_all(kinds, frozen, iteration))
             return _finish_unwatched(iteration, finish, result)
 
-        return lambda *frozen: self._in_any_order(call, None, partial(attempt, frozen))[0]
+        if not memoised:
+            return lambda *frozen: self._in_any_order(call, None, partial(attempt, self._model, frozen))[0]
+        calls = self.memo.add(call)
+        calls.is_pure = False  # the compiler is asked only about whole actions
+        return lambda *frozen: self._evaluate(calls, frozen, attempt, self._model, frozen)
 
     def domain(self, parameter: Parameter, parameters: Sequence[Parameter], action: Function) -> Function:
         """Return a function that lists the frozen values of a parameter that ranges over a field or a function."""
@@ -425,7 +434,15 @@ class Adapter:
 
         If it has iterated over a dict or set, other orders must agree.
         """
+        self._first_effects = {}
+        try:
+            return self._compare_orders(function, state, attempt)
+        finally:
+            self._first_effects = None
 
+    def _compare_orders(
+        self, function: Function, state: Any, attempt: Callable[[Iteration], T]
+    ) -> tuple[T, int]:
         def is_tied(kind: FiniteType) -> bool:
             return self._is_tied(kind) or (isinstance(kind, MapType) and function in self._replayed)
 
@@ -517,9 +534,10 @@ class Adapter:
         def isolate(name: str, handler: Function) -> Function:
             def handle(*arguments: Any) -> Any:
                 is_immutable = self._drafts.is_immutable and not self._has_mutable_parameter
-                result = handler(*(arguments if is_immutable else map(copy.deepcopy, arguments)))
-                is_step = name not in ("recover", "remember") and type(result) is tuple and len(result) == 2
-                return (result[0], seal(result[1])) if is_step else result
+                result = handler(*(arguments if is_immutable else map(copy_value, arguments)))
+                return (
+                    self._in_first_order(name, arguments[0], accept_step(result)) if name in STEPS else result
+                )
 
             return handle
 
@@ -531,6 +549,18 @@ class Adapter:
         self._handlers = {name: getattr(model, name) for name in HANDLERS}
         handlers = {name: isolate(name, handler) for name, handler in self._handlers.items()}
         return _with_methods(model, {**handlers, "boot": boot})
+
+    def _in_first_order(self, handler: str, me: Any, step: Any) -> Any:
+        """Give a step's effects the order that they had in the first run of a call, if that makes no difference.
+
+        A cluster names a message to lose by its position, which a loop over a set would change from run to run.
+        """
+        match step:
+            case (state, (_, _, *_) as effects) if self._first_effects is not None:
+                with suppress(TypeError):  # what cannot be hashed is reported when it is frozen
+                    key = handler, me, without_order(effects, fifo=cast(Any, self._model).fifo)
+                    return state, self._first_effects.setdefault(key, effects)
+        return step
 
     def _successor(self, function: Function, value: Any, before: Any) -> Any:
         """Freeze the state that `function` has produced from the frozen state `before`, which is None at first."""

@@ -41,9 +41,11 @@ from checker.frontend.declared import (
     Temporal,
 )
 from checker.frontend.definitions import definition
+from checker.frontend.frozen_cluster import FrozenCluster
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of
 from checker.frontend.network_lemmas import proof_fields_in
+from checker.frontend.owners import is_spec_code
 from checker.frontend.parameters import Signature, parameters_of
 from checker.frontend.probe import probe
 from checker.frontend.processes import REQUESTED, is_lowering_obstacle, is_lowering_optional
@@ -661,6 +663,25 @@ def _adapt(declaration: Declaration, adapter: Adapter) -> Declaration:
         function = wrap(action.function, parameters, draft=action.draft)
         return attrs.evolve(action, function=function, parameters=parameters)
 
+    def speed_up(actions: tuple[Action, ...]) -> tuple[Action, ...]:
+        commands = [action.parameters[-1] for action in actions if action.name == "client_requests"]
+        if not FrozenCluster.applies_to(declaration.model, commands):
+            return actions
+        wrap = FrozenCluster(declaration.model, declaration.state, adapter, commands).speed_up
+        return tuple(
+            attrs.evolve(
+                action,
+                function=wrap(action.function, is_domain=False),
+                parameters=tuple(
+                    attrs.evolve(p, function=p.function and wrap(p.function, is_domain=True))
+                    for p in action.parameters
+                ),
+            )
+            if hasattr(Cluster, action.name)
+            else action
+            for action in actions
+        )
+
     def predicates(group: tuple[Property, ...]) -> tuple[Property, ...]:
         return tuple(
             attrs.evolve(
@@ -672,7 +693,7 @@ def _adapt(declaration: Declaration, adapter: Adapter) -> Declaration:
     return attrs.evolve(
         declaration,
         initial=tuple(step(action, adapter.initial) for action in declaration.initial),
-        actions=tuple(step(action, adapter.action) for action in declaration.actions),
+        actions=speed_up(tuple(step(action, adapter.action) for action in declaration.actions)),
         properties=predicates(declaration.properties),
         lemmas=predicates(declaration.lemmas),
         final=predicates(declaration.final),
@@ -710,3 +731,17 @@ def _first_line(function: Callable[..., Any]) -> str:
 def _own_first_line(function: Callable[..., Any]) -> str:
     """An override of a property states something else, so it does not inherit the description."""
     return _first_line(function) if function.__doc__ else ""
+
+
+def is_isolated(declaration: Declaration) -> bool:
+    """True for a cluster in which only handlers can change an object. They get copies, so sharing has no effect."""
+    files = (
+        as_written(step.function).__code__.co_filename
+        for step in (*declaration.initial, *declaration.actions)
+    )
+    is_written = (is_spec_code(file) and not source.is_generated(file) for file in files)
+    return (
+        isinstance(declaration.model, Cluster)
+        and lowering_of(declaration.model) is None
+        and not any(is_written)
+    )

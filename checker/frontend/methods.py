@@ -17,6 +17,7 @@ from checker.frontend.classes import domains_of
 from checker.frontend.marks import marked_methods
 from checker.frontend.references import lookup
 from checker.lang import source
+from checker.lang.node_class import BaseNode, handlers_of
 from checker.lang.protocol import HANDLERS, NodeProtocol
 from checker.lang.wrappers import strip_wrappers
 
@@ -147,9 +148,15 @@ def is_protocol(cls: type[Any]) -> bool:
     return issubclass(cls, NodeProtocol)
 
 
+def handler_names(cls: type[Any]) -> list[str]:
+    """Return the names of the methods through which events reach a node protocol or a node class."""
+    if issubclass(cls, BaseNode):
+        return ["start", *(handler.name for handler in handlers_of(cls))]
+    return list(HANDLERS) if is_protocol(cls) else []
+
+
 def steps_of(cls: type[Any]) -> list[Method]:
     """Return the methods that determine a model's steps, excluding the language's own."""
     marked = [name for name, (_, role) in marked_methods(cls).items() if role.kind not in PROPERTIES]
-    handlers = list(HANDLERS) if is_protocol(cls) else []
-    reached = methods_reached(cls, [*handlers, *marked])
+    reached = methods_reached(cls, [*handler_names(cls), *marked])
     return [method for method in reached if not method.is_of_language]

@@ -46,6 +46,7 @@ from checker.lang.closures import SNAPSHOTS
 from checker.lang.hints import field_hints, function_hints, is_alias
 from checker.lang.introspection import is_plain_class
 from checker.lang.model import ROLE, Universe
+from checker.lang.node_class import BaseNode
 from checker.lang.plain import field_names
 from checker.lang.shared import Each, default_of
 from checker.lang.wrappers import strip_wrappers
@@ -152,6 +153,8 @@ class SameCode:
             old, new = _fields(left), _fields(right)
             bases = [[base.__name__ for base in cls.__mro__] for cls in (left, right)]
             return bases[0] == bases[1] and self.values(old, new[: len(old)])
+        if self.counterparts.get(right) is left and issubclass(left, BaseNode):
+            return self.values(field_hints(left), field_hints(right))
         first, second = source.class_node(left), source.class_node(right)
         if first is None or second is None or _syntax(first[1]) != _syntax(second[1]):
             return False

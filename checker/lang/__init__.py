@@ -49,6 +49,17 @@ from checker.lang.model import (
     temporal,
     variant_of,
 )
+from checker.lang.node_class import (
+    BaseNode,
+    Constant,
+    NodeId,
+    Ordering,
+    Role,
+    on_message,
+    on_request,
+    on_timer,
+)
+from checker.lang.node_system import System, SystemState
 from checker.lang.processes import Service, any_order, choose, step
 from checker.lang.protocol import (
     CancelTimer,
@@ -92,11 +103,13 @@ else:
 
 __all__ = [
     "Bag",
+    "BaseNode",
     "Between",
     "CancelTimer",
     "Cancellations",
     "Capacity",
     "Cluster",
+    "Constant",
     "Crashes",
     "Durable",
     "Formula",
@@ -106,7 +119,9 @@ __all__ = [
     "MaxCount",
     "MaxLen",
     "Model",
+    "NodeId",
     "NodeProtocol",
+    "Ordering",
     "Packet",
     "Pauses",
     "Provided",
@@ -116,6 +131,7 @@ __all__ = [
     "Reply",
     "Request",
     "RequestId",
+    "Role",
     "Send",
     "Service",
     "SetTimer",
@@ -124,6 +140,8 @@ __all__ = [
     "Sort",
     "Start",
     "Step",
+    "System",
+    "SystemState",
     "Timeout",
     "Timeouts",
     "TypeVar",
@@ -156,6 +174,9 @@ __all__ = [
     "maps",
     "next_state",
     "now",
+    "on_message",
+    "on_request",
+    "on_timer",
     "one_of",
     "process",
     "refines",

@@ -136,6 +136,12 @@ class NamesRequest:
     """The marker of `RequestId`."""
 
 
+SAMPLED = "__quorate_sampled__"
+"""The attribute of a model that lists the fields of its requests that have no bounds, as (class, name, type)."""
+
+SAMPLE_CONSTANTS: dict[type[Any], str] = {int: "largest_int", str: "strings"}
+"""The constants that limit the values which clients put into those fields."""
+
 RequestId = Annotated[T, NamesRequest()]
 """Marks the integer field that a command and its reply share: `id: RequestId[Id]`. A running node fills it in."""
 

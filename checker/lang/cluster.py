@@ -111,17 +111,26 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
 
     def first_sends(self) -> frozenset[Given[N]]:
         """Return the messages and replies from the nodes' first steps that a lossy network may drop."""
-        if not self.lossy:
-            return frozenset()
-        nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
-        return frozenset(out for n in nodes for out in self.outgoing(n, self.start(n, self.boot(n))))
+        return self._first_sends(self._boot_nodes())
 
     @initial
     def boots(self, lost: frozenset[Given[N]] = subset_of(first_sends)) -> World[N, S, M, T, R, H]:
         """Every node boots and starts."""
+        return self._start_all(self._boot_nodes(), lost)
+
+    def _boot_nodes(self) -> Map[N, S]:
         nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
+        return Map({node: self.boot(node) for node in nodes})
+
+    def _first_sends(self, booted: Map[N, S]) -> frozenset[Given[N]]:
+        if not self.lossy:
+            return frozenset()
+        return frozenset(out for n in booted for out in self.outgoing(n, self.start(n, booted[n])))
+
+    def _start_all(self, booted: Map[N, S], lost: frozenset[Given[N]]) -> World[N, S, M, T, R, H]:
+        nodes = self.every(N)  # type: ignore[misc]
         world: World[N, S, M, T, R, H] = World(
-            nodes=Map({node: self.boot(node) for node in nodes}),
+            nodes=booted,
             in_flight=Bag(),
             links=Map({(a, b): () for a in nodes for b in nodes}),
             timers=Map({node: frozenset() for node in nodes}),

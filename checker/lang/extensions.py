@@ -9,14 +9,17 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from enum import Enum
+from itertools import product
 from types import FrameType
 from typing import Annotated, Any, TypeVar, get_args, get_origin
 
+from checker.lang.bounds import SAMPLED
 from checker.lang.hints import (
     Given,
     all_type_arguments,
     field_hints,
     function_hints,
+    members,
     memoize,
     substitute,
     type_arguments,
@@ -61,6 +64,12 @@ def _find_extensions(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, An
         for parameter, old in before.items():
             if old != after[parameter] and is_specific_type(old):
                 yield old, after[parameter]
+                replaced = [each for each in members(old) if each not in members(after[parameter])]
+                for each, new in product(
+                    replaced if len(members(old)) > 1 else (), members(after[parameter])
+                ):
+                    if is_larger_record(each, new) and issubclass(new, each):  # one role of several
+                        yield each, new
         for form in vars(generic).get(FORMS, ()):
             old, new = substitute(form, before), substitute(form, after)
             if old != new and not getattr(old, "__parameters__", ()):
@@ -111,6 +120,7 @@ class RecordSubstitutions:
 
     def __init__(self, cls: type[Any]):
         self._cls = cls
+        self.sampled = {(record, name) for record, name, _ in getattr(cls, SAMPLED, ())}
         self._levels = [
             owner for owner in reversed(cls.__mro__) if any(True for _ in _find_extensions(cls, owner))
         ]

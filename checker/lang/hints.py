@@ -85,7 +85,7 @@ def field_hints(cls: type[Any]) -> dict[str, Any]:
 def field_hint(owner: type[Any], name: str) -> Any:
     """Return the evaluated annotation of a field that `owner` itself declares."""
     place = Place(f"field `{name}` of `{owner.__name__}`", partial(source.at_field, owner, name))
-    names = {**_module_names(owner), **_class_names(owner)}
+    names = {**module_names(owner), **_class_names(owner)}
     return evaluate_hint(own_annotations(owner)[name], place, names)
 
 
@@ -131,7 +131,8 @@ def _evaluators(function: Callable[..., Any]) -> Iterator[tuple[str, Callable[[]
         yield name, partial(evaluate_hint, hint, Place(f"{what} of `{function.__name__}`", where), names)
 
 
-def _module_names(owner: Any) -> Mapping[str, Any]:
+def module_names(owner: Any) -> Mapping[str, Any]:
+    """Return the globals of the module that defines a class or an alias."""
     return getattr(sys.modules.get(owner.__module__), "__dict__", {})
 
 
@@ -218,7 +219,7 @@ def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> 
         raise TypeError(
             f"`{alias.__name__}` is given {len(arguments)} type arguments, but takes {len(parameters)}"
         )
-    own_names = {**_module_names(alias), **type_parameters_in_scope(alias)}
+    own_names = {**module_names(alias), **type_parameters_in_scope(alias)}
     given = bind_parameters(
         parameters,
         [_evaluate(argument, names, expanding) for argument in arguments],
@@ -255,7 +256,7 @@ def own_arguments(hint: Any) -> dict[Any, Any]:
     """Map a class's type parameters to their arguments in `Box[bool]`, or to their defaults in a bare `Box`."""
     cls = get_origin(hint) or hint
     place = Place(f"a type parameter of `{cls.__name__}`", partial(source.at_class, cls))
-    evaluate = partial(evaluate_hint, place=place, names=_module_names(cls))
+    evaluate = partial(evaluate_hint, place=place, names=module_names(cls))
     return bind_parameters(getattr(cls, "__parameters__", ()), get_args(hint), evaluate)
 
 
@@ -309,11 +310,12 @@ def type_arguments_in(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
 def bases_with_arguments(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
     """Yield each direct base of a class, with the type arguments that the class passes to it."""
     for base in vars(cls).get("__orig_bases__", cls.__bases__):
+        base = getattr(base, "__quorate_class__", base)
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin is not Generic:
             place = Place(f"the base `{origin.__name__}` of `{cls.__name__}`", partial(source.at_class, cls))
             names = (
-                {**_module_names(cls), **type_parameters_in_scope(cls)}
+                {**module_names(cls), **type_parameters_in_scope(cls)}
                 if _has_forward_reference(base)
                 else None
             )
@@ -384,6 +386,10 @@ def extends(new: Any, old: Any) -> bool:
         return False
     if set(members(old)) <= set(members(new)):
         return True
+    if get_origin(old) is get_origin(new) is Literal:
+        return set(get_args(old)) <= set(get_args(new))
+    if len(members(old)) > 1:
+        return all(any(extends(member, each) for member in members(new)) for each in members(old))
     if isinstance(old, type) and isinstance(new, type) and not get_args(old) and not get_args(new):
         return is_record_class(old) and issubclass(new, old)
     if is_record_class(base := get_origin(old)) and is_record_class(new) and not get_args(new):

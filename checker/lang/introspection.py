@@ -130,7 +130,7 @@ def default_of(parameter: Any) -> Any:
 
 
 def set_annotations(function: Any, hints: Mapping[str, Any]) -> None:
-    """Replace the annotations of a function."""
+    """Replace the annotations of a function or a class."""
     function.__annotations__ = dict(hints)
 
 

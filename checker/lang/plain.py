@@ -25,22 +25,22 @@ from __future__ import annotations
 import ast
 import copyreg
 import dataclasses
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import Enum
 from enum import EnumType as EnumMeta
 from functools import cache
-from typing import Any, cast
+from typing import Annotated, Any, Literal, cast, get_args, get_origin
 
 import attrs
 
 from checker.lang import source
+from checker.lang.bounds import Between
 from checker.lang.errors import nearest
-from checker.lang.hints import PYTHON_CLASS, memoize
+from checker.lang.hints import PYTHON_CLASS, field_hints, memoize
 from checker.lang.introspection import is_named_tuple, is_record_class, own_annotations
 from checker.lang.shared import initial_value
 from checker.lang.type_parts import all_parts
 from checker.lang.types import EnumType, FiniteType, Guess, MapType, RecordType, SeqType, SetType, UnionType
-from checker.lang.values import Sort
 
 
 class _TextMeta(EnumMeta):
@@ -142,9 +142,42 @@ def has_mutable_part(kind: FiniteType) -> bool:
 def is_mutable_value(value: object) -> bool:
     """Like `is_mutable`, for a Python value."""
     cls = type(value)
-    if issubclass(cls, tuple | BaseException | Enum | Sort) or attrs.has(cls) or not is_record_class(cls):
-        return issubclass(cls, list | set | dict)
-    return not getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+    return is_mutable_record(cls) if is_record_class(cls) else issubclass(cls, list | set | dict)
+
+
+def is_mutable_record(cls: type[Any]) -> bool:
+    """True if the fields of a record class can be assigned."""
+    is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
+    return not (is_frozen or attrs.has(cls) or issubclass(cls, tuple | BaseException))
+
+
+def hints_in(hint: Any, owner: Any = None, name: str = "", seen: Any = ()) -> Iterator[tuple[Any, Any, str]]:
+    """Yield an annotation and its parts, each with the record class and the field in which it is written."""
+    cls = get_origin(hint) or hint
+    if cls is Annotated:
+        is_bounded = any(isinstance(mark, Between) for mark in hint.__metadata__)
+        yield from () if is_bounded else hints_in(hint.__origin__, owner, name, seen)
+        return
+    yield cls, owner, name
+    for part in () if cls is Literal else get_args(hint):
+        yield from hints_in(part, owner, name, seen)
+    if is_record_class(cls) and cls not in seen:
+        for field, part in field_hints(cls).items():
+            yield from hints_in(part, cls, field, (*seen, cls))
+
+
+def is_mutable_hint(hint: Any) -> bool:
+    """Like `has_mutable_part`, for an annotation."""
+    return any(
+        cls in (list, set, dict, Any, object) or (is_record_class(cls) and is_mutable_record(cls))
+        for cls, _, _ in hints_in(hint)
+    )
+
+
+def unbounded_fields(classes: Iterable[type[Any]]) -> Iterator[tuple[type[Any], str, type[Any]]]:
+    """Yield each field in or below some record classes that holds a `str` or an unbounded `int`, and which it is."""
+    parts = (part for cls in classes for part in hints_in(cls))
+    return iter(dict.fromkeys((owner, name, cls) for cls, owner, name in parts if cls in (int, str)))
 
 
 def is_plain(*kinds: FiniteType) -> bool:

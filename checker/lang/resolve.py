@@ -14,6 +14,7 @@ from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Callable, Mapping
 from enum import Enum, Flag
 from functools import partial
+from string import ascii_lowercase
 from typing import (
     Annotated,
     Any,
@@ -34,7 +35,7 @@ from attrs import evolve, frozen
 
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
-from checker.lang.bounds import Between, Capacity, MaxCount, MaxLen
+from checker.lang.bounds import SAMPLE_CONSTANTS, Between, Capacity, MaxCount, MaxLen
 from checker.lang.errors import MANUAL, Errors, Location, SpecError, plural
 from checker.lang.extensions import RecordSubstitutions
 from checker.lang.freezing import describe
@@ -95,6 +96,7 @@ class _Use:
     bounded: bool
     is_key: bool = False
     inferred: bool = False
+    sampled: bool = False  # in a field of a request, which takes a few values if it has no bounds
     default: Callable[[], Any] = lambda: None
 
     @property
@@ -276,6 +278,8 @@ class Resolver:
     def _int(self, marks: tuple[Any, ...], use: _Use) -> IntType:
         place = use.place
         bounds = [mark for mark in marks if isinstance(mark, Between)]
+        if use.sampled and not bounds:
+            bounds = [Between(0, SAMPLE_CONSTANTS[int])]
         if bounds:
             low = max(evaluate_bound(mark.low, self._constants, place) for mark in bounds)
             high = min(evaluate_bound(mark.high, self._constants, place) for mark in bounds)
@@ -298,6 +302,8 @@ class Resolver:
         return self.guesses.integers(use.seen, is_key=use.is_key)
 
     def _text(self, use: _Use) -> EnumType:
+        if use.sampled:
+            return EnumType(text_class(ascii_lowercase[: self._constants[SAMPLE_CONSTANTS[str]]]))
         if use.seen is None:
             raise _unbounded_error(
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
@@ -499,9 +505,8 @@ class Resolver:
             substitutions = {**self._meanings.for_record(owner), **type_arguments_of(record, owner)}
             hint = substitute(field_hint(owner, name), substitutions)
         seen = None if use.enumerated or self.guesses is None else self.guesses.at(cls, name)
-        return self._resolve(
-            hint, _Use(place, seen, bounded=True, default=partial(Resolver.read_default, cls, name))
-        )
+        default, is_sampled = partial(Resolver.read_default, cls, name), (cls, name) in self._meanings.sampled
+        return self._resolve(hint, _Use(place, seen, bounded=True, sampled=is_sampled, default=default))
 
     def _limit(self, kind: type[Any], marks: tuple[Any, ...], place: Place) -> tuple[int | None, str]:
         limits: dict[int | str, int] = {}

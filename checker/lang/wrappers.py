@@ -47,6 +47,11 @@ def mark_adapted(
     return wrapper
 
 
+def mark_like(wrapper: Callable[..., Any], adapted: Any) -> Callable[..., Any]:
+    """Record that `wrapper` stands for the same function as another wrapper."""
+    return mark_adapted(wrapper, *getattr(adapted, _ADAPTED)[1:])
+
+
 def as_written(function: Any) -> Any:
     """Return the spec's function behind a wrapper for plain values. Unlike `inspect.unwrap`, keep its decorators."""
     adapted = vars(function).get(_ADAPTED) if isinstance(function, FunctionType) else None

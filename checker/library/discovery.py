@@ -36,6 +36,7 @@ from checker.lang.errors import MANUAL, CallError, Location, SpecError, suggesti
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import is_plain_class, signature
 from checker.lang.model import VARIANT_OF, Model, identify
+from checker.lang.node_handlers import is_generated_cluster
 from checker.library import spec_imports
 from checker.library.import_advice import import_advice
 from checker.library.imports import ROOT, loaded_by_path
@@ -203,6 +204,7 @@ def is_concrete(cls: type[Any]) -> bool:
         and not inspect.isabstract(cls)
         and not getattr(cls, "__parameters__", ())
         and lowering_of(cls) is None
+        and not is_generated_cluster(cls)
         and not _roles(cast(Any, cls)).isdisjoint({"action", "process"})
         and ("initial" in _roles(cast(Any, cls)) or _has_default_state(cls))
     )

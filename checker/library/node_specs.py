@@ -4,21 +4,20 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Callable, Sequence
-from copy import deepcopy
-from functools import wraps
+from collections.abc import Sequence
 from itertools import product
 from pathlib import Path
-from typing import Any, get_args, get_origin
+from typing import Any
 
 from checker.frontend.checks.node_protocols import check_node_protocol, check_types
 from checker.frontend.marks import marked_methods
-from checker.lang import Cluster, NodeProtocol, Sort, frozen
+from checker.lang import Cluster, NodeProtocol, Sort, source
 from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError
 from checker.lang.hints import field_hints, type_arguments
-from checker.lang.introspection import is_record_class
-from checker.lang.protocol import HANDLERS, N, S
+from checker.lang.node_handlers import parts_of
+from checker.lang.node_steps import with_copied_states as with_copied_states
+from checker.lang.protocol import N
 from checker.library.constants import instantiate, name_in
 from checker.library.discovery import (
     concrete_models,
@@ -108,42 +107,12 @@ def instantiate_protocol(cls: type[Any], assignments: Sequence[str], nodes: int)
     return protocol
 
 
-def with_copied_states(cls: type[Any]) -> type[Any]:
-    """Return a subclass whose handlers work on a copy of the node's state, if that has mutable parts.
-
-    The checker gives each action its own copy, so a handler may change a list in place. Nodes compare the states
-    before and after a step, and must be able to discard a step.
-    """
-    if not _is_mutable(type_arguments(cls, NodeProtocol)[S], set()):
-        return cls
-
-    def wrap(name: str) -> Callable[..., Any]:
-        handler = getattr(cls, name)
-        return wraps(handler)(lambda self, me, node, *rest: handler(self, me, deepcopy(node), *rest))
-
-    handlers = {name: wrap(name) for name in HANDLERS if name != "boot"}
-    return frozen(
-        type(cls.__name__, (cls,), {"__module__": cls.__module__, "__doc__": cls.__doc__, **handlers})
-    )
-
-
-def _is_mutable(hint: Any, seen: set[Any]) -> bool:
-    """True if the values of a type may have parts that can change in place."""
-    cls, parts = get_origin(hint) or hint, [*get_args(hint)]
-    if cls in (list, set, dict):
-        return True
-    if isinstance(cls, type) and is_record_class(cls) and cls not in seen:
-        seen.add(cls)
-        if not getattr(getattr(cls, "__dataclass_params__", None), "frozen", True):
-            return True
-        parts += field_hints(cls).values()
-    return any(_is_mutable(part, seen) for part in parts)
-
-
 def has_own_initial_states(cls: type[Any]) -> bool:
     """True if a model chooses its initial states itself, instead of only booting each node."""
+    # Where node classes choose roles or an order, `boot` makes one of those choices.
+    is_written = not parts_of(cls) or not source.is_generated(cls.boots.__code__.co_filename)
     return any(
-        role.kind == "initial" and (name != "boots" or cls.boots is not Cluster.boots)
+        role.kind == "initial" and (name != "boots" or (is_written and cls.boots is not Cluster.boots))
         for name, (_, role) in marked_methods(cls).items()
     )
 

@@ -61,7 +61,6 @@ def _make_proxy_class(cls: type[Any]) -> type[Any]:
         return build(cls, {name: getattr(proxy, name) for name in names})
 
     members = {
-        **{name: _LazyField(name) for name in names},
         "__module__": cls.__module__,
         "__qualname__": cls.__qualname__,
         "__class__": property(lambda _: cls),
@@ -69,7 +68,10 @@ def _make_proxy_class(cls: type[Any]) -> type[Any]:
         "__hash__": lambda proxy: hash(materialise(proxy)),
         "__reduce_ex__": lambda proxy, protocol: materialise(proxy).__reduce_ex__(protocol),
     }
-    return type(cls.__name__, (cls,), members)
+    proxy_class = type(cls.__name__, (cls,), members)
+    for name in names:  # only now, or `__init_subclass__` could take them for defaults
+        setattr(proxy_class, name, _LazyField(name))
+    return proxy_class
 
 
 def _has_proxy(cls: type[Any]) -> bool:

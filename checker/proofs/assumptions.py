@@ -19,7 +19,7 @@ from checker.compiler.sharing import inner_classes
 from checker.compiler.unit import Unit
 from checker.display.process_view import format_place
 from checker.explore.twin.replay import can_replay
-from checker.frontend.declarations import Declaration
+from checker.frontend.declarations import Declaration, is_isolated
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.lang import source
 from checker.lang.cluster import Cluster
@@ -51,6 +51,8 @@ def withdraw_if_sampled(declaration: Declaration, result: Result, *, any_size: b
 
 def find_assumptions(declaration: Declaration) -> Iterator[str]:
     """Describe each way in which the compiled steps may differ from the Python code."""
+    if is_isolated(declaration):
+        return
     compiler = ModelCompiler(evolve(declaration, properties=(), lemmas=(), final=(), boundary=()))
     unit = compiler.unit
     unit.inspects_handlers = isinstance(declaration.model, Cluster)

@@ -25,6 +25,7 @@ from checker.frontend.misuse import MisuseError
 from checker.lang import Cluster, Receive, Request, Send, Start, Timeout
 from checker.lang.errors import CallError
 from checker.lang.introspection import signature
+from checker.lang.thawed import seal
 from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting
 from checker.library.node_specs import has_own_initial_states
 from checker.traces.nodes import Digest, Order, diff_fields
@@ -142,7 +143,8 @@ class Replay:
 
     def __init__(self, model: Any, order: Order, digest: Digest) -> None:
         self._model = confine_methods(model)
-        self._order = order
+        # The network is a bag, so a message that holds a list must be hashable.
+        self._order = order = [(me, entry and evolve(entry, event=seal(entry.event))) for me, entry in order]
         self._digest = digest
         received = defaultdict(list)
         for me, entry in order:
@@ -168,7 +170,7 @@ class Replay:
         if world is None or _has_just_booted(model, world):
             booted = {*model.every(type(self._order[0][0]))}
             first_steps = [self._lost(me, model.start(me, model.boot(me))[1]) for me in booted]
-            world = world or model.boots(frozenset().union(*first_steps))
+            world = world or Cluster.boots(model, frozenset().union(*first_steps))
         yield None, None, world
         queues: dict[Any, deque[tuple[int, Stepped | None]]] = defaultdict(deque)
         for position, (me, entry) in enumerate(self._order):

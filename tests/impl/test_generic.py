@@ -129,7 +129,7 @@ def test_init_reports_mistakes(arguments: tuple[str, ...], message: str, folder:
     [
         ("Durable[frozenset[Gate]]", "Durable[object]", "`Turnstile.online` has the type `object`"),
         ("(admitted=0,", "(admitted='0',", "the field `admitted` does not match its type"),
-        ("(SetTimer(Timer.REPORT), SetTimer(Timer.WATCH))", "[]", "a tuple of effects"),
+        ("(SetTimer(Timer.REPORT), SetTimer(Timer.WATCH))", "None", "a tuple of effects"),
         (
             "    def start(",
             "    def recover(self, me: Gate, node: Turnstile) -> Turnstile:\n"

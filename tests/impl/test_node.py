@@ -74,9 +74,17 @@ def test_the_loop_is_short_and_knows_nothing_but_the_language() -> None:
     """No protocol can hide in it."""
     tree = ast.parse(Path(impl.node.__file__).read_text())
     imported = {node.module for node in ast.walk(tree) if isinstance(node, ast.ImportFrom)}
-    assert imported == {"__future__", "attrs", "checker.lang", "collections", "collections.abc", "typing"}
+    assert imported == {
+        "__future__",
+        "attrs",
+        "checker.lang",
+        "checker.lang.node_steps",
+        "collections",
+        "collections.abc",
+        "typing",
+    }
     code = [node for node in ast.walk(tree) if isinstance(node, ast.stmt)]
     docstrings = [
         node for node in code if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
     ]
-    assert len(code) - len(docstrings) <= 122
+    assert len(code) - len(docstrings) <= 123

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from pathlib import Path
+from traceback import walk_tb
 from types import FunctionType
 from typing import Any
 
@@ -23,6 +24,7 @@ from checker.frontend.parameters import Parameter
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import InternalError, Location, SpecError
+from checker.lang.node_handlers import parts_of
 from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
 from checker.lang.types import Fault
@@ -100,6 +102,9 @@ def raised(
     subject = f"the action `{action.name}`"
     why = "An action returns the next state, or None where it is not enabled; it never raises."
     instead = "Test for the case first and return None, or fix the expression shown here."
+    if parts_of(type(declaration.model)) and (method := _find_node_method(error)):
+        subject, why = f"`{method}` in a node", "A running node would drop the step."
+        instead = "Test for the case first, or fix the expression shown here."
     if (step := ProcessView(declaration).steps.get(action.name)) is not None:
         subject, why = (
             f"the process `{step.process.name}`",
@@ -117,6 +122,13 @@ def raised(
             notes=_context_notes(declaration, state, arguments, action),
         ),
     )
+
+
+def _find_node_method(error: Exception) -> str | None:
+    """Return the name of the innermost function of the spec in a traceback, unless it is generated."""
+    codes = [frame.f_code for frame, _ in walk_tb(error.__traceback__)]
+    names = (code.co_qualname for code in reversed(codes) if is_spec_file(code.co_filename))
+    return next((name.partition(".<locals>")[0] for name in names if not name.startswith("System.")), None)
 
 
 _HANDLERS = {
@@ -146,11 +158,12 @@ def _bad_step(
 ) -> SpecError:
     """Return the error for a node protocol handler with an invalid return value."""
     handler = _handler(declaration, action, arguments)
+    what = f"`{handler.__name__}` of `{declaration.name}` did not return a (node, effects) pair: {_format_exception(error)}"
     return _in_state(
         state,
         SpecError(
             "protocol/bad-step",
-            f"`{handler.__name__}` of `{declaration.name}` did not return a (node, effects) pair: {_format_exception(error)}",
+            "a node has no handler for a message" if parts_of(type(declaration.model)) else what,
             why="A handler returns the node's next state and a tuple of Send, SetTimer, CancelTimer or Reply.",
             instead="Return node, () for no effects, and node, (Send(to, message),) for one.",
             at=source.at_function(handler),

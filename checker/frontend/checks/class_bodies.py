@@ -102,7 +102,10 @@ def _redefinition_error(cls: type[Any], file: str, first: _Definition, second: _
 def _check_field_overrides(cls: type[Any], file: str, node: ast.ClassDef) -> None:
     """Reject an unannotated override of an inherited field under attrs' `frozen`. Quorate's `frozen` supports it."""
     inherited = {field.name for field in vars(cls).get("__attrs_attrs__", ()) if field.inherited}
-    for statement in node.body:
+    is_namesake = any(
+        source.class_node(base) == (file, node) for base in cls.__bases__
+    )  # a tool has derived it
+    for statement in () if is_namesake else node.body:
         if not isinstance(statement, ast.Assign):
             continue
         for target in statement.targets:

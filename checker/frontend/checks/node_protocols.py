@@ -13,6 +13,7 @@ from typing import Annotated, Any, Never, TypeVar, get_args, get_origin
 
 from attrs import frozen
 
+from checker.frontend.checks.node_classes import check_node_classes
 from checker.lang import source
 from checker.lang.bounds import Durability
 from checker.lang.cluster import Cluster
@@ -46,6 +47,7 @@ _NAMES = {
 
 def check_node_protocol(cls: type[Any]) -> None:
     """Raise SpecError for a mistake in a model's node protocol, if it has one."""
+    check_node_classes(cls)
     if not issubclass(cls, NodeProtocol):
         return
     errors = Errors()

@@ -25,6 +25,7 @@ from checker.frontend.owners import Owner, is_quorate_module, is_user_class, own
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
+from checker.lang.bounds import SAMPLED
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.former_names import aliases_in, former_names, may_clash
@@ -263,9 +264,13 @@ def _check_post_init(cls: type[Any]) -> Iterator[Problem]:
 
 
 def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
-    """Report events for which a node protocol declares a type but has no handler."""
+    """Report the events of a node protocol that have no handler, or of which only some are tried."""
     if not issubclass(cls, NodeProtocol):
         return
+    for record, name, kind in getattr(cls, SAMPLED, ()):
+        values = "the integers from 0 to `largest_int`" if kind is int else "`strings` different strings"
+        text = f"`{record.__name__}.{name}` has no bounds, so clients send only {values}"
+        yield note("model/sampled-request", text, source.at_field(record, name))
     arguments = type_arguments(cls, NodeProtocol)
     events = ((M, "messages", "receive"), (T, "timers", "timeout"), (C, "commands", "request"))
     for parameter, what, handler in events:

@@ -284,7 +284,7 @@ def _has_standard_domain(action: Action) -> bool:
     return action.name == "network_delivers" or any(
         action.name not in _ACTIONS
         and parameter.subsets
-        and as_written(parameter.function) in (Cluster.first_sends, SentNetwork.first_sends)
+        and as_written(parameter.function) is Cluster.first_sends
         for parameter in action.parameters[:1]
     )
 

@@ -26,7 +26,7 @@ from checker.proofs.first_order.free_constants import identifiers_in
 OPAQUE = "the environment"
 """Stands among the fields for a use of a whole state, or of a method that the abstraction redefines."""
 
-_UPDATES = ("boots", "after", "with_message", "crashed", "up", "fired")
+_UPDATES = ("boots", "_start_all", "_first_sends", "after", "with_message", "crashed", "up", "fired")
 """The methods that a spec's steps may call, because they preserve the simulation."""
 
 _QUERY_LINES = {

@@ -10,7 +10,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, ClassVar, Generic
 
 from checker.lang.cluster import Cluster
-from checker.lang.model import action, initial, one_of, subset_of
+from checker.lang.model import action, one_of
 from checker.lang.protocol import C, CancelTimer, H, M, N, R, Reply, S, Send, SetTimer, Step, T
 from checker.lang.values import Map
 from checker.lang.world import Given, Occurrence, Packet, World
@@ -31,39 +31,36 @@ class SentNetwork(Cluster[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R, H]):
 
     # -- initial states --
 
-    def first_sends(self) -> frozenset[Given[N]]:
+    def _first_sends(self, booted: Map[N, S]) -> frozenset[Given[N]]:
         """Return no outputs, because none is lost."""
         return frozenset()
 
-    @initial
-    def boots(self, lost: frozenset[Given[N]] = subset_of(first_sends)) -> World[N, S, M, T, R, H]:
-        """Every node boots and starts."""
+    def _start_all(self, booted: Map[N, S], lost: frozenset[Given[N]]) -> World[N, S, M, T, R, H]:
         nodes = self.every(N)  # type: ignore[misc]  # N resolves to the protocol's node sort
         assert len(lost) == 0, "a proof cannot drop chosen messages in `boots`"
         return self._first_world(
-            Map({n: self._first_step(n)[0] for n in nodes}),
-            Map({n: self._timers_after(frozenset(), self._first_step(n)) for n in nodes}),
-            frozenset(reply for n in nodes for reply in self._replies_of(self._first_step(n))),
-            frozenset(packet for n in nodes for packet in self._packets_of(n, self._first_step(n))),
+            booted,
+            Map({n: self.start(n, booted[n])[0] for n in nodes}),
+            Map({n: self._timers_after(frozenset(), self.start(n, booted[n])) for n in nodes}),
+            frozenset(reply for n in nodes for reply in self._replies_of(self.start(n, booted[n]))),
+            frozenset(packet for n in nodes for packet in self._packets_of(n, self.start(n, booted[n]))),
         )
 
-    def _first_step(self, me: N) -> Step[S, N, M, T, R]:
-        return self.start(me, self.boot(me))
-
-    def _first_history(self) -> H:
+    def _first_history(self, booted: Map[N, S]) -> H:
         history = self.begin_history()
         for node in self.every(N):  # type: ignore[misc]
-            history = self.remember(history, node, self.boot(node), self._first_step(node)[0])
+            history = self.remember(history, node, booted[node], self.start(node, booted[node])[0])
         return history
 
     def _first_world(
         self,
+        booted: Map[N, S],
         nodes: Map[N, S],
         timers: Map[N, frozenset[T]],
         replies: frozenset[R],
         packets: frozenset[Packet[N, M]],
     ) -> World[N, S, M, T, R, H]:
-        return SentWorld(nodes, timers, frozenset(), 0, 0, replies, self._first_history(), packets)  # type: ignore[return-value]
+        return SentWorld(nodes, timers, frozenset(), 0, 0, replies, self._first_history(booted), packets)  # type: ignore[return-value]
 
     # -- actions, besides those of `Cluster` --
 
@@ -178,14 +175,17 @@ class PendingNetwork(SentNetwork[N, S, M, T, C, R, H], Generic[N, S, M, T, C, R,
 
     def _first_world(
         self,
+        booted: Map[N, S],
         nodes: Map[N, S],
         timers: Map[N, frozenset[T]],
         replies: frozenset[R],
         packets: frozenset[Packet[N, M]],
     ) -> World[N, S, M, T, R, H]:
-        repeated = frozenset(packet for n in nodes for packet in self._sent_twice(n, self._first_step(n)))
+        repeated = frozenset(
+            packet for n in nodes for packet in self._sent_twice(n, self.start(n, booted[n]))
+        )
         return PendingWorld(
-            nodes, timers, frozenset(), 0, 0, replies, self._first_history(), packets, repeated
+            nodes, timers, frozenset(), 0, 0, replies, self._first_history(booted), packets, repeated
         )  # type: ignore[return-value]
 
     def deliverable(self, w: Any) -> frozenset[Packet[N, M]]:

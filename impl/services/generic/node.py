@@ -43,7 +43,7 @@ class CheckedNode(Node):
         super().__init__(types.protocol, me)
         self.failures = 0
         self._types = types
-        self._fields = types.fields(types.state)
+        self._fields = types.fields(types.state_of(me))
         self._log = log
         self._repeats = RepeatFilter()
         self._reads_back = reads_back

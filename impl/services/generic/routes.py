@@ -12,6 +12,8 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
 from checker.lang.hints import members
+from checker.lang.node_class import ROLES
+from checker.lang.plain import field_names
 from impl.calls import Pending, Refused, submit
 from impl.codec import Malformed
 from impl.host import Host
@@ -174,7 +176,11 @@ class Gateway:
             {
                 "member": repr(self.host.node.me),
                 "state": self._to_json(state, types.state),
-                "text": {name: format_value(getattr(state, name)) for name in types.fields(types.state)},
+                "text": {
+                    name: format_value(getattr(state, name))
+                    for name in field_names(type(state))
+                    if name != ROLES
+                },
                 "undelivered": [
                     format_value(reply) for at, reply in self.service.undelivered if at == instance
                 ],

@@ -120,7 +120,7 @@ def without_ids(value: Any) -> None:
 
 def timer_name(timer: Any) -> str:
     """Return the key of a timer in the `[timers]` table of `cluster.toml`."""
-    return timer.name if isinstance(timer, Enum) else format_value(timer)
+    return timer.name if isinstance(timer, Enum) else timer if isinstance(timer, str) else format_value(timer)
 
 
 def choose_delays(types: Types, preset: Delays, configured: Mapping[str, tuple[float, float]]) -> Delays:
@@ -128,6 +128,10 @@ def choose_delays(types: Types, preset: Delays, configured: Mapping[str, tuple[f
     timers = {
         timer_name(timer): timer for timer in ([] if types.timer is Never else types.values(types.timer))
     }
+    quoted = {
+        format_value(timer): name for name, timer in timers.items()
+    }  # as earlier releases wrote a string
+    configured = {quoted.get(name, name): delay for name, delay in configured.items()}
     for name in configured:
         if name not in timers:
             raise CallError(

@@ -65,6 +65,10 @@ class Types:
             for name in field_names(cls)
         }
 
+    def state_of(self, me: Any) -> Any:
+        """Return the type of one node's state. With roles, that is one member of a union."""
+        return type(self.protocol.boot(me)) if len(members(self.state)) > 1 else self.state
+
     def split(self, hint: Any) -> tuple[Any, tuple[Any, ...]]:
         """Return the class and the arguments of a type. A sort that runs as strings or bytes has that class."""
         hint = plain_type(hint)
@@ -100,7 +104,7 @@ class Types:
             return text if cls is str else text.encode()
         if cls is tuple and ... not in arguments:
             return tuple(self.draw(item, rng) for item in arguments)
-        if cls in (tuple, frozenset, Bag):
+        if cls in (tuple, list, frozenset, set, Bag):
             size = rng.randint(0, MAX_DRAWN if high is None else min(high, MAX_DRAWN))
             return cls(self.draw(arguments[0], rng) for _ in range(size))
         if cls is Map:
@@ -116,7 +120,7 @@ class Types:
         Raises:
             CallError: if a type cannot be encoded.
         """
-        if not is_any_record(self.state):
+        if not all(map(is_any_record, members(self.state))):
             raise _unsupported_error("the state of a node", self.state)
         environment = field_hints(Cluster) if isinstance(self.protocol, Cluster) else {}
         stored = {
@@ -128,9 +132,10 @@ class Types:
         for member, node in self.nodes.items():
             booted = self.protocol.boot(member)
             for name, is_durable in durability(type(booted)).items():
-                stored[f"the durability of `{name}`"] = "Durable" if is_durable else "Volatile"
+                owner = f"{type(booted).__name__}." * (len(members(self.state)) > 1)
+                stored[f"the durability of `{owner}{name}`"] = "Durable" if is_durable else "Volatile"
                 if is_durable:  # a field is not stored until it differs from this value
-                    data = self.codec.plain(getattr(booted, name), self.fields(self.state)[name])
+                    data = self.codec.plain(getattr(booted, name), self.fields(self.state_of(member))[name])
                     stored[f"the value of `{name}` from `boot` on {node}"] = self._summarise(data)
         sent: dict[str, str] = {}
         sent["the message type"] = self._describe(self.message, "a message", sent)

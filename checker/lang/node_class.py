@@ -1,0 +1,330 @@
+"""A node as an ordinary class: fields, a method for each event, and `self.send`.
+
+    class Bidder(BaseNode, replies=Bid):
+        best: Durable[int] = 0
+
+        @on_request
+        def bid(self, bid: Bid) -> None:
+            self.best = max(self.best, bid.amount)
+            self.reply(bid)
+
+An instance holds only the fields: it is the state of a node. `checker.lang.node_handlers` turns the methods into the
+pure handlers of a `NodeProtocol`.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections.abc import Callable, Iterator
+from copy import deepcopy
+from functools import partial
+from inspect import isfunction
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NoReturn, TypeVar, get_origin
+
+from attrs import frozen
+
+from checker.lang import source
+from checker.lang.bounds import Between, Bound, Durability, Durable, MaxLen
+from checker.lang.errors import Location, SpecError
+from checker.lang.hints import Place, evaluate_hint, members, memoize, module_names, readable_hints
+from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
+from checker.lang.node_steps import copy_value
+from checker.lang.plain import is_mutable_value
+from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
+from checker.lang.values import Map, Sort
+
+F = TypeVar("F", bound=Callable[..., None])
+T = TypeVar("T")
+
+EventKind = Literal["message", "request", "timer"]
+
+HANDLES = "__quorate_handles__"
+"""The attribute in which a decorator records the kind of event that a method handles."""
+
+STATE = "__quorate_state__"
+"""The attribute of a running node's class that holds the class of its stored state."""
+
+ROLES = "_roles"
+"""The field in which a `Role` stores the role of every node, as an index into the roles of its system."""
+
+MAX_ROLES = 8
+
+
+class NodeId(Sort, label="n"):
+    """The name of a node."""
+
+
+@frozen
+class _Marker:
+    name: str
+
+
+IS_CONSTANT, IS_ORDERING = _Marker("Constant"), _Marker("Ordering")
+
+Constant = Annotated[T, IS_CONSTANT]
+"""Declares a constant of the model that handlers read, with its default: `quorum: Constant[int] = 2`."""
+
+Ordering = Annotated[tuple[NodeId, ...], MaxLen("nodes"), Durability(durable=True), IS_ORDERING]
+"""Declares a field that lists all nodes, in an order on which they agree: `chain: Ordering`.
+
+A check covers every order. A running cluster uses the order of its configuration.
+"""
+
+
+def _handle(kind: EventKind, method: F) -> F:
+    if not isfunction(method):
+        raise node_error(
+            f"`@on_{kind}` is applied to {method!r}, which is not a method",
+            f"Write @on_{kind}, without arguments, directly above the def.",
+            None,
+        )
+    vars(method)[HANDLES] = (*vars(method).get(HANDLES, ()), kind)
+    return method
+
+
+def on_message(method: F) -> F:
+    """Mark `(self, message: Type, sender: NodeId)` as a handler for messages of that type. `sender` is optional."""
+    return _handle("message", method)
+
+
+def on_request(method: F) -> F:
+    """Mark `(self, request: Type)` as a handler for a client's request. To refuse, it changes and sends nothing."""
+    return _handle("request", method)
+
+
+def on_timer(method: F) -> F:
+    """Mark `(self)` as the handler for the timer that has the method's name."""
+    return _handle("timer", method)
+
+
+class _OnlyInHandlers:
+    """Stands for an attribute that a running node has, and that its stored state lacks."""
+
+    def __set_name__(self, owner: type[Any], name: str) -> None:
+        self._name = name
+
+    def __get__(self, node: object, owner: type[Any]) -> Any:
+        return self if node is None else self._refuse()
+
+    def _refuse(self) -> NoReturn:
+        raise AttributeError(
+            f"`{self._name}` exists only while a handler runs; a property takes it from `w.nodes` or the model"
+        )
+
+
+class BaseNode:
+    """The base class of a node. Annotations declare its fields, and a crash resets those that are not `Durable`.
+
+    Pass the type of its replies to clients as a keyword: `class Server(BaseNode, replies=Committed)`.
+    """
+
+    if TYPE_CHECKING:
+        me: NodeId
+        """This node."""
+        nodes: frozenset[NodeId]
+        """All nodes."""
+        peers: frozenset[NodeId]
+        """All other nodes."""
+        _effects: list[Any]
+    else:
+        me, nodes, peers, _effects = (_OnlyInHandlers() for _ in range(4))
+
+    __quorate_replies__: ClassVar[Any] = None
+    __quorate_constants__: ClassVar[dict[str, tuple[Any, Any]]] = {}
+
+    def __init_subclass__(cls, replies: Any = None, **options: Any) -> None:
+        if options:
+            instead = "Derive from Role instead." if "count" in options else "Only `replies=` is allowed."
+            raise node_error(
+                f"`{cls.__name__}` has the keyword `{min(options)}`", instead, source.at_class(cls)
+            )
+        if replies is not None:
+            place = Place(f"the replies of `{cls.__name__}`", partial(source.at_class, cls))
+            cls.__quorate_replies__ = evaluate_hint(replies, place, module_names(cls))
+        if STATE not in vars(cls):
+            _declare_fields(cls)
+        dataclasses.dataclass(cls, kw_only=True)
+
+    def start(self) -> None:
+        """Override this to act at boot, and again after each crash."""
+
+    def send(self, to: NodeId, message: object) -> None:
+        """Send a message. It leaves once the step has ended and the durable fields are on disk."""
+        self._require_handler({to}, message)
+        self._effects.append(Send(to, copy_value(message)))
+
+    def broadcast(self, message: object) -> None:
+        """Send a message to every other node."""
+        self.multicast(self.peers, message)
+
+    def multicast(self, group: set[NodeId] | frozenset[NodeId], message: object) -> None:
+        """Send a message to each node of a set."""
+        self._require_handler(group, message)
+        self._effects.extend([Send(to, copy_value(message)) for to in group])
+
+    def reply(self, value: object) -> None:
+        """Answer a client."""
+        self._require_reply(value)
+        self._effects.append(Reply(copy_value(value)))
+
+    def set_timer(self, name: str) -> None:
+        """Start or restart the timer whose handler has this name. It fires once."""
+        self._require_timer(name)
+        self._effects.append(SetTimer(name))
+
+    def cancel_timer(self, name: str) -> None:
+        """Stop a timer, if it is set."""
+        self._require_timer(name)
+        self._effects.append(CancelTimer(name))
+
+    def is_majority(self, group: set[NodeId] | frozenset[NodeId]) -> bool:
+        """True for a set of more than half of all nodes."""
+        return 2 * len(group) > len(self.nodes)
+
+    # The class of a running node overrides these, since only the system knows the answers.
+
+    def _require_handler(self, group: set[NodeId] | frozenset[NodeId], message: object) -> None: ...
+
+    def _require_reply(self, value: object) -> None: ...
+
+    def _require_timer(self, name: str) -> None: ...
+
+
+def node_error(what: str, instead: str, at: Location | None, why: str = "") -> SpecError:
+    """Return the error for a mistake in a node class."""
+    return SpecError("protocol/node-class", what, why=why, instead=instead, at=at)
+
+
+def _declare_fields(cls: type[BaseNode]) -> None:
+    """Turn the annotations of a node class into the fields of a dataclass, and set its constants apart."""
+    inherited = {
+        name: hint
+        for base in reversed(cls.__mro__[1:])
+        for name, hint in own_annotations(base).items()
+        if issubclass(base, BaseNode) and name in vars(cls) and name[:2] != "__"
+    }
+    constants = {
+        name: (hint, vars(cls).get(name, default))
+        for base in reversed(cls.__mro__[1:])
+        for name, (hint, default) in vars(base).get("__quorate_constants__", {}).items()
+    }
+    fields = {}
+    for name, written in (inherited | own_annotations(cls)).items():
+        where = partial(source.at_field, cls, name)
+        hint = evaluate_hint(written, Place(f"field `{name}` of `{cls.__name__}`", where), module_names(cls))
+        marks = getattr(hint, "__metadata__", ())
+        if ClassVar in (hint, get_origin(hint)) or (
+            (IS_ORDERING in marks or name == ROLES) and name not in vars(cls)
+        ):
+            fields[name] = hint
+        elif name not in vars(cls):
+            raise node_error(f"`{name}` has no first value", f"Write {name}: ... = ...", where())
+        elif IS_CONSTANT in marks:
+            constants[name] = hint, vars(cls)[name]
+        else:
+            is_marked = any(isinstance(mark, Durability) for mark in marks)
+            fields[name] = hint if is_marked else Annotated[hint, Durability(durable=False)]
+            if is_mutable_value(value := vars(cls)[name]):
+                is_empty = type(value) in (list, set, dict) and not value
+                factory = type(value) if is_empty else partial(deepcopy, value)
+                setattr(cls, name, dataclasses.field(default_factory=factory))
+    for name in constants:
+        setattr(cls, name, attribute := _OnlyInHandlers())
+        attribute.__set_name__(cls, name)
+    cls.__quorate_constants__ = constants
+    set_annotations(cls, fields)
+
+
+class Role(BaseNode):
+    """The base class of a node in a system of several classes, such as `System[Coordinator | Participant]`.
+
+    `count` is the number of such nodes, or the name of a constant: `class Coordinator(Role, count=1)`. One role
+    has no count, and gets the remaining nodes.
+    """
+
+    _roles: Durable[Map[NodeId, Annotated[int, Between(0, MAX_ROLES - 1)]]]
+
+    __quorate_count__: ClassVar[Bound | None] = None
+
+    def __init_subclass__(cls, count: Bound | None = None, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if count is not None:
+            cls.__quorate_count__ = count
+
+    def all(self, role: type[Role]) -> frozenset[NodeId]:
+        """Return the nodes that have a role."""
+        return frozenset(node for node in self.nodes if self._has_role(node, role.__name__))
+
+    def one(self, role: type[Role]) -> NodeId:
+        """Return the only node that has a role."""
+        (node,) = self.all(role)
+        return node
+
+    def _has_role(self, node: NodeId, name: str) -> bool:
+        raise NotImplementedError
+
+
+@frozen
+class Handler:
+    """A method that handles an event. `types` are the classes that it takes; a timer's handler has none."""
+
+    name: str
+    kind: EventKind
+    types: tuple[type[Any], ...]
+    takes_sender: bool
+
+
+@memoize
+def handlers_of(cls: type[BaseNode]) -> tuple[Handler, ...]:
+    """Return the handlers of a node class in the order of their first definition. An override needs no decorator."""
+    kinds = {
+        name: getattr(method, HANDLES)
+        for owner in reversed(cls.__mro__)
+        for name, method in vars(owner).items()
+        if isfunction(method) and hasattr(method, HANDLES)
+    }
+    return tuple(_read_handler(cls, name, kind) for name in kinds for kind in kinds[name])
+
+
+_SIGNATURES = {
+    "message": "self, message: Type, sender: NodeId",
+    "request": "self, request: Type",
+    "timer": "self",
+}
+
+
+def _read_handler(cls: type[BaseNode], name: str, kind: EventKind) -> Handler:
+    method = getattr(cls, name)
+    declared = signature(method).parameters.values() if isfunction(method) else ()
+    parameters = [each.name for each in declared if each.default is each.empty][1:]
+    hint = readable_hints(method).get(parameters[0]) if parameters else None
+    types = () if hint is None else members(hint)
+    if len(parameters) not in {"message": (1, 2), "request": (1,), "timer": (0,)}[kind] or not declared:
+        problem = "has the wrong parameters"
+    elif parameters and not (types and all(map(is_record_class, types))):
+        problem = f"does not name the class of its {kind}"
+    else:
+        return Handler(name, kind, types, len(parameters) == 2)
+    raise node_error(
+        f"the handler `{name}` of `{cls.__name__}` {problem}",
+        f"Write def {name}({_SIGNATURES[kind]})"
+        + (
+            "." if kind == "timer" else ", where Type is a frozen dataclass of this file, or a union of them."
+        ),
+        source.at_function(method) or source.at_class(cls),
+    )
+
+
+def handled_types(cls: type[BaseNode], kind: EventKind) -> Iterator[type[Any]]:
+    """Yield the classes of the messages or requests that a node class handles, possibly with repetitions."""
+    return (each for handler in handlers_of(cls) if handler.kind == kind for each in handler.types)
+
+
+def replies_of(cls: type[BaseNode]) -> tuple[type[Any], ...]:
+    """Return the classes of a node class's replies."""
+    return () if cls.__quorate_replies__ is None else members(cls.__quorate_replies__)
+
+
+def timers_of(cls: type[BaseNode]) -> list[str]:
+    """Return the names of a node class's timers."""
+    return [handler.name for handler in handlers_of(cls) if handler.kind == "timer"]

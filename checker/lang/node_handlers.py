@@ -1,0 +1,439 @@
+"""Generates the `Cluster` of some node classes.
+
+For `class Bidder(BaseNode)`, the generated handler for messages is:
+
+    def receive(self, me, node, sender, message):
+        running = Running0(me=me, nodes=..., peers=..., _effects=[], best=node.best)
+        if isinstance(message, Bid):
+            running.hear(message)
+        return evolve(node, best=running.best), tuple(running._effects)
+
+`Running0` is a subclass of `Bidder` with the attributes that exist only during a step. It works on copies of the fields,
+so the handler is a pure function. The user's source is not rewritten and the state gains nothing: every tool sees a
+`NodeProtocol` that could have been written by hand.
+
+Roles and an `Ordering` distinguish nodes, whose names have no order. So they are parameters of the initial state:
+a search tries every choice, symmetry merges the choices again, and a proof holds for all of them.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from textwrap import indent
+from typing import Annotated, Any, Literal, Union, get_args
+
+from attrs import field, frozen
+
+from checker.lang import records, source
+from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, Between, MaxLen, Size
+from checker.lang.cluster import Cluster
+from checker.lang.hints import durability, field_hints, members
+from checker.lang.model import initial, lemma, one_of, subset_of
+from checker.lang.node_class import (
+    IS_ORDERING,
+    ROLES,
+    STATE,
+    BaseNode,
+    EventKind,
+    NodeId,
+    Role,
+    handled_types,
+    handlers_of,
+    replies_of,
+    timers_of,
+)
+from checker.lang.node_steps import copy_value
+from checker.lang.plain import is_mutable_hint, unbounded_fields
+from checker.lang.shared import NO_DEFAULT, Each, default_of
+from checker.lang.values import Map, order
+from checker.lang.world import Given, World
+
+PARTS = "__quorate_parts__"
+"""The attribute of a generated cluster that holds its parts."""
+
+
+@frozen(eq=False)
+class Part:
+    """The nodes of one role. They store an instance of `state`, and run the methods of `code`.
+
+    The two differ if a tool changes the code, or adds to the state. `lost` maps a durable field to a condition on the
+    model under which a crash resets it anyway. If the nodes `may_be_mixed` with another version, a message
+    without a handler can arrive, and is an error.
+    """
+
+    state: type[BaseNode]
+    code: type[BaseNode]
+    lost: Mapping[str, str] = field(factory=dict)
+    may_be_mixed: bool = False
+
+
+def parts_of(cls: type[Any]) -> Sequence[Part]:
+    """Return the parts of a model of node classes. Any other model has none."""
+    return getattr(cls, PARTS, ())
+
+
+def is_generated_cluster(cls: type[Any]) -> bool:
+    """True for a class that `generate_cluster` has returned. Reports name the nodes' methods instead of its own."""
+    return PARTS in vars(cls)
+
+
+def fixed_fields(cls: type[BaseNode]) -> dict[str, str]:
+    """Map each field that is chosen with the initial state to the parameter that it comes from."""
+    hints = field_hints(cls).items()
+    fixed = {name: "order" for name, hint in hints if IS_ORDERING in getattr(hint, "__metadata__", ())}
+    return fixed | ({ROLES: "roles"} if issubclass(cls, Role) else {})
+
+
+_serial = itertools.count(1)
+
+
+def generate_cluster(parts: Sequence[Part], history: Any, bases: Sequence[type[Any]]) -> type[Any]:
+    """Return a `Cluster` whose nodes are `parts`. It derives from `bases`, whose handlers it replaces."""
+    return _Generator(parts, history, bases).generate()
+
+
+class _Generator:
+    def __init__(self, parts: Sequence[Part], history: Any, bases: Sequence[type[Any]]) -> None:
+        self._parts, self._history, self._bases = parts, history, bases
+        self._module = parts[0].state.__module__
+        self._scope: dict[str, Any] = {
+            **{
+                value.__name__: value
+                for value in (Map, NodeId, copy_value, initial, lemma, one_of, subset_of)
+            },
+            "evolve": records.evolve,
+            "in_order": _in_order,
+            "__name__": self._module,
+            **{f"State{index}": part.state for index, part in enumerate(parts)},
+        }
+        self._chosen = sorted({name for part in parts for name in fixed_fields(part.state).values()})
+        self._constants = {
+            name: declared for part in parts for name, declared in part.code.__quorate_constants__.items()
+        }
+
+    def _name(self, value: Any) -> str:
+        """Return a global of the generated code that holds a value."""
+        name = f"{getattr(value, '__name__', 'value')}_{len(self._scope)}"
+        self._scope[name] = value
+        return name
+
+    def _is_instance(self, value: str, classes: Iterable[type[Any]]) -> str:
+        names = " | ".join(map(self._name, dict.fromkeys(classes)))
+        return f"isinstance({value}, {names})" if names else "False"
+
+    def _by_class(self, node: str) -> Iterator[tuple[int, Part, str]]:
+        """Yield each part with a test for its state, to be made in this order. The last test is empty."""
+        ordered = sorted(enumerate(self._parts), key=lambda pair: -len(pair[1].state.__mro__))
+        for position, (index, part) in enumerate(ordered, 1):
+            yield index, part, f"isinstance({node}, State{index})" if position < len(ordered) else ""
+
+    def _dispatch(self, header: str, body: Callable[[int, Part], Iterable[str]]) -> Iterator[str]:
+        """Yield a method that runs the body for the part of `node`."""
+        yield header
+        for index, part, test in self._by_class("node"):
+            yield from _indented(_guarded(test, body(index, part)))
+
+    # -- the class --
+
+    def generate(self) -> type[Any]:
+        codes = [part.code for part in self._parts]
+        state = _union(part.state for part in self._parts)
+        # A subclass can only extend the types of its bases.
+        inherited = [part.code for base in self._bases for part in _all_parts(base)]
+        message, request = (
+            _union(each for code in (*codes, *inherited) for each in handled_types(code, kind))
+            for kind in _TYPED
+        )
+        reply = _union(each for code in (*codes, *inherited) for each in replies_of(code))
+        timers = tuple(dict.fromkeys(name for code in (*codes, *inherited) for name in timers_of(code)))
+        timer = Literal[timers] if timers else None
+        cluster: Any = Cluster
+        world: Any = World
+        self._scope["bases"] = (
+            *self._bases,
+            cluster[NodeId, state, message, timer, request, reply, self._history],
+        )
+        self._scope["Whole"] = world[NodeId, state, message, timer, reply, self._history]
+        for index, part in enumerate(self._parts):
+            self._scope[f"Running{index}"] = self._running_class(part)
+        body = [
+            f"{PARTS} = {self._name(tuple(self._parts))}",
+            *self._declare_constants(members(request) if request else ()),
+            *self._boot(),
+            *self._dispatch("def recover(self, me, node):", self._recover),
+            *self._handler("start", "", None),
+            *(self._handler("receive", ", sender, message", "message") if message else ()),
+            *(self._handler("timeout", ", timer", "timer") if timer else ()),
+            *(self._handler("request", ", request", "request") if request else ()),
+            *(self._boots() if self._chosen else ()),
+        ]
+        if self._history is not None and not any(
+            base.begin_history is not Cluster.begin_history for base in self._bases
+        ):
+            body += ["def begin_history(self):", f"    return {self._name(self._history)}()"]
+        text = "\n".join(["class System(*bases):", *_indented(body), ""])
+        file = f"<nodes {next(_serial)}>"
+        source.register_generated(file, text, [source.at_class(self._parts[0].state)] * text.count("\n"))
+        generated: type[Any] = records.frozen(self._execute(text, file)["System"])
+        return generated
+
+    def _execute(self, text: str, file: str) -> dict[str, Any]:
+        exec(compile(text, file, "exec", dont_inherit=True), self._scope)  # noqa: S102 - names of fields and methods
+        return self._scope
+
+    def _declare_constants(self, requests: Sequence[type[Any]]) -> Iterator[str]:
+        sampled = list(unbounded_fields(requests))
+        yield f"{SAMPLED} = {self._name(tuple(sampled))}"
+        constants = {"nodes": (Size[NodeId], 3), **self._constants}
+        constants |= {SAMPLE_CONSTANTS[kind]: (_SAMPLE_TYPES[kind], 2) for _, _, kind in sampled}
+        for name, (hint, default) in constants.items():
+            if not any(name in field_hints(base) for base in self._bases) or name in self._constants:
+                yield f"{name}: {self._name(hint)} = {self._name(default)}"
+
+    # -- a running node --
+
+    def _running_class(self, part: Part) -> type[Any]:
+        """Return the class in which the methods of a part run. Its checks raise at the user's call."""
+        code = part.code
+        attributes = {
+            "me": NodeId,
+            "nodes": frozenset[NodeId],
+            "peers": frozenset[NodeId],
+            "_effects": list[Any],
+        }
+        attributes |= {name: hint for name, (hint, _) in code.__quorate_constants__.items()}
+        body = [
+            f"__qualname__ = {code.__qualname__!r}",
+            f"{STATE} = {self._name(part.state)}",
+            *(f"{name}: {self._name(hint)} = None" for name, hint in attributes.items()),
+            "def _require_handler(self, group, message):",
+        ]
+        for index, other in enumerate(self._parts):
+            is_handled = self._is_instance("message", handled_types(other.code, "message"))
+            has_role = f" and any(self.{ROLES}[to] == {index} for to in group)" * issubclass(code, Role)
+            text = f"`{other.code.__name__}` has no @on_message handler for {{message!r}}"
+            body += _indented(_guarded(f"not {is_handled}{has_role}", [f"raise TypeError(f{text!r})"]))
+        text = f"{{value!r}} is not among the `replies=` of `{code.__name__}`"
+        body.append("def _require_reply(self, value):")
+        is_reply = self._is_instance("value", replies_of(code))
+        body += _indented(_guarded(f"not {is_reply}", [f"raise TypeError(f{text!r})"]))
+        text = f"`{code.__name__}` has no @on_timer method named {{name!r}}"
+        body.append("def _require_timer(self, name):")
+        body += _indented(_guarded(f"name not in {tuple(timers_of(code))}", [f"raise ValueError(f{text!r})"]))
+        if issubclass(code, Role):
+            names = [tuple(base.__name__ for base in other.code.__mro__[:-3]) for other in self._parts]
+            tests = (
+                f"(name in {each} and self.{ROLES}[node] == {index})" for index, each in enumerate(names)
+            )
+            text = "`{name}` is not a role of this system"
+            body.append("def _has_role(self, node, name):")
+            body += _indented(_guarded(f"name not in {sum(names, ())}", [f"raise TypeError(f{text!r})"]))
+            body.append(f"    return {' or '.join(tests)}")
+        text = "\n".join([f"class {code.__name__}({self._name(code)}):", *_indented(body), ""])
+        source.register_text(file := f"<running {next(_serial)}>", text)
+        before = self._scope.get(code.__name__)
+        running: type[Any] = self._execute(text, file).pop(code.__name__)
+        self._scope.update({code.__name__: before} if before else {})
+        return running
+
+    def _handler(self, name: str, parameters: str, kind: EventKind | None) -> Iterator[str]:
+        def body(index: int, part: Part) -> Iterator[str]:
+            calls = ["running.start()"] if kind is None else list(self._calls(part.code, kind))
+            fields = field_hints(part.code)
+            values = {
+                name: f"copy_value(node.{name})" if is_mutable_hint(hint) else f"node.{name}"
+                for name, hint in fields.items()
+            }
+            values |= {name: f"self.{name}" for name in part.code.__quorate_constants__}
+            stored = {name: f"running.{name}" for name in fields if name not in fixed_fields(part.code)}
+            yield "nodes = self.every(NodeId)"
+            yield f"running = Running{index}(me=me, nodes=nodes, peers=nodes - {{me}}, _effects=[], {_keywords(values)})"
+            if kind == "message":  # a sender checks that its own version has a handler
+                is_handled = self._is_instance("message", handled_types(part.code, "message"))
+                yield from _guarded(f"not {is_handled}", ["return None"]) if part.may_be_mixed else ()
+            yield from calls
+            yield f"after = evolve(node, {_keywords(stored)})"
+            if kind == "request":
+                yield from _guarded("after == node and not running._effects", ["return None"])
+            yield "return after, tuple(running._effects)"
+
+        return self._dispatch(f"def {name}(self, me, node{parameters}):", body)
+
+    def _calls(self, code: type[BaseNode], kind: EventKind) -> Iterator[str]:
+        """Yield a branch for each event, which calls the handlers that take it."""
+        handlers = [handler for handler in handlers_of(code) if handler.kind == kind]
+        branches = {
+            f"timer == {each.name!r}": [f"running.{each.name}()"] for each in handlers if not each.types
+        }
+        for cls in sorted(dict.fromkeys(handled_types(code, kind)), key=lambda cls: -len(cls.__mro__)):
+            branches[self._is_instance(kind, [cls])] = [
+                f"running.{each.name}({kind}{', sender' * each.takes_sender})"
+                for each in handlers
+                if issubclass(cls, each.types)
+            ]
+        for position, (test, calls) in enumerate(branches.items()):
+            yield from (f"{'elif' if position else 'if'} {test}:", *_indented(calls))
+
+    # -- first states --
+
+    def _first_state(self, index: int, part: Part, fixed: Mapping[str, str]) -> str:
+        values = dict(fixed)
+        for name, hint in field_hints(part.code).items():
+            default = default_of(part.code, name)
+            if isinstance(default, Each):
+                keys = self._name(get_args(hint.__origin__)[0])
+                values[name] = (
+                    f"{{key: copy_value({self._name(default.value)}) for key in self.every({keys})}}"
+                )
+            elif default is not NO_DEFAULT and default != default_of(part.state, name):
+                values[name] = f"copy_value({self._name(default)})"
+        return f"State{index}({_keywords(values)})"
+
+    def _recover(self, index: int, part: Part) -> Iterator[str]:
+        yield f"first = {self._first_state(index, part, {name: f'node.{name}' for name in fixed_fields(part.state)})}"
+        values = {name: f"first.{name}" for name, is_kept in durability(part.code).items() if not is_kept}
+        values |= {name: f"first.{name} if {test} else node.{name}" for name, test in part.lost.items()}
+        yield f"return evolve(node, {_keywords(values)})"
+
+    def _boot(self) -> Iterator[str]:
+        """Yield `boot`. With roles or an ordering, only running nodes call it, and make the canonical choice."""
+        yield "def boot(self, me):"
+        if not self._chosen:
+            yield f"    return {self._first_state(0, self._parts[0], {})}"
+            return
+        yield "    order = in_order(self.every(NodeId))"
+        if "roles" in self._chosen:
+            counts = self._counts()
+            rest = f"self.nodes - ({' + '.join(['0', *counts.values()])})"
+            indices = " + ".join(
+                f"[{index}] * ({counts.get(index, rest)})" for index in range(len(self._parts))
+            )
+            yield f"    roles = Map(zip(order, {indices}, strict=True))"
+        arguments = ", ".join(self._chosen)
+        yield f"    return self._boot_as(me, {arguments})"
+        yield f"def _boot_as(self, me, {arguments}):"
+        for index, part in enumerate(self._parts):
+            test = f"roles[me] == {index}" if index < len(self._parts) - 1 else ""
+            first = self._first_state(index, part, fixed_fields(part.state))
+            yield from _indented(_guarded(test, [f"return {first}"]))
+
+    def _counts(self) -> dict[int, str]:
+        counts = (getattr(part.state, "__quorate_count__", None) for part in self._parts)
+        return {
+            index: f"self.{count}" if isinstance(count, str) else str(count)
+            for index, count in enumerate(counts)
+            if count is not None
+        }
+
+    def _boots(self) -> Iterator[str]:
+        """Yield the initial states, and the lemmas that what they choose never changes."""
+        hints = {
+            "order": Annotated[tuple[NodeId, ...], MaxLen("nodes")],
+            "roles": Map[NodeId, Annotated[int, Between(0, len(self._parts) - 1)]],
+        }
+        conditions = {
+            "order": "len(order) == self.nodes and "
+            + _IS_ORDERING.format(order="order", nodes="self.every(NodeId)"),
+            "roles": self._has_counts("self.every(NodeId)", "roles[{}]"),
+        }
+        arguments = ", ".join(self._chosen)
+        yield from _BOOTS.format(
+            arguments=arguments,
+            parameters=", ".join(f"{name}: {self._name(hints[name])}" for name in self._chosen),
+            condition=" and ".join(conditions[name] for name in self._chosen),
+            lost=self._name(frozenset[Given[NodeId]]),
+        ).splitlines()
+        if "roles" in self._chosen:
+            tests = (
+                f"{index} if {test} else " if test else str(index)
+                for index, _, test in self._by_class("node")
+            )
+            counts = self._has_counts("w.nodes", "self._role_of(w.nodes[{}])")
+            yield from _ROLES_LEMMA.format(role="".join(tests), counts=counts).splitlines()
+        orderings = [
+            (self._is_instance("{0}", [part.state]), name)
+            for part in self._parts
+            for name, chosen in fixed_fields(part.state).items()
+            if chosen == "order"
+        ]
+        if orderings:
+            yield "@lemma"
+            yield "def order_is_fixed(self, w):"
+            yield '    """All nodes have the same list, which has each node once."""'
+            facts = [
+                f"all(len(a.{name}) == self.nodes and {_IS_ORDERING.format(order=f'a.{name}', nodes='w.nodes')} "
+                f"for a in w.nodes.values() if {test.format('a')})"
+                for test, name in orderings
+            ] + [
+                f"all(a.{left} == b.{right} for a in w.nodes.values() if {first.format('a')} "
+                f"for b in w.nodes.values() if {second.format('b')})"
+                for (first, left), (second, right) in itertools.combinations_with_replacement(orderings, 2)
+            ]
+            yield f"    return {' and '.join(facts)}"
+
+    def _has_counts(self, nodes: str, role: str) -> str:
+        tests = [
+            f"len({{n for n in {nodes} if {role.format('n')} == {index}}}) == {count}"
+            for index, count in self._counts().items()
+        ]
+        return " and ".join(tests or ["True"])
+
+
+_TYPED: tuple[EventKind, ...] = ("message", "request")
+
+_SAMPLE_TYPES = {int: int, str: Annotated[int, Between(1, 26)]}
+
+_IS_ORDERING = (
+    "all(n in {order} for n in {nodes}) and "
+    "all(x != y for i, x in enumerate({order}) for j, y in enumerate({order}) if i < j)"
+)
+
+_BOOTS = '''\
+def _is_choice(self, {arguments}):
+    return {condition}
+def _boot_all(self, {arguments}):
+    return Map({{n: self._boot_as(n, {arguments}) for n in self.every(NodeId)}})
+def _first_sends_given(self, {parameters}):
+    return self._first_sends(self._boot_all({arguments})) if self._is_choice({arguments}) else frozenset()
+@initial
+def boots(self, {parameters}, lost: {lost} = subset_of(_first_sends_given)) -> Whole | None:
+    """Every node boots and starts."""
+    return self._start_all(self._boot_all({arguments}), lost) if self._is_choice({arguments}) else None
+'''
+
+_ROLES_LEMMA = f'''\
+def _role_of(self, node):
+    return {{role}}
+@lemma
+def roles_are_fixed(self, w):
+    """Every node knows the role of every node, and each role has its number of nodes."""
+    known = all(a.{ROLES}[n] == self._role_of(b) for a in w.nodes.values() for n, b in w.nodes.items())
+    return known and {{counts}}
+'''
+
+
+def _all_parts(cluster: type[Any]) -> Iterator[Part]:
+    return (part for base in cluster.__mro__ if is_generated_cluster(base) for part in parts_of(base))
+
+
+def _in_order(nodes: Iterable[NodeId]) -> tuple[NodeId, ...]:
+    """Order nodes by name. That breaks symmetry, so `checks.node_classes` lets no checked code reach this."""
+    return tuple(sorted(nodes, key=order))
+
+
+def _union(classes: Iterable[type[Any]]) -> Any:
+    distinct = tuple(dict.fromkeys(classes))
+    return Union[distinct] if distinct else None  # noqa: UP007 - a computed type
+
+
+def _keywords(values: Mapping[str, str]) -> str:
+    return ", ".join(f"{name}={value}" for name, value in values.items())
+
+
+def _indented(lines: Iterable[str]) -> list[str]:
+    return [indent(line, "    ") for line in lines]
+
+
+def _guarded(test: str, lines: Iterable[str]) -> list[str]:
+    return [f"if {test}:", *_indented(lines)] if test else list(lines)
