@@ -40,19 +40,26 @@ _CONSTRUCTORS = ("__init__", "__post_init__", "__new__", "__setattr__", "__getat
 def check_node_classes(model: type[Any]) -> None:
     """Raise SpecError for the mistakes in the node classes of a model, if it has any."""
     codes = [part.code for part in parts_of(model)]
-    errors = list(_check_model(model, codes))
+    handled = tuple(cls for code in codes for cls in handled_types(code, "message"))
+    errors = [*_check_model(model, codes), *find_mistakes(codes, handled, (model, *codes) * bool(codes))]
+    Errors(list({error.problem: error for error in errors}.values())).raise_all()
+
+
+def find_mistakes(
+    codes: Sequence[type[BaseNode]], handled: tuple[type[Any], ...], callers: Sequence[type[Any]]
+) -> Iterator[SpecError]:
+    """Yield the mistakes in node classes that may send `handled` messages, and whose methods `callers` may use."""
     mentioned = {
         node.attr
-        for cls in (model, *codes) * bool(codes)
+        for cls in callers
         for module in modules_of(cls)
         if (tree := source.module_tree(getattr(module, "__file__", None) or ""))
         for node in source.nodes_in(tree, ast.Attribute)
     }
     for code in codes:
-        errors += [*_check_names(code), *_check_messages(code)]
+        yield from (*_check_names(code), *_check_messages(code))
         for name, method in _live_methods(code):
-            errors += [*_check_method(code, name, method, mentioned), *_check_body(code, method, codes)]
-    Errors(list({error.problem: error for error in errors}.values())).raise_all()
+            yield from (*_check_method(code, name, method, mentioned), *_check_body(code, method, handled))
 
 
 def _live_methods(code: type[BaseNode]) -> Iterator[tuple[str, FunctionType]]:
@@ -144,13 +151,12 @@ def _check_method(
 
 
 def _check_body(
-    code: type[BaseNode], method: FunctionType, codes: Sequence[type[BaseNode]]
+    code: type[BaseNode], method: FunctionType, handled: tuple[type[Any], ...]
 ) -> Iterator[SpecError]:
     file, definition = source.function_node(method) or ("", None)
     if definition is None or not definition.args.args:
         return
     me, fields = definition.args.args[0].arg, field_hints(code).keys() - fixed_fields(code).keys()
-    handled = tuple(cls for other in codes for cls in handled_types(other, "message"))
     for node in ast.walk(definition):
         match node:
             case ast.Attribute(ast.Name(owner), name, ast.Store()) if owner == me and name not in fields:
