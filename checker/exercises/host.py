@@ -26,6 +26,7 @@ from typing import Any, BinaryIO, NoReturn
 from checker.exercises.guard import Forbidden, install_guard
 from checker.exercises.wire import Wire, WireError, find_classes, find_modules
 from checker.frontend.owners import Owner, owner_of, owner_of_module
+from checker.lang.errors import SpecError
 from checker.lang.model import Model, constants_of
 from checker.library.constants import instantiate
 from checker.library.discovery import find
@@ -86,6 +87,14 @@ def _describe_error(error: BaseException) -> str:
         return f"SyntaxError: {error.msg} ({error.filename}, line {error.lineno})"
     message = re.sub(r" at 0x[0-9a-f]+| \(/[^()]*\)$", "", str(error)[:MAX_MESSAGE])  # these vary by run
     return f"{type(error).__name__}: {message}".rstrip(": ") + _locate(traceback.walk_tb(error.__traceback__))
+
+
+def _describe_lab_error(error: BaseException) -> str:
+    if not isinstance(error, SpecError):
+        return _describe_error(error)
+    at = error.problem.at
+    where = f" ({at.file}, line {at.line})" if at else _locate(traceback.walk_tb(error.__traceback__))
+    return f"SpecError: {error.problem.what}{where}. {error.problem.instead}".removesuffix(".")
 
 
 class Host:
@@ -200,11 +209,14 @@ def _serve_fix(requests: BinaryIO, replies: BinaryIO) -> None:
 
 def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
     """Speak the adapter protocol. `file` has the sources and the time limit. The last line on stderr explains an exit."""
-    from checker.exercises.lab_node import LabNodeHost, MissingRole  # the static site lacks what it imports
+    # The static site lacks what these import.
+    from checker.exercises.lab_driver import LabNames, prepare_process
+    from checker.exercises.lab_node import LabNodeHost, Unusable
 
     setup, log = json.loads(Path(file).read_bytes()), os.dup(2)
     for name in ("specs.labs.node", "quorate.specs.labs.node"):
         import_module(name)
+    prepare_process(setup["sources"])
 
     def stop(reason: str) -> NoReturn:
         os.write(log, f"\n{reason}\n".encode(errors="replace"))
@@ -225,13 +237,13 @@ def _serve_lab(requests: BinaryIO, replies: BinaryIO, file: str) -> None:
     signal.signal(signal.SIGPROF, interrupt)
     signal.setitimer(signal.ITIMER_PROF, setup["call_cpu_s"])
     try:
-        host = LabNodeHost(setup["sources"].values(), load, _describe_error)
+        host = LabNodeHost(setup["sources"].values(), load, _describe_lab_error, LabNames(*setup["names"]))
     except (Exception, SystemExit) as error:
-        stop(f"it cannot be imported: {_describe_error(error)}")
+        stop(f"it cannot be imported: {_describe_lab_error(error)}")
     try:
         greeting = {"protocol": 2, "name": setup["main"], "network": "unordered"}
         _serve(requests, replies, greeting, host.answer, setup["call_cpu_s"])
-    except MissingRole as error:
+    except Unusable as error:
         stop(str(error))
     except MemoryError:
         stop("it exceeds the limit on memory")

@@ -11,19 +11,22 @@ import pickle
 import random
 from collections.abc import Callable, Hashable, Iterable, Sequence
 from contextlib import suppress
+from copy import deepcopy
 from enum import Enum
-from types import FunctionType, ModuleType
+from types import FunctionType, ModuleType, UnionType
 from typing import Any
 
 from checker.coroutines.heap import Serialiser
+from checker.exercises.lab_driver import Driver, LabNames
 from checker.exercises.unread_attributes import find_unread_attributes
+from checker.lang.node_class import BaseNode
 
 MAX_VIEW = 300
 _RESERVED = ("me", "nodes", "options", "disk")
 
 
-class MissingRole(Exception):
-    """The solution has no class for a node. The message is a predicate about the solution."""
+class Unusable(Exception):
+    """The solution cannot run as a node. The message is a predicate about the solution."""
 
 
 class _Keys(Serialiser):
@@ -53,8 +56,11 @@ class LabNodeHost:
         sources: Iterable[str],
         load: Callable[[], Sequence[ModuleType]],
         describe: Callable[[BaseException], str],
+        names: LabNames,
     ) -> None:
-        self._load, self._describe = load, describe
+        self._load, self._describe, self._names = load, describe, names
+        self._drivers: dict[type[Any], Driver] = {}
+        self._boot: dict[str, Any] = {}  # the request that has booted `_node`
         self._constants: dict[int, Any] = {}
         self._numbers: dict[Hashable, int] = {}
         # The state and the request that first led to each state.
@@ -68,7 +74,7 @@ class LabNodeHost:
         self._unread = find_unread_attributes(sources) - {*_RESERVED}
 
     def answer(self, request: dict[str, Any]) -> dict[str, Any] | None:
-        """Serve one request of the adapter protocol. Raises `MissingRole` or MemoryError."""
+        """Serve one request of the adapter protocol. Raises `Unusable` or MemoryError."""
         is_quiet = request.pop("quiet", False)
         if request["type"] == "load":
             self._current = request["snapshot"]
@@ -88,7 +94,7 @@ class LabNodeHost:
                 self._restore(source)
             self._live = None
             self._run(line, sends, outputs)
-        except (MissingRole, MemoryError):
+        except (Unusable, MemoryError):
             raise
         except (Exception, SystemExit) as error:
             return {"snapshot": source, "outputs": [{"type": "exception", "error": self._describe(error)}]}
@@ -117,9 +123,38 @@ class LabNodeHost:
         request = json.loads(line)
         if request["type"] == "boot":
             random.seed(request["me"])
-            self._create(
-                {"me": request["me"], "nodes": request["nodes"], "options": request["options"], "disk": {}}
-            )
+            self._boot = request
+        cls = self._find_class()
+        if issubclass(cls, BaseNode):
+            self._run_driver(cls, request, sends, outputs)
+        else:
+            self._run_legacy(request, sends, outputs)
+
+    def _find_class(self) -> type[Any]:
+        name = str(self._boot["options"].get("role")).capitalize()
+        cls = vars(self._modules[0]).get(name)
+        if not isinstance(cls, type) or not hasattr(cls, "send"):
+            raise Unusable(f"it has no class `{name}` that derives from `BaseNode`")
+        return cls
+
+    def _run_driver(
+        self, cls: type[BaseNode], request: dict[str, Any], sends: list[Any], outputs: list[Any]
+    ) -> None:
+        if cls not in self._drivers:
+            self._drivers[cls] = Driver(cls, self._modules, self._names)
+        if request["type"] in ("boot", "restart"):
+            key = self._serialise(self._list_globals())
+            if isinstance(key, bytes) and key != self._first_globals:
+                raise Unusable("it changes a global or class variable, but a node keeps its state in fields")
+            crashed = self._node if request["type"] == "restart" else None
+            self._node = self._drivers[cls].create(self._boot, crashed)
+        self._drivers[cls].run(self._node, request, sends, outputs)
+
+    def _run_legacy(self, request: dict[str, Any], sends: list[Any], outputs: list[Any]) -> None:
+        """Run a subclass of `specs.labs.node.Node`."""
+        if request["type"] == "boot":
+            options = deepcopy(request["options"])
+            self._create({"me": request["me"], "nodes": request["nodes"], "options": options, "disk": {}})
         elif request["type"] == "restart":
             self._create({name: getattr(self._node, name) for name in _RESERVED})
         node = self._node
@@ -139,11 +174,7 @@ class LabNodeHost:
         """Begin as a new process would: with a new node, and with the global and class variables as they were."""
         if self._serialise(self._list_globals()) != self._first_globals:
             attributes["disk"] = _carry_over(attributes["disk"], self._reload)
-        name = str(attributes["options"].get("role")).capitalize()
-        cls = vars(self._modules[0]).get(name)
-        if not isinstance(cls, type) or not hasattr(cls, "send"):
-            raise MissingRole(f"it has no class `{name}` that derives from `Node`")
-        self._node = cls()
+        self._node = self._find_class()()
         vars(self._node).update(attributes)
 
     def _reload(self) -> None:
@@ -175,7 +206,7 @@ class LabNodeHost:
             value
             for scope in self._scopes
             for name, value in scope.items()
-            if not (hasattr(type(value), "__get__") or isinstance(value, type | ModuleType))
+            if not (hasattr(type(value), "__get__") or isinstance(value, type | ModuleType | UnionType))
             if not name.startswith(("__", "_abc_"))
         ]
 
@@ -197,10 +228,9 @@ class LabNodeHost:
         try:
             if isinstance(getattr(type(self._node), "view", None), FunctionType) and "view" not in attributes:
                 return json.loads(json.dumps(self._node.view(), allow_nan=False))
+            hidden = ("me", "nodes", "peers") if isinstance(self._node, BaseNode) else _RESERVED[:3]
             shown = {
-                name: x
-                for name, x in attributes.items()
-                if name not in _RESERVED[:3] and (x or name != "disk")
+                name: x for name, x in attributes.items() if name not in hidden and (x or name != "disk")
             }
             return " ".join(f"{name}={value!r}" for name, value in shown.items())[:MAX_VIEW]
         except Exception as error:

@@ -45,6 +45,8 @@ def find_unread_attributes(sources: Iterable[str]) -> set[str]:
                         harmless.add(old)
                     case ast.Call(ast.Name("getattr"), [_, ast.Constant(same) as key, *_]) if same == name:
                         harmless.add(key)
+            case ast.ClassDef(bases=[ast.Name("BaseNode")], body=body):  # no code compares whole nodes
+                harmless.update(line.target for line in body if isinstance(line, ast.AnnAssign))
             case ast.Expr(ast.Call(ast.Attribute(target, name))) if name in _ADDERS - defined:
                 harmless.add(target)
             case ast.Expr(ast.Call(ast.Name(name) | ast.Attribute(attr=name), arguments)) if (

@@ -38,6 +38,7 @@ class LogReplication(Lab):
     crashes: Annotated[int, Between(0, 9)] = 0
 
     family = "raft"
+    fired_timers = ("election", "heartbeat")
     rules: ClassVar[Mapping[str, str]] = {"leader_appends": "A leader appends each write to its log at once."}
 
     def cluster(self) -> Mapping[str, type[LabNode]]:

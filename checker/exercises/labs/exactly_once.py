@@ -77,6 +77,7 @@ class ExactlyOnce(Lab):
     client_crashes: Annotated[int, Between(0, 9)] = 0
 
     object = Text
+    fired_timers = ("tick",)
     must_answer = ("append", "get")
     rules: ClassVar[Mapping[str, str]] = {
         **RULES,

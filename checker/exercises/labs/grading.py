@@ -51,7 +51,7 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
     Raises CallError if the exercise is malformed, the submission is no program, or the machine fails.
     """
     scenarios = read_scenarios(exercise)
-    with closing(Program(submission, limits)) as program:
+    with closing(Program(submission, limits, scenarios[0].lab)) as program:
         load_library()  # before any node starts, so that the compiler has their memory
         checks: list[Check] = []
         shown: tuple[Check, Player, Scenario] | None = None

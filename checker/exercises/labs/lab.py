@@ -33,6 +33,9 @@ class Lab:
 
     The network loses, duplicates, delays and reorders messages. Properties, goals, `may_fire`, `progress_groups` and
     the class attributes are those of an `Adapter`. `rules` describes each property that a node may `fail`.
+
+    A `BaseNode` may have only the `fired_timers`, if they are listed. Beside the messages that a class of the
+    solution handles, it may send those whose "type" is among the `grader_messages`.
     """
 
     family: ClassVar[str | None] = None
@@ -40,6 +43,8 @@ class Lab:
     progress_with: ClassVar[str | None] = None
     must_answer: ClassVar[Sequence[str]] = ()
     rules: ClassVar[Mapping[str, str]] = {}
+    fired_timers: ClassVar[Sequence[str] | None] = None
+    grader_messages: ClassVar[Sequence[str]] = ()
 
     def cluster(self) -> Mapping[str, type[LabNode]]:
         """Return the class of each node by name, the student's nodes first. Raise ValueError if keys do not fit."""

@@ -131,6 +131,8 @@ class PrimaryBackup(Lab):
     views: Annotated[int, Between(1, 9)]
 
     object = Text
+    fired_timers = ("tick",)
+    grader_messages = ("ready", "reply")
     must_answer = ("get",)
     rules: ClassVar[Mapping[str, str]] = RULES
 

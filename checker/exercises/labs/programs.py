@@ -16,6 +16,7 @@ from attrs import evolve
 
 from checker.exercises.environment import environment_error, explain_environment_failure
 from checker.exercises.interpreters import JAVASCRIPT, require_interpreters
+from checker.exercises.labs.lab import Lab
 from checker.exercises.limits import Limits, limit_command
 from checker.exercises.programs import read_program
 from checker.exercises.roster import list_children
@@ -83,9 +84,10 @@ class Program:
 
     manifest = Manifest("solution", Network.UNORDERED, ())
 
-    def __init__(self, submission: Path, limits: Limits) -> None:
+    def __init__(self, submission: Path, limits: Limits, lab: Lab) -> None:
         """Raises CallError if the file or folder holds no program, or this machine cannot run it."""
         self.nodes = self.steps = 0
+        self._lab = lab
         while submission.is_dir() and len(children := list_children(submission)) == 1:
             if children[0].is_symlink() or not children[0].is_dir():
                 break
@@ -155,6 +157,7 @@ class Program:
                 "sources": self._python.sources,
                 "main": self._python.main,
                 "call_cpu_s": self._limits.call_cpu_s,
+                "names": [self._lab.fired_timers, self._lab.grader_messages],
             }
             (folder / "solution.json").write_text(json.dumps(setup), encoding="utf-8")
             command = module_command("checker.exercises.host", "solution.json")

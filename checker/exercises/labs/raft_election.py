@@ -146,6 +146,7 @@ class RaftElection(Lab):
     logs: Sequence[Sequence[int]] | None = None
 
     progress_with = "majority"
+    fired_timers = ("election", "heartbeat")
     rules: ClassVar[Mapping[str, str]] = {
         "one_vote_per_term": "A server votes for one candidate in a term, even across a crash.",
         "leader_has_majority": "A leader has the votes of a majority in its term.",

@@ -253,5 +253,31 @@ MISTAKES = [
          'message["last"][1] >= len(self.s.log)',
         ),
     ),
+    *patches(
+        "exactly_once_typed.py",
+        ("a timer is set only once", 0, STALL, '        self.set_timer("tick")\n', "", "        self.tick()", '        self.set_timer("tick")'),
+        ("a timer is never set", 0, STALL, '        self.set_timer("tick")\n', ""),
+        ("a timer is not cancelled", 0, "no_exception", 'self.cancel_timer("tick")', "pass", "Request(self.seq, ", "Request(self.pending.id, "),
+        ("the table is not Durable", 2, AGAIN, "Durable[dict[NodeId, Reply]]", "dict[NodeId, Reply]"),
+        ("the number is not Durable", 3, FAILS, "Durable[int]", "int"),
+    ),
+    *patches(
+        "primary_backup_typed.py",
+        ("the primary answers alone", 1, ORDER, "elif self.view.backup is None:", "elif True:"),
+        ("a Transfer has no table", 2, FAILS, "self.text, self.last))", "self.text, {}))"),
+        ("any Ack counts", 1, ORDER, "self.pending and ack.number == self.count + 1", "self.pending"),
+    ),
+    *patches(
+        "raft_election_typed.py",
+        ("the vote is not Durable", 1, "one_vote_per_term", "Durable[NodeId | None]", "NodeId | None"),
+        ("the log's end is no Constant", 2, "election_restriction", "last_term: Constant[int]", "last_term: int"),
+        ("the heartbeat timer is not set again", 0, STALL, '        self.set_timer("heartbeat")\n', ""),
+    ),
+    *patches(
+        "log_replication_typed.py",
+        ("the log is not Durable", 2, WRONG, "Durable[list[Entry]]", "list[Entry]"),
+        ("every Append truncates", 0, "committed", "        for index, entry in", "        del self.log[before:]\n        for index, entry in"),
+        ("old terms are committed by counting", 1, "committed", " and self.term_at(index) == self.term", ""),
+    ),
 ]
 # fmt: on
