@@ -1,4 +1,4 @@
-"""The base class of the nodes that a student writes in a lab."""
+"""The earlier base class of a lab's nodes, with JSON messages. Its solutions still run; new ones use `BaseNode`."""
 
 from typing import Any
 
