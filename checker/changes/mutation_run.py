@@ -150,13 +150,13 @@ def mutate(
         again = _results(
             request, [numbers[at] for at in survivors], together, [larger_instance], should_stop, _run
         )
-        for index, attempt in zip(survivors, again, strict=False):
+        for index, attempt in zip(survivors, list(again), strict=False):
             tried[index] = attempt if attempt.fate == "noticed" else tried[index]
     survivors = [index for index, attempt in enumerate(tried) if attempt.survives]
     steps = _results(
         request, [numbers[at] for at in survivors], together, sizes, should_stop, _describe_survivor
     )
-    for index, nearest in zip(survivors, steps, strict=False):
+    for index, nearest in zip(survivors, list(steps), strict=False):
         notes = filter(None, (tried[index].note, nearest))
         tried[index] = evolve(tried[index], note="; ".join(notes))
     finished = len(tried) == len(numbers) and not should_stop()

@@ -98,6 +98,9 @@ def with_flavour(type_: FiniteType, new_flavour: str, mark: str | None = None) -
     mark = order_mark(type_) if mark is None or not isinstance(type_, SeqType) else mark
     if not isinstance(type_, SeqType | SetType) or (flavour(type_), order_mark(type_)) == (new_flavour, mark):
         return type_
+    names_bound = type_.text.rstrip("".join(_MARKS)) not in (PLAIN, *_ALL)
+    if names_bound and not mark and new_flavour in (PLAIN, MUTABLE):  # a proof for any size needs that name
+        return evolve(type_, mutable=new_flavour == MUTABLE)
     return evolve(type_, text=new_flavour + mark, mutable=False)
 
 

@@ -386,6 +386,8 @@ def extends(new: Any, old: Any) -> bool:
         return False
     if set(members(old)) <= set(members(new)):
         return True
+    if old is NoneType and is_record_class(new):  # a subclass adds a history variable
+        return True
     if get_origin(old) is get_origin(new) is Literal:
         return set(get_args(old)) <= set(get_args(new))
     if len(members(old)) > 1:

@@ -29,7 +29,7 @@ from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, evaluate_hint, members, memoize, module_names, readable_hints
 from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
 from checker.lang.node_steps import copy_value
-from checker.lang.plain import is_mutable_value
+from checker.lang.plain import is_mutable_record, is_mutable_value
 from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
 from checker.lang.values import Map, Sort
 
@@ -304,7 +304,7 @@ def _read_handler(cls: type[BaseNode], name: str, kind: EventKind) -> Handler:
     elif parameters and not (types and all(map(is_record_class, types))):
         problem = f"does not name the class of its {kind}"
     else:
-        return Handler(name, kind, types, len(parameters) == 2)
+        return Handler(name, kind, _require_frozen(types, cls), len(parameters) == 2)
     raise node_error(
         f"the handler `{name}` of `{cls.__name__}` {problem}",
         f"Write def {name}({_SIGNATURES[kind]})"
@@ -322,7 +322,18 @@ def handled_types(cls: type[BaseNode], kind: EventKind) -> Iterator[type[Any]]:
 
 def replies_of(cls: type[BaseNode]) -> tuple[type[Any], ...]:
     """Return the classes of a node class's replies."""
-    return () if cls.__quorate_replies__ is None else members(cls.__quorate_replies__)
+    return () if cls.__quorate_replies__ is None else _require_frozen(members(cls.__quorate_replies__), cls)
+
+
+def _require_frozen(classes: tuple[Any, ...], user: type[BaseNode]) -> tuple[type[Any], ...]:
+    for cls in classes:
+        if not is_record_class(cls) or is_mutable_record(cls):
+            raise node_error(
+                f"`{getattr(cls, '__name__', cls)}` is sent or received by `{user.__name__}`, and is not a frozen dataclass",
+                "Write @dataclass(frozen=True) above the class of each message, request and reply.",
+                (source.at_class(cls) if is_record_class(cls) else None) or source.at_class(user),
+            )
+    return classes
 
 
 def timers_of(cls: type[BaseNode]) -> list[str]:

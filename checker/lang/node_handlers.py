@@ -29,6 +29,7 @@ from checker.lang import records, source
 from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, Between, MaxLen, Size
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability, field_hints, members
+from checker.lang.introspection import own_annotations, set_annotations
 from checker.lang.model import initial, lemma, one_of, subset_of
 from checker.lang.node_class import (
     IS_ORDERING,
@@ -93,6 +94,15 @@ def generate_cluster(parts: Sequence[Part], history: Any, bases: Sequence[type[A
     return _Generator(parts, history, bases).generate()
 
 
+class _KeepsSize:
+    """Lets a model write `nodes: int = 5`, although that constant is the size of a sort."""
+
+    def __init_subclass__(cls, **options: Any) -> None:
+        super().__init_subclass__(**options)
+        if (written := own_annotations(cls)).get("nodes") in (int, "int"):
+            set_annotations(cls, written | {"nodes": Size[NodeId]})
+
+
 class _Generator:
     def __init__(self, parts: Sequence[Part], history: Any, bases: Sequence[type[Any]]) -> None:
         self._parts, self._history, self._bases = parts, history, bases
@@ -151,7 +161,7 @@ class _Generator:
         cluster: Any = Cluster
         world: Any = World
         self._scope["bases"] = (
-            *self._bases,
+            *(self._bases or [_KeepsSize]),
             cluster[NodeId, state, message, timer, request, reply, self._history],
         )
         self._scope["Whole"] = world[NodeId, state, message, timer, reply, self._history]

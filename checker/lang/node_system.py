@@ -16,10 +16,13 @@ from checker.lang.records import frozen
 from checker.lang.world import World
 
 if TYPE_CHECKING:
-    SystemState = World[NodeId, S, Any, str, Any, H]
+    from typing_extensions import TypeVar
 
-    class System(Cluster[NodeId, S, Any, str, Any, Any, H], Generic[S, H]):
-        """See below."""
+    History = TypeVar("History", default=Any)  # not None, so that a subclass can add one
+    SystemState = World[NodeId, S, Any, str, Any, History]
+
+    class System(Cluster[NodeId, S, Any, str, Any, Any, History], Generic[S, History]):
+        """What a type checker sees of the class below."""
 
         nodes: int = 3
 

@@ -278,7 +278,7 @@ class Resolver:
     def _int(self, marks: tuple[Any, ...], use: _Use) -> IntType:
         place = use.place
         bounds = [mark for mark in marks if isinstance(mark, Between)]
-        if use.sampled and not bounds:
+        if use.sampled and use.enumerated and not bounds:  # a node may store or send larger numbers
             bounds = [Between(0, SAMPLE_CONSTANTS[int])]
         if bounds:
             low = max(evaluate_bound(mark.low, self._constants, place) for mark in bounds)

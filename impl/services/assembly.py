@@ -10,8 +10,9 @@ from attrs import Factory, frozen
 
 from checker.lang import NodeProtocol, Sort
 from checker.lang.errors import CallError
-from checker.lang.hints import type_arguments
+from checker.lang.hints import members, type_arguments
 from checker.lang.protocol import M
+from checker.lang.protocol import S as State
 from impl.cluster.settings import SpecSettings, Timing
 from impl.codec import Codec
 from impl.host import Host
@@ -104,7 +105,9 @@ class Assembly:
     def script(self) -> JournalCodec:
         """Return the codecs and types for writing this node's journal."""
         protocol = self.node.protocol
-        kinds = ProtocolTypes.of(protocol, type(protocol.boot(self.node.me)))
+        declared = type_arguments(type(protocol), NodeProtocol)[State]
+        has_roles = len(members(declared)) > 1  # one codec reads the journals of all nodes
+        kinds = ProtocolTypes.of(protocol, declared if has_roles else type(protocol.boot(self.node.me)))
         return JournalCodec(self.journal_codec or self.codec, self.digest_codec or self.codec, kinds)
 
 

@@ -23,6 +23,7 @@ from checker.lang.extensions import extended_types, is_larger_record
 from checker.lang.hints import extends, field_hints
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
+from checker.lang.node_class import BaseNode
 
 
 def check_extensions(cls: type[Any]) -> None:
@@ -42,7 +43,7 @@ def _check_fields(old: type[Any], new: type[Any]) -> None:
     for name, hint in before.items():
         new_hint = after[name]
         if new_hint == hint or (
-            _durability_marks(new_hint) == _durability_marks(hint)
+            (issubclass(new, BaseNode) or _durability_marks(new_hint) == _durability_marks(hint))
             and extends(_strip_annotated(new_hint), _strip_annotated(hint))
         ):
             continue

@@ -32,7 +32,10 @@ from checker.lang.node_class import (
     timers_of,
 )
 from checker.lang.node_handlers import fixed_fields, is_generated_cluster, parts_of
-from checker.lang.plain import is_mutable_record, is_mutable_value
+from checker.lang.plain import is_mutable_value
+
+_COLLECTION_METHODS = frozenset({*dir(list), *dir(set), *dir(dict)})
+"""`self.log.append(...)` is no use of a node's own method `append`."""
 
 _CONSTRUCTORS = ("__init__", "__post_init__", "__new__", "__setattr__", "__getattr__", "__eq__")
 
@@ -55,9 +58,10 @@ def find_mistakes(
         for module in modules_of(cls)
         if (tree := source.module_tree(getattr(module, "__file__", None) or ""))
         for node in source.nodes_in(tree, ast.Attribute)
+        if node.attr not in _COLLECTION_METHODS or ast.unparse(node.value) in ("self", "super()")
     }
     for code in codes:
-        yield from (*_check_names(code), *_check_messages(code))
+        yield from _check_names(code)
         for name, method in _live_methods(code):
             yield from (*_check_method(code, name, method, mentioned), *_check_body(code, method, handled))
 
@@ -117,17 +121,6 @@ def _check_names(code: type[BaseNode]) -> Iterator[SpecError]:
                 yield node_error(
                     f"`{name}` has no type, so all nodes would share it", f"Write {name}: ... = ...", at
                 )
-
-
-def _check_messages(code: type[BaseNode]) -> Iterator[SpecError]:
-    for cls in (*handled_types(code, "message"), *handled_types(code, "request"), *replies_of(code)):
-        if not is_record_class(cls) or is_mutable_record(cls):
-            name = getattr(cls, "__name__", cls)
-            yield node_error(
-                f"`{name}` is sent or received by `{code.__name__}`, and is not a frozen dataclass",
-                "Write @dataclass(frozen=True) above the class of each message, request and reply.",
-                (source.at_class(cls) if is_record_class(cls) else None) or source.at_class(code),
-            )
 
 
 def _check_method(

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable, Iterator
+from itertools import filterfalse
 from typing import Any, get_origin
 
 from checker.frontend.classes import user_classes
@@ -18,6 +19,7 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
 from checker.lang.hints import readable_hints
 from checker.lang.introspection import signature
+from checker.lang.node_handlers import is_generated_cluster
 from checker.lang.protocol import NodeProtocol
 from checker.lang.world import World
 
@@ -37,7 +39,7 @@ OVERRIDE_BOOTS = (
 
 def check_names(cls: type[Any], marked: Marked) -> None:
     """Raise SpecError if a method overrides one of Quorate's in a way that cannot be intended."""
-    for owner in user_classes(cls):
+    for owner in filterfalse(is_generated_cluster, user_classes(cls)):
         for name, function, base in _overrides(cls, owner):
             if name in DRAWING:
                 continue

@@ -25,13 +25,14 @@ from checker.frontend.owners import Owner, is_quorate_module, is_user_class, own
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import source
-from checker.lang.bounds import SAMPLED
+from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.former_names import aliases_in, former_names, may_clash
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
+from checker.lang.node_handlers import is_generated_cluster
 from checker.lang.protocol import HANDLERS, C, M, NodeProtocol, T
 from checker.lang.temporal import Formula
 
@@ -268,9 +269,14 @@ def _check_handlers(cls: type[Any]) -> Iterator[Problem]:
     if not issubclass(cls, NodeProtocol):
         return
     for record, name, kind in getattr(cls, SAMPLED, ()):
-        values = "the integers from 0 to `largest_int`" if kind is int else "`strings` different strings"
-        text = f"`{record.__name__}.{name}` has no bounds, so clients send only {values}"
-        yield note("model/sampled-request", text, source.at_field(record, name))
+        constant = SAMPLE_CONSTANTS[kind]
+        if not any(constant in vars(owner) and not is_generated_cluster(owner) for owner in cls.__mro__):
+            values = "a few small integers" if kind is int else "a few strings"
+            text = (
+                f"`{record.__name__}.{name}` has no bounds, so clients send only {values}: "
+                f"to choose, write {constant}: int = 2 in the model"
+            )
+            yield note("model/sampled-request", text, source.at_field(record, name))
     arguments = type_arguments(cls, NodeProtocol)
     events = ((M, "messages", "receive"), (T, "timers", "timeout"), (C, "commands", "request"))
     for parameter, what, handler in events:

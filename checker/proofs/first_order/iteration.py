@@ -161,6 +161,12 @@ def _comprehension(m: Evaluator, node: nodes.Comprehension, env: Environment) ->
     if unconditional and (len(elements) < 2 or all(all(binding.ordered) for binding, _ in elements)):
         return Items(tuple(element for _, element in elements))
     match node.qualifiers:
+        case [For(name, nodes.Range(low=low, high=high, step=1))]:
+            first, end = (as_number(m, m.value(bound, env)) for bound in (low, high))
+            length = numbers.positive_part(m.signature, numbers.total(end, first, -1))
+            return _map_items(
+                _as_function(m, name, node.element, env), Indexed(length, partial(numbers.total, first))
+            )
         case [For(name, domain)] if all(all(binding.ordered) for binding, _ in elements):
             whole = m.value(domain, env)
             if all(isinstance(case, Items | Indexed) for _, case in options(whole)):
