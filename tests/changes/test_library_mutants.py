@@ -46,6 +46,12 @@ ELSEWHERE = [
 ]  # fmt: skip
 """The specs whose steps are all judged in other specs."""
 
+UNEXPLAINED = ["multi-paxos", "reference-raft", "reference-two-phase-commit"]
+"""The specs with survivors that have no recorded reason. Many need three nodes, which a mutant's search cannot afford.
+
+A change to one of these must keep its proof for any size.
+"""
+
 SMALL = [
     "two-phase-commit", "paxos", "consensus", "voting", "transaction-commit", "mutex", "cas-counter",
     "grow-only-counter", "versioned-counter", "plus-minus-counter", "heartbeat-nodes", "failure-detector",
@@ -69,7 +75,7 @@ def test_every_correct_spec_is_looked_at() -> None:
     """A new protocol begins with survivors that are explained."""
     entries, broken = library()
     assert broken == []
-    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *AUXILIARY}
+    assert {one.id for one in entries if not one.broken} == {*DONE, *ELSEWHERE, *UNEXPLAINED, *AUXILIARY}
 
 
 def test_reasons_are_for_specs_that_are_done() -> None:

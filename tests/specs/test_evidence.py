@@ -7,7 +7,9 @@ import pytest
 
 from checker.api import check_model as check
 from checker.frontend.declarations import declare
+from checker.frontend.methods import find_method
 from checker.lang import frozen
+from checker.lang.node_handlers import is_generated_cluster, parts_of
 from checker.library.discovery import find
 from impl.services.registry import SERVICES
 from specs.client import lease_lock, updates, vote
@@ -67,7 +69,10 @@ def test_auxiliary_subclass_overrides_no_rule(spec):
         for name, method in inspect.getmembers(base, inspect.isfunction)
         if not name.startswith("__") and getattr(subclass, name, method) is not method
     }
-    assert overridden <= {"begin_history", "remember", "record"}
+    # A history variable makes node classes generate their handlers again.
+    assert [part.code for part in parts_of(subclass)] == [part.code for part in parts_of(base)]
+    written = {name for name in overridden if not is_generated_cluster(find_method(subclass, name).owner)}
+    assert written <= {"begin_history", "remember", "record"}
 
 
 @pytest.mark.parametrize("spec", REFINEMENTS)

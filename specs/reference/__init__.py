@@ -1,0 +1,1 @@
+"""Reference protocols, each in one file that is checked, proved and run."""

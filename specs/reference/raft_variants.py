@@ -1,0 +1,33 @@
+"""Mistakes in `reference-raft`. Each variant changes one field or one method of the server."""
+
+from quorate import NodeId, System, frozen
+
+from specs.reference.raft import ReferenceRaft, RequestVote, Server
+
+
+class ForgetfulServer(Server):
+    voted_for: NodeId | None = None
+
+
+@frozen
+class ReferenceRaftForgetsVote(ReferenceRaft, System[ForgetfulServer]):
+    """Broken: `voted_for` is not durable, so a server that restarts votes twice in a term."""
+
+    nodes: int = 3
+    requests: int = 0
+    max_term: int = 1
+
+
+class CredulousServer(Server):
+    def is_up_to_date(self, m: RequestVote) -> bool:
+        return True
+
+
+@frozen
+class ReferenceRaftElectsAnyLog(ReferenceRaft, System[CredulousServer]):
+    """Broken: without the election restriction, a server that lacks a committed entry can lead."""
+
+    nodes: int = 3
+    crashes: int = 0
+    requests: int = 1
+    strings: int = 1

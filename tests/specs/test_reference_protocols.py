@@ -1,0 +1,121 @@
+"""Each reference protocol is short, stands alone, and runs from its file without losing an acknowledged request."""
+
+from __future__ import annotations
+
+import ast
+import json
+import time
+from pathlib import Path
+
+import pytest
+from click.testing import CliRunner
+
+from checker.cli.app import group
+from impl.cluster import local
+from impl.cluster.client import Client
+from tests.conftest import ROOT
+
+NODES = ("n1", "n2", "n3")
+FILES = {
+    name: ROOT / "specs" / "reference" / f"{name}.py" for name in ("raft", "multi_paxos", "two_phase_commit")
+}
+
+
+@pytest.mark.parametrize("name", FILES)
+def test_it_is_short_and_imports_only_the_language(name):
+    text = FILES[name].read_text()
+    nodes = list(ast.walk(ast.parse(text)))
+    assert {node.module for node in nodes if isinstance(node, ast.ImportFrom)} == {
+        "dataclasses",
+        "typing",
+        "quorate",
+    }
+    docstrings = [
+        node for node in nodes if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+    ]
+    prose = {line for node in docstrings for line in range(node.lineno, node.end_lineno + 1)}
+    lines = [line.strip() for number, line in enumerate(text.splitlines(), 1) if number not in prose]
+    assert sum(line[:1] not in ("", "#") for line in lines) <= 160
+
+
+@pytest.fixture
+def cluster(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    yield tmp_path / "cluster"
+    local.stop(tmp_path / "cluster", NODES)
+
+
+def run(*arguments):
+    result = CliRunner().invoke(group, [*map(str, arguments)])
+    assert result.exit_code == 0, result.output
+
+
+def wait_for(find):
+    deadline = time.monotonic() + 120
+    while not (result := find()):
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+    return result
+
+
+def call(cluster: Path, node: str, method: str, path: str, **options):
+    with Client(cluster, node=node) as client:
+        return client.persist(method, path, **options).json()
+
+
+def submit(cluster, text, nodes):
+    """Offer a request to the nodes until one replies."""
+
+    def offer():
+        for node in nodes:
+            result = CliRunner().invoke(group, ["cluster", "request", "--node", node, "--json", text])
+            if result.exit_code == 0 and (reply := json.loads(result.stdout).get("reply")):
+                return reply
+        return None
+
+    return wait_for(offer)
+
+
+def read(cluster, node):
+    return call(cluster, node, "GET", "/v1/state")["state"]
+
+
+@pytest.mark.parametrize(
+    ("name", "log", "count", "index", "first"),
+    [("raft", "log", "commit_index", "index", 1), ("multi_paxos", "accepted", "chosen", "slot", 0)],
+)
+def test_a_log_keeps_every_acknowledged_write(cluster, name, log, count, index, first):
+    run("cluster", "init", "--service", FILES[name])
+    run("cluster", "start")
+    written = {}
+    for number, victims in enumerate([("n1",), ("n2",), NODES, ()]):
+        up = NODES if victims == NODES else [node for node in NODES if node not in victims]
+        if victims:
+            run("cluster", "stop", "--kill", *victims)
+        if victims == NODES:
+            run("cluster", "start")
+        position = submit(cluster, f'Write(value="v{number}")', up)[index] - first
+        assert written.setdefault(position, f"v{number}") == f"v{number}"
+        run("cluster", "start")
+    for node in NODES:
+        wait_for(lambda node=node: read(cluster, node)[count] > max(written))
+        entries = read(cluster, node)[log]
+        assert {position: entries[position]["command"]["value"] for position in written} == written
+
+
+def test_two_phase_commit_keeps_every_decision(cluster):
+    def decisions(node):
+        (state,) = read(cluster, node).values()
+        return dict(map(tuple, state["decisions"]))
+
+    run("cluster", "init", "--service", FILES["two_phase_commit"])
+    run("cluster", "start")
+    replies = [wait_for(lambda: (reply := submit(cluster, "Begin()", ["n1"]))["commit"] and reply)]
+    run("cluster", "stop", "--kill", "n3")
+    replies.append(submit(cluster, "Begin()", ["n1"]))
+    assert not replies[-1]["commit"]
+    run("cluster", "stop", "--kill", "n1", "n2")
+    run("cluster", "start")
+    assert all(decisions("n1")[reply["transaction"]] == reply["commit"] for reply in replies)
+    for node in NODES:
+        wait_for(lambda node=node: decisions(node).get(replies[0]["transaction"]))
