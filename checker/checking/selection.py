@@ -33,9 +33,12 @@ def select(
     A lemma is included if it is named or if `lemmas` is true. Raises CallError for an unknown name.
     """
     added = [*declaration.lemmas] if lemmas else []
+    skipped = ", ".join(f"`{name}`" for name in declaration.network_lemmas)
+    text = f"lemmas that read the network of a proof were not checked ({skipped}): only `quorate prove` tests them."
+    notes = (Diagnostic(NoteCode.PROPERTIES_SKIPPED, text),) if lemmas and skipped else ()
     if names is None:
         properties = (*declaration.properties, *added)
-        return Selection(properties, declaration.temporal, declaration.refinements, deadlock)
+        return Selection(properties, declaration.temporal, declaration.refinements, deadlock, notes)
     names = declared_names(type(declaration.model), names)
     states = {prop.name: prop for prop in (*declaration.properties, *declaration.lemmas)}
     temporal = {prop.name: prop for prop in declaration.temporal}
@@ -44,6 +47,12 @@ def select(
     for name in names:
         if name.endswith(FAIRNESS) and name.removesuffix(FAIRNESS) in refinements:
             raise _fairness_alone(name.removesuffix(FAIRNESS))
+        if name in declaration.network_lemmas:
+            raise CallError(
+                "call/unknown-property",
+                f"the lemma `{name}` reads the network of a proof, which the states of a search lack",
+                instead="Test it with `quorate prove`.",
+            )
         if name not in known:
             raise CallError(
                 "call/unknown-property",
@@ -77,6 +86,7 @@ def select(
             if refinement.name in names or refinement.steps.name in names
         ),
         DEADLOCK in names,
+        notes,
     )
 
 
@@ -125,7 +135,7 @@ def only_safety(chosen: Selection, names: Sequence[str] | None, why: str) -> Sel
             instead="Use `quorate check` without --compact, or name other properties.",
         )
     note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {why}.")
-    return evolve(chosen, temporal=(), notes=(note,))
+    return evolve(chosen, temporal=(), notes=(*chosen.notes, note))
 
 
 NOT_ASKED = "temporal properties are turned off"
@@ -147,7 +157,7 @@ def without_temporal(chosen: Selection, names: Sequence[str] | None) -> Selectio
             instead="Remove one of the two (on the command line, --no-temporal or the --property).",
         )
     note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {NOT_ASKED}.")
-    return evolve(chosen, temporal=(), notes=(note,))
+    return evolve(chosen, temporal=(), notes=(*chosen.notes, note))
 
 
 def _titles(properties: Sequence[Temporal]) -> str:

@@ -213,7 +213,8 @@ class Context:
 
     def require_immutable(self, value: Expr, at: Location | None) -> Expr:
         """Return the value, or raise if it is or contains a list, range or other object without a stable hash."""
-        require_hashable(value.type, at)
+        if not (self.unit.plain and self.source.is_environment):  # what a handler sends has been sealed
+            require_hashable(value.type, at)
         return value
 
     def require_reusable(self, value: Expr, at: Location | None) -> Expr:

@@ -62,6 +62,7 @@ from checker.lang.errors import Errors, InternalError, Location, QuorateError, S
 from checker.lang.extensions import is_larger_record
 from checker.lang.hints import Place
 from checker.lang.introspection import is_record_class, signature
+from checker.lang.node_steps import STEPS
 from checker.lang.plain import python_class
 from checker.lang.types import FiniteType, IntType, SeqType, TupleType, UnionType
 
@@ -112,12 +113,12 @@ def call_method(
         elif isinstance(member, classmethod):
             raise subset_error("subset/call", f"`{name}` is a class method", "The compiler does not support class methods on a model.",
                           "Remove @classmethod.", ctx.at(node))  # fmt: skip
-        is_handler = isinstance(ctx.unit.model, Cluster) and name in HANDLERS and after is None
         source = ctx.unit.source(member, owner, ctx.at(node))
-        result = _compile_call(
-            ctx, Callee(source, receiver, isolated=is_handler and ctx.unit.plain), node, scope
-        )
-        is_step = is_handler and name not in ("recover", "remember")
+        # As in the adapter, a handler that calls another one passes its own objects.
+        is_entry = isinstance(ctx.unit.model, Cluster) and name in (*HANDLERS, "boot") and after is None
+        isolated = is_entry and ctx.unit.plain and not ctx.unit.is_in_handler
+        result = _compile_call(ctx, Callee(source, receiver, isolated=isolated), node, scope)
+        is_step = is_entry and name in STEPS
         shows_order = ctx.unit.checks_order and getattr(ctx.unit.model, "fifo", False)
         if is_step and not ctx.unit.plain and not is_user_function(ctx.source.function):
             return evolve(result, type=_with_tuple_of_effects(result.type, shows_order))
@@ -180,7 +181,7 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
         return _inline(ctx, target, matched, node, scope, flow, variable)
 
     # The environment of a cluster changes no object, so what it passes to itself need not be followed exactly.
-    is_environment = _is_environment(ctx.source) and _is_environment(target.source)
+    is_environment = ctx.source.is_environment and target.source.is_environment
     holds_twice = (is_environment and ctx.unit.plain) or any(may_hold_twice(ctx, n, scope) for n in syntax)
     try:
         call, borrows = _build_call(ctx, target, arguments, node, holds_twice)
@@ -212,14 +213,6 @@ def _compile_call(ctx: Context, target: Callee, node: ast.expr, scope: Scope) ->
     elif node not in ctx.borrowing:
         ctx.built[node] = []
     return call
-
-
-def _is_environment(source: Source) -> bool:
-    return (
-        source.owner is not None
-        and issubclass(source.owner, Cluster)
-        and not is_user_function(source.function)
-    )
 
 
 def _bind_classes(
@@ -390,16 +383,19 @@ def specialise(
         depth,
         holds_twice,
         isolated,
+        was_in_handler := unit.is_in_handler,
         *((n, id(t)) for n, t in types.items()),
     )
     if key not in unit.instances:
         unit.in_progress.append(source)
+        unit.is_in_handler |= isolated
         try:
             unit.instances[key] = _compile_function(unit, source, arguments, types, holds_twice, isolated)
         except (SpecError, ChangesCaller) as failure:
             unit.instances[key] = failure
         finally:
             unit.in_progress.pop()
+            unit.is_in_handler = was_in_handler
     outcome: Instance | Exception = unit.instances[key]
     if isinstance(outcome, Exception):
         raise outcome

@@ -20,10 +20,11 @@ from checker.compiler.type_table import TypeArguments
 from checker.frontend.compile_time import is_computed, is_pure
 from checker.frontend.definitions import definition, matches_file
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.owners import is_quorate_module
+from checker.frontend.owners import is_quorate_module, is_user_function
 from checker.frontend.references import MISSING as MISSING
 from checker.frontend.references import lookup, static_value
 from checker.lang import source
+from checker.lang.cluster import Cluster
 from checker.lang.errors import Location
 from checker.lang.hints import Place, evaluate_hint
 from checker.lang.introspection import type_parameters_in_scope
@@ -54,6 +55,13 @@ class Source:
         lowering = lowering_of(self.owner)
         is_generated = lowering is not None and not hasattr(lowering.original, self.function.__name__)
         return "this step of a process" if is_generated else f"`{self.title}`"
+
+    @property
+    def is_environment(self) -> bool:
+        """True for a method of Quorate's own `Cluster`, or of the network that a proof puts in its place."""
+        return (
+            self.owner is not None and issubclass(self.owner, Cluster) and not is_user_function(self.function)
+        )
 
     def at(self, node: Any) -> Location:
         """Return the source location of a syntax node in this function's file."""

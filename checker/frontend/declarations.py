@@ -329,6 +329,10 @@ class _Reader:
                 "fairness", lambda n, f, _: Fairness(n, self._require_only_self(f), _first_line(f))
             ),
         )
+        kept = {lemma.name for lemma in result.lemmas}
+        result = attrs.evolve(
+            result, network_lemmas=read("lemma", lambda name, *_: None if name in kept else name)
+        )
         has_processes = any(role.kind == "process" for _, role in marked.values())
         read("at_end", partial(self._property, state) if has_processes else self._reject_at_end)
         if self.runs_processes:
@@ -665,9 +669,10 @@ def _adapt(declaration: Declaration, adapter: Adapter) -> Declaration:
 
     def speed_up(actions: tuple[Action, ...]) -> tuple[Action, ...]:
         commands = [action.parameters[-1] for action in actions if action.name == "client_requests"]
+        events = [parameter.type for action in actions for parameter in action.parameters]
         if not FrozenCluster.applies_to(declaration.model, commands):
             return actions
-        wrap = FrozenCluster(declaration.model, declaration.state, adapter, commands).speed_up
+        wrap = FrozenCluster(declaration.model, declaration.state, adapter, commands, events).speed_up
         return tuple(
             attrs.evolve(
                 action,

@@ -176,6 +176,8 @@ class Declaration:
     fairness: tuple[Fairness, ...] = ()
     diagnostics: tuple[Problem, ...] = ()
     first: Any = None
+    network_lemmas: tuple[str, ...] = ()
+    """The lemmas that read the network of a proof, which this state lacks. They are not among `lemmas`."""
     adapter: Adapter | None = attrs.field(default=None, eq=False, repr=False)
     tabulation: Tabulation | None = attrs.field(default=None, eq=False, repr=False)
     guard: Guard = attrs.field(factory=Guard, eq=False, repr=False)

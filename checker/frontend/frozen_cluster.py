@@ -18,11 +18,13 @@ from typing import Any, Never, cast
 from checker.frontend.adapter import HANDLERS, Adapter
 from checker.frontend.parameters import Parameter
 from checker.lang.cluster import Cluster, RecordingCluster
-from checker.lang.freezing import Freezing, Misfit, freeze
+from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.hints import type_arguments
+from checker.lang.plain import options_of
 from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
 from checker.lang.types import NOTHING, FiniteType, RecordType
 from checker.lang.values import order
+from checker.lang.world import Asking
 from checker.lang.wrappers import as_written, mark_like
 
 Function = Callable[..., Any]
@@ -35,8 +37,14 @@ class FrozenCluster:
     """A copy of a model whose handlers take and return frozen values."""
 
     def __init__(
-        self, model: Any, state: RecordType, adapter: Adapter, commands: Sequence[Parameter]
+        self,
+        model: Any,
+        state: RecordType,
+        adapter: Adapter,
+        commands: Sequence[Parameter],
+        events: Sequence[FiniteType],
     ) -> None:
+        """`commands` is the parameter of `client_requests`, if any, and `events` are the types of all parameters."""
         self._model = model
         self._fields = fields = cast("dict[str, Any]", dict(state.fields))
         me, node, history = fields["nodes"].key, fields["nodes"].value, fields["history"]
@@ -60,7 +68,19 @@ class FrozenCluster:
                 type(model).may_fire, [state, me, timer], lambda result, _: bool(result)
             )
             methods["may_fire"] = partial(may_fire, model)
-        every_command = cache(lambda: frozenset(command.members()))
+        # Inside an event a command has guessed strings, which freeze to other members.
+        asked = next(
+            (
+                dict(o.fields)["command"]
+                for kind in events
+                for o in options_of(kind)
+                if isinstance(o, RecordType) and o.cls is Asking
+            ),
+            command,
+        )
+        every_command = cache(
+            lambda: frozenset(_freeze_exactly(asked, thaw(command, c)) for c in command.members())
+        )
         methods["every"] = lambda kind: every_command() if kind is C else model.every(kind)
         self._frozen = copy.copy(model)
         vars(self._frozen).update(methods)

@@ -139,6 +139,7 @@ class NamesRequest:
 SAMPLED = "__quorate_sampled__"
 """The attribute of a model that lists the fields of its requests that have no bounds, as (class, name, type)."""
 
+SMALLEST_INT = "smallest_int"
 SAMPLE_CONSTANTS: dict[type[Any], str] = {int: "largest_int", str: "strings"}
 """The constants that limit the values which clients put into those fields."""
 

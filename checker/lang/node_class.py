@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterator
+from collections.abc import Set as AbstractSet
 from copy import deepcopy
 from functools import partial
 from inspect import isfunction
@@ -48,6 +49,8 @@ ROLES = "_roles"
 """The field in which a `Role` stores the role of every node, as an index into the roles of its system."""
 
 MAX_ROLES = 8
+
+_DECLARED = "__quorate_declared__"
 
 
 class NodeId(Sort, label="n"):
@@ -150,6 +153,8 @@ class BaseNode:
 
     def send(self, to: NodeId, message: object) -> None:
         """Send a message. It leaves once the step has ended and the durable fields are on disk."""
+        if to is None:
+            raise TypeError("the receiver of a message is None")
         self._require_handler({to}, message)
         self._effects.append(Send(to, copy_value(message)))
 
@@ -177,7 +182,7 @@ class BaseNode:
         self._require_timer(name)
         self._effects.append(CancelTimer(name))
 
-    def is_majority(self, group: set[NodeId] | frozenset[NodeId]) -> bool:
+    def is_majority(self, group: AbstractSet[NodeId]) -> bool:
         """True for a set of more than half of all nodes."""
         return 2 * len(group) > len(self.nodes)
 
@@ -197,42 +202,49 @@ def node_error(what: str, instead: str, at: Location | None, why: str = "") -> S
 
 def _declare_fields(cls: type[BaseNode]) -> None:
     """Turn the annotations of a node class into the fields of a dataclass, and set its constants apart."""
-    inherited = {
-        name: hint
+    # Python's order decides between two bases, although `dataclass` would prefer what the first one has inherited.
+    declared = {
+        name: entry
         for base in reversed(cls.__mro__[1:])
-        for name, hint in own_annotations(base).items()
-        if issubclass(base, BaseNode) and name in vars(cls) and name[:2] != "__"
+        for name, entry in vars(base).get(_DECLARED, {}).items()
     }
-    constants = {
-        name: (hint, vars(cls).get(name, default))
-        for base in reversed(cls.__mro__[1:])
-        for name, (hint, default) in vars(base).get("__quorate_constants__", {}).items()
-    }
-    fields = {}
-    for name, written in (inherited | own_annotations(cls)).items():
+    overridden = {name: hint for name, (hint, _) in declared.items() if name in vars(cls)}
+    own, constants = {}, {}
+    fields: dict[str, Any] = {}
+    for name, written in (overridden | own_annotations(cls)).items():
         where = partial(source.at_field, cls, name)
         hint = evaluate_hint(written, Place(f"field `{name}` of `{cls.__name__}`", where), module_names(cls))
-        marks = getattr(hint, "__metadata__", ())
-        if ClassVar in (hint, get_origin(hint)) or (
-            (IS_ORDERING in marks or name == ROLES) and name not in vars(cls)
-        ):
-            fields[name] = hint
-        elif name not in vars(cls):
-            raise node_error(f"`{name}` has no first value", f"Write {name}: ... = ...", where())
+        own[name] = hint, vars(cls).get(name, dataclasses.MISSING)
+    setattr(cls, _DECLARED, own)
+    for name, (hint, value) in (declared | own).items():
+        marks, at = getattr(hint, "__metadata__", ()), partial(source.at_field, cls, name)
+        if ClassVar in (hint, get_origin(hint)) or IS_ORDERING in marks or name == ROLES:
+            fields |= {name: hint} if name in own else {}
+        elif value is dataclasses.MISSING:
+            raise node_error(f"`{name}` has no first value", f"Write {name}: ... = ...", at())
         elif IS_CONSTANT in marks:
-            constants[name] = hint, vars(cls)[name]
-        else:
+            constants[name] = hint, value
+            setattr(cls, name, attribute := _OnlyInHandlers())
+            attribute.__set_name__(cls, name)
+        elif isinstance(value, dataclasses.Field) and not (value.compare and value.init):
+            raise node_error(
+                f"`{name}` has options that a node's field cannot have", f"Write {name}: ... = ...", at()
+            )
+        elif name in own or len(cls.__bases__) > 1:
             is_marked = any(isinstance(mark, Durability) for mark in marks)
             fields[name] = hint if is_marked else Annotated[hint, Durability(durable=False)]
-            if is_mutable_value(value := vars(cls)[name]):
-                is_empty = type(value) in (list, set, dict) and not value
-                factory = type(value) if is_empty else partial(deepcopy, value)
-                setattr(cls, name, dataclasses.field(default_factory=factory))
-    for name in constants:
-        setattr(cls, name, attribute := _OnlyInHandlers())
-        attribute.__set_name__(cls, name)
+            setattr(cls, name, _as_default(value))
     cls.__quorate_constants__ = constants
     set_annotations(cls, fields)
+
+
+def _as_default(value: Any) -> Any:
+    if isinstance(value, dataclasses.Field):
+        value = value.default if value.default_factory is dataclasses.MISSING else value.default_factory()
+    if not is_mutable_value(value):
+        return value
+    is_empty = type(value) in (list, set, dict) and not value
+    return dataclasses.field(default_factory=type(value) if is_empty else partial(deepcopy, value))
 
 
 class Role(BaseNode):

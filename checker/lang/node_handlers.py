@@ -26,9 +26,9 @@ from typing import Annotated, Any, Literal, Union, get_args
 from attrs import field, frozen
 
 from checker.lang import records, source
-from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, Between, MaxLen, Size
+from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, Between, MaxLen, Size
 from checker.lang.cluster import Cluster
-from checker.lang.hints import durability, field_hints, members
+from checker.lang.hints import durability, field_hints, members, type_arguments
 from checker.lang.introspection import own_annotations, set_annotations
 from checker.lang.model import initial, lemma, one_of, subset_of
 from checker.lang.node_class import (
@@ -41,11 +41,13 @@ from checker.lang.node_class import (
     Role,
     handled_types,
     handlers_of,
+    node_error,
     replies_of,
     timers_of,
 )
 from checker.lang.node_steps import copy_value
-from checker.lang.plain import is_mutable_hint, unbounded_fields
+from checker.lang.plain import is_mutable_hint, is_mutable_value, unbounded_fields
+from checker.lang.protocol import H
 from checker.lang.shared import NO_DEFAULT, Each, default_of
 from checker.lang.values import Map, order
 from checker.lang.world import Given, World
@@ -118,9 +120,14 @@ class _Generator:
             **{f"State{index}": part.state for index, part in enumerate(parts)},
         }
         self._chosen = sorted({name for part in parts for name in fixed_fields(part.state).values()})
-        self._constants = {
-            name: declared for part in parts for name, declared in part.code.__quorate_constants__.items()
-        }
+        self._constants: dict[str, tuple[Any, Any]] = {}
+        for code in (part.code for part in parts):
+            for name, declared in code.__quorate_constants__.items():
+                if self._constants.setdefault(name, declared) != declared:
+                    what = f"two roles declare the constant `{name}` differently"
+                    raise node_error(
+                        what, "Rename one, or declare it in a common base.", source.at_class(code)
+                    )
 
     def _name(self, value: Any) -> str:
         """Return a global of the generated code that holds a value."""
@@ -178,9 +185,7 @@ class _Generator:
             *(self._handler("request", ", request", "request") if request else ()),
             *(self._boots() if self._chosen else ()),
         ]
-        if self._history is not None and not any(
-            base.begin_history is not Cluster.begin_history for base in self._bases
-        ):
+        if self._history not in (None, *(type_arguments(base, Cluster)[H] for base in self._bases)):
             body += ["def begin_history(self):", f"    return {self._name(self._history)}()"]
         text = "\n".join(["class System(*bases):", *_indented(body), ""])
         file = f"<nodes {next(_serial)}>"
@@ -196,7 +201,7 @@ class _Generator:
         sampled = list(unbounded_fields(requests))
         yield f"{SAMPLED} = {self._name(tuple(sampled))}"
         constants = {"nodes": (Size[NodeId], 3), **self._constants}
-        constants |= {SAMPLE_CONSTANTS[kind]: (_SAMPLE_TYPES[kind], 2) for _, _, kind in sampled}
+        constants |= {name: declared for _, _, kind in sampled for name, declared in _SAMPLES[kind].items()}
         for name, (hint, default) in constants.items():
             if not any(name in field_hints(base) for base in self._bases) or name in self._constants:
                 yield f"{name}: {self._name(hint)} = {self._name(default)}"
@@ -296,7 +301,9 @@ class _Generator:
                 values[name] = (
                     f"{{key: copy_value({self._name(default.value)}) for key in self.every({keys})}}"
                 )
-            elif default is not NO_DEFAULT and default != default_of(part.state, name):
+            elif default is not NO_DEFAULT and (
+                default != default_of(part.state, name) or (default and is_mutable_value(default))
+            ):
                 values[name] = f"copy_value({self._name(default)})"
         return f"State{index}({_keywords(values)})"
 
@@ -392,7 +399,10 @@ class _Generator:
 
 _TYPED: tuple[EventKind, ...] = ("message", "request")
 
-_SAMPLE_TYPES = {int: int, str: Annotated[int, Between(1, 26)]}
+_SAMPLES: dict[type[Any], dict[str, tuple[Any, int]]] = {
+    int: {SMALLEST_INT: (int, 0), SAMPLE_CONSTANTS[int]: (int, 2)},
+    str: {SAMPLE_CONSTANTS[str]: (Annotated[int, Between(1, 26)], 2)},
+}
 
 _IS_ORDERING = (
     "all(n in {order} for n in {nodes}) and "

@@ -141,7 +141,7 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
         def handle(model: Any, *arguments: Any) -> Any:
             if is_mutable:  # a message is hashable, like the one that a check takes from its network
                 arguments = *map(copy_value, arguments[:2]), *map(seal, arguments[2:])
-            result = handler(model, *arguments)
+            result = handler(_find_original(model), *arguments)
             if name not in STEPS:
                 return as_declared(result, types[S], model.every)
             match accept_step(result):
@@ -163,6 +163,18 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
     return isolated
 
 
+def _find_original(model: Any) -> Any:
+    """Return a model without the wrappers, so that a handler which calls another one passes its own objects."""
+    if "_original" not in vars(model):
+        cls = next(base for base in type(model).__mro__ if _ISOLATED in vars(base)).__base__
+        vars(model)["_original"] = _with_constants(cls, model)
+    return vars(model)["_original"]
+
+
+def _with_constants(cls: Any, model: Any) -> Any:
+    return cls(**{field.alias: getattr(model, field.name) for field in attrs.fields(cls) if field.init})
+
+
 def isolate(protocol: P) -> P:
     """Apply `with_copied_states` to an instance, if its handlers could change their arguments."""
     cls = type(protocol)
@@ -173,9 +185,7 @@ def isolate(protocol: P) -> P:
         or not _takes_mutable(cls)
     ):
         return protocol
-    isolated: P = with_copied_states(cls)(
-        **{a.alias: getattr(protocol, a.name) for a in attrs.fields(cls) if a.init}
-    )
+    isolated: P = _with_constants(with_copied_states(cls), protocol)
     return isolated
 
 

@@ -35,7 +35,7 @@ from attrs import evolve, frozen
 
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
-from checker.lang.bounds import SAMPLE_CONSTANTS, Between, Capacity, MaxCount, MaxLen
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, Between, Capacity, MaxCount, MaxLen
 from checker.lang.errors import MANUAL, Errors, Location, SpecError, plural
 from checker.lang.extensions import RecordSubstitutions
 from checker.lang.freezing import describe
@@ -279,7 +279,7 @@ class Resolver:
         place = use.place
         bounds = [mark for mark in marks if isinstance(mark, Between)]
         if use.sampled and use.enumerated and not bounds:  # a node may store or send larger numbers
-            bounds = [Between(0, SAMPLE_CONSTANTS[int])]
+            bounds = [Between(self._constants[SMALLEST_INT], SAMPLE_CONSTANTS[int])]
         if bounds:
             low = max(evaluate_bound(mark.low, self._constants, place) for mark in bounds)
             high = min(evaluate_bound(mark.high, self._constants, place) for mark in bounds)
@@ -302,7 +302,7 @@ class Resolver:
         return self.guesses.integers(use.seen, is_key=use.is_key)
 
     def _text(self, use: _Use) -> EnumType:
-        if use.sampled:
+        if use.sampled and use.enumerated:
             return EnumType(text_class(ascii_lowercase[: self._constants[SAMPLE_CONSTANTS[str]]]))
         if use.seen is None:
             raise _unbounded_error(

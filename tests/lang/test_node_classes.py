@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import textwrap
+from contextlib import suppress
 
 import pytest
 from quorate import (
@@ -22,6 +23,7 @@ from quorate import (
 )
 
 from checker.lang import source
+from checker.lang.errors import CallError
 from checker.lang.node_steps import copy_value, with_copied_states, without_order
 from checker.lang.protocol import CancelTimer
 from checker.library.discovery import find
@@ -228,6 +230,12 @@ def test_a_request_without_bounds_is_sampled_with_a_warning(load):
             "class Pong",
         ),
         ("replies=Pong", "count=1", "Derive from Role", "class Peer("),
+        ("self.send(sender, ", "self.send(None, ", "receiver of a message is None", "self.send(None"),
+        ("self.count += ", "self.cuont = ", "Did you mean `count`?", "self.cuont"),
+        ('self.seen.append("first")', "self.seen.append(None)", "should be: ", "seen: list"),
+        ("Ping(self.count)", "Ping(None)", "should be: ", "    count: int"),
+        ("in w.nodes.values())", "in w.sent)", "Only a @lemma can read `sent`", "w.sent"),
+        ("self.send(sender, ", "self.send(max(self.nodes), ", "`chain: Ordering`", "max(self.nodes)"),
         ("System[Peer]", "System", "does not say which nodes", "class Peers"),
         ("System[Peer]", "System[Pong]", "is not a node class", "class Pong"),
         ("node.count <= 1", "node.me in w.nodes", "exists only while a handler runs", "node.me"),
@@ -286,6 +294,16 @@ def test_a_loop_over_a_stored_set_may_send_but_not_show_its_order(load, engine, 
         violated(model("self.send(n, Ping(len(self.seen))); self.seen.append('x')"), engine=engine)
 
 
+def test_a_search_says_which_lemmas_it_cannot_check(load):
+    lemma = "    @lemma\n    def silent(self, w) -> bool:\n        return not w.sent\n\n    @always"
+    model = load(("    @always", lemma))()
+    assert any(
+        "`silent`" in note for note in check(model, deadlock=False, lemmas=True, engine="python").notes
+    )
+    with pytest.raises(CallError, match="quorate prove"):
+        check(model, properties=["silent"])
+
+
 def test_only_the_order_within_a_channel_matters():
     def same(left, right, fifo=False):
         return without_order(left, fifo=fifo) == without_order(right, fifo=fifo)
@@ -316,3 +334,104 @@ def test_a_running_node_converts_what_a_check_converts(load):
         node = Node(protocol, N1)
         node.handle([Input("", Timeout("tick"))])
         assert node.states[""].known == {N1, N2}
+
+
+GREEDY = """
+class Greedy(Peer):
+    stride: Constant[int] = 2
+
+class Started(Peer):
+    count: Durable[int] = 2
+
+class Other(Peer): ...
+
+@dataclass(frozen=True)
+class History:
+    steps: bool = False
+
+@frozen
+class WithHistory(Peers, System[Peer, History]): ...
+
+@frozen
+class Broken(Peers, System[Greedy]): ...
+"""
+
+
+@pytest.mark.parametrize("base", ["Greedy", "Started"])
+def test_a_first_value_follows_the_order_of_the_bases(load, base):
+    more = f"{GREEDY}\nclass Both(Other, {base}): ...\n@frozen\nclass Made(Peers, System[Both]): ..."
+    assert violated(load(more=more, name="Made")()) == ["counts_are_small"]
+
+
+@pytest.mark.parametrize(
+    ("more", "message"),
+    [
+        ("@frozen\nclass Made(WithHistory, Broken): ...", "does not run its `Greedy`"),
+        (
+            "@frozen\nclass A(Peers):\n    stride: int = 1\n@frozen\nclass Made(A, System[Greedy]): ...",
+            "Set stride in `Made`",
+        ),
+        ("@frozen\nclass Made(Peers):\n    def boot(self, me): return Peer(count=1)", "overrides `boot`"),
+        (
+            "class A(Role, count=1):\n    n: Constant[int] = 1\nclass B(Role):\n    n: Constant[int] = 2\nclass Made(System[A | B]): ...",
+            "declare the constant `n` differently",
+        ),
+    ],
+)
+def test_what_would_silently_be_ignored_is_refused(load, more, message):
+    with pytest.raises(SpecError) as raised:
+        violated(load(more=GREEDY + more, name="Made")())
+    assert message in str(raised.value)
+
+
+def test_lists_in_messages_and_first_values_compile(load):
+    edits = [
+        ("seen: list[str] = []", 'seen: list[str] = ["sentinel"]'),
+        ("    count: int\n", "    count: int\n    seen: list[str]\n"),
+        ("Ping(self.count)", "Ping(self.count, self.seen)"),
+        (
+            'self.seen.append("second")',
+            "self.seen = list(m.seen); self.seen.append('x'); self.count = len(self.seen)",
+        ),
+    ]
+    for engine in ("python", "native"):
+        assert violated(load(*edits)(), engine=engine) == ["counts_are_small"]
+
+
+NESTED = """
+class Name(Sort): ...
+
+@dataclass
+class Lists:
+    a: Volatile[Annotated[list[bool], MaxLen(2)]]
+    b: Volatile[Annotated[list[bool], MaxLen(2)]]
+    linked: Volatile[bool]
+
+@frozen
+class Nested(Cluster[Name, Lists, None, Go, Go]):
+    nodes: Size[Name] = 1
+
+    def boot(self, me):
+        return Lists([], [], False)
+
+    def request(self, me, node, command):
+        node.a = node.b
+        return self.timeout(me, node, command)
+
+    def timeout(self, me, node, timer):
+        node.a.append(True)
+        return Lists([], [], len(node.b) > 0), ()
+
+    @always
+    def never_linked(self, w) -> bool:
+        return not any(node.linked for node in w.nodes.values())
+"""
+
+
+def test_a_handler_that_calls_another_passes_its_own_objects(load):
+    model = load(more=NESTED, name="Nested")()
+    assert violated(model) == ["never_linked"]
+    running = with_copied_states(type(model))()
+    assert running.request(N1, running.boot(N1), None)[0].linked
+    with suppress(SpecError):  # the compiler may refuse the aliasing
+        assert prove(model, deadlock=False).violated

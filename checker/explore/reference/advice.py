@@ -14,6 +14,7 @@ from checker.lang.errors import suggestion
 from checker.lang.introspection import own_annotations
 from checker.lang.model import Universe
 from checker.lang.values import Sort
+from checker.lang.world import PROOF_FIELDS, World
 
 _INSTEAD_OF_METHOD = {
     ("frozenset", "add"): "A set is immutable: write s.members | {x}.",
@@ -69,6 +70,8 @@ def advice(error: Exception) -> str:
         owner = type(error.obj).__name__
         if isinstance(error.obj, type) and error.name in own_annotations(error.obj):
             return f"`{error.name}` has a type and no value in `{error.obj.__name__}`: write {error.name} = ... there."
+        if isinstance(error.obj, World) and error.name in PROOF_FIELDS:
+            return f"Only a @lemma can read `{error.name}`. In a property, use `in_flight` or a history variable."
         known = [name for name in dir(error.obj) if not name.startswith("_")]
         if not known:
             test = "`is None`" if error.obj is None else "isinstance"
@@ -113,8 +116,8 @@ def _suggest_for_type_error(error: TypeError) -> str:
             return (
                 f"Values of `{left}` have no order, only == and !=. Members of a sort can be exchanged for one "
                 "another; where an order matters, keep a number for each, and compare the numbers. To arrange them "
-                "in a chain or a ring, choose each one's successor with parameters of `@initial` (in a `Cluster`, "
-                "override `boots`)."
+                "in a chain or a ring, choose each one's successor with parameters of `@initial` (in a node class, "
+                "declare the field `chain: Ordering`; in another `Cluster`, override `boots`)."
             )
     unknown = vars(error).get("unknown_field")
     if unknown:

@@ -5,6 +5,7 @@ Each function returns the error for the caller to raise. It may rerun the spec's
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 from pathlib import Path
 from traceback import walk_tb
@@ -27,7 +28,8 @@ from checker.lang.errors import InternalError, Location, SpecError
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
-from checker.lang.types import Fault
+from checker.lang.type_parts import all_parts
+from checker.lang.types import Fault, RecordType
 from checker.lang.world import Asking, Firing, Starting
 from checker.lang.wrappers import as_written
 
@@ -309,6 +311,8 @@ def outside_type(
     """Return the error for a successor or initial state with a value that is not of its declared type."""
     field = fault.path.partition("[")[0].partition("{")[0].partition(".")[0]
     at: Location | None = source.at_field(python_class(declaration.state.cls), field)
+    if parts_of(type(declaration.model)):
+        at = _at_inner_field(declaration, fault) or at
     notes = _context_notes(declaration, state, arguments, action) if action and state is not None else ()
     name = f"`{action.name}`" if action else "an initial state"
     declared = f"The field is declared in {at}." if at else ""
@@ -330,6 +334,18 @@ def outside_type(
         at=at,
         notes=(*notes, declared) if declared else notes,
     )
+
+
+def _at_inner_field(declaration: Declaration, fault: Fault) -> Location | None:
+    """Return the declaration of the last field on a fault's path, if only one of the state's records has it."""
+    name = re.split(r"\W", fault.path.rpartition(".")[2])[0]
+    owners = {
+        python_class(part.cls)
+        for part in all_parts(declaration.state)
+        if isinstance(part, RecordType) and name in dict(part.fields)
+    }
+    places = [at for cls in owners if (at := source.at_field(cls, name)) and is_spec_file(at.file)]
+    return places[0] if len(places) == 1 else None
 
 
 def unhashable(

@@ -9,6 +9,7 @@ import ast
 import inspect
 from collections.abc import Iterator, Sequence
 from difflib import get_close_matches
+from itertools import product
 from types import FunctionType
 from typing import Any
 
@@ -83,14 +84,11 @@ def _check_model(model: type[Any], codes: Sequence[type[BaseNode]]) -> Iterator[
             at = source.at_function(method)
             if hasattr(method, HANDLES):
                 yield node_error(f"the handler `{name}` is in the model", "Move it to a node class.", at)
-            is_written = not method.__code__.co_filename.startswith("<") and not hasattr(
-                method, "__wrapped__"
-            )
-            if is_chosen and is_written and {"boot", "boots"} & {name, *names_in(method.__code__)}:
-                what = (
-                    f"`{name}` uses or overrides `boot` or `boots`, but the nodes have roles or an `Ordering`"
-                )
+            uses = {name, *names_in(method.__code__)} & {"boot", "boots"} if is_chosen else {name} & {"boot"}
+            if codes and uses and _is_written(method):
+                what = f"`{name}` uses or overrides `{min(uses)}`, which the node classes determine"
                 yield node_error(what, "Give the fields other first values, or set them in `start`.", at)
+        yield from _check_inherited(model, owner)
     for code in codes:
         count = getattr(code, "__quorate_count__", None)
         if isinstance(count, str) and count not in field_hints(model):
@@ -98,6 +96,29 @@ def _check_model(model: type[Any], codes: Sequence[type[BaseNode]]) -> Iterator[
                 f"the count of `{code.__name__}` is `{count}`, which is not a constant of `{model.__name__}`"
             )
             yield node_error(what, f"Add {count}: int = 1 to the model.", source.at_class(code))
+
+
+def _is_written(method: FunctionType) -> bool:
+    """False for a method that a tool has generated, or has wrapped."""
+    return not method.__code__.co_filename.startswith("<") and not hasattr(method, "__wrapped__")
+
+
+def _check_inherited(model: type[Any], base: type[Any]) -> Iterator[SpecError]:
+    """Find what a model and one of its bases say differently about the nodes, where one would silently win."""
+    parts = parts_of(model)
+    for inherited in parts_of(base):
+        state = inherited.state
+        if not any(issubclass(part.state, state) for part in parts):
+            what = (
+                f"`{model.__name__}` derives from `{base.__name__}`, but does not run its `{state.__name__}`"
+            )
+            instead = f"Add System[{state.__name__}, ...] as the first base, with the nodes and the history that you mean."
+            yield node_error(what, instead, source.at_class(model))
+        for part, (name, declared) in product(parts, state.__quorate_constants__.items()):
+            is_nearest = next(owner for owner in model.__mro__ if name in vars(owner)) is base
+            if is_nearest and part.state.__quorate_constants__.get(name, declared) != declared:
+                what = f"`{part.state.__name__}` changes the constant `{name}`, but the value in `{base.__name__}` would be used"
+                yield node_error(what, f"Set {name} in `{model.__name__}`.", source.at_class(part.state))
 
 
 def _check_names(code: type[BaseNode]) -> Iterator[SpecError]:
@@ -131,7 +152,7 @@ def _check_method(
     if inspect.iscoroutinefunction(method) or (is_handler and inspect.isgeneratorfunction(method)):
         why = "A handler runs to its end in one step."
         yield node_error(f"`{name}` can be suspended", "Write a plain def, and set a timer to wait.", at, why)
-    if is_handler or name in mentioned:
+    if is_handler or name in mentioned or not _is_written(method):
         return
     hints = [readable_hints(method).get(each) for each in list(signature(method).parameters)[1:2]]
     if (
@@ -157,8 +178,11 @@ def _check_body(
                     continue
                 is_known = name in field_hints(code) or hasattr(getattr(code, name, None), "__get__")
                 what = "cannot be changed" if is_known else f"is not a field of `{code.__name__}`"
+                close = "".join(f"Did you mean `{each}`? " for each in get_close_matches(name, fields, 1))
                 instead = (
-                    "Store the value in another field." if is_known else f"Declare it: {name}: ... = ..."
+                    "Store the value in another field."
+                    if is_known
+                    else f"{close}Declare it: {name}: ... = ..."
                 )
                 yield node_error(f"`{name}` {what}", instead, source.at_node(file, node))
             case ast.Call(ast.Attribute(ast.Name(owner), "set_timer" | "cancel_timer"), [ast.Constant(name)]):
