@@ -130,7 +130,7 @@ def _describe_event(model: Model[Any], step: TraceStep) -> str:
     if step.message is not None:
         return f"{step.node} receives “{label_message(model, step.message)}” from {step.sender}."
     if step.timer is not None:
-        return f"The {format_text(model, step.timer)} timer of {step.node} fires."
+        return f"The {format_text(model, step.timer).replace('_', ' ')} timer of {step.node} fires."
     if step.command is not None:
         return f"{step.node} gets a client's request: {format_text(model, step.command)}."
     return (

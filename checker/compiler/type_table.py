@@ -47,6 +47,7 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.lang.values import Bag, Map, Sort
+from checker.lang.world import World
 
 TypeArguments = Mapping[Any, Any]
 """A mapping from type parameters to their arguments."""
@@ -79,6 +80,8 @@ class TypeTable:
         Plain and guessed types count as too general, unless all their values are needed (`bounded`).
         """
         if hint is Any or _has_type_parameter(hint := substitute(hint, type_arguments)) or _is_abstract(hint):
+            return None
+        if hint is World:  # what `SystemState[...]` gives
             return None
         if hint is range:
             return SeqType(INT, None, RANGE)

@@ -16,6 +16,7 @@ from checker.lang.freezing import HeldTwice, Misfit, UnknownField
 from checker.lang.introspection import own_annotations
 from checker.lang.model import ROLE
 from checker.lang.plain import python_class
+from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 
 Function = Callable[..., Any]
@@ -55,6 +56,21 @@ def _at_attribute(function: Function, names: list[str], *, is_ranked: bool = Tru
     return source.at_node(definition[0], uses[0]) if uses else source.at_function(function)
 
 
+def at_declaration(kind: RecordType, path: str) -> Location | None:
+    """Return where the first field of a path into a state is declared.
+
+    If that is Quorate's own, as in a cluster, prefer the last field, provided that only one record has it.
+    """
+    fields = re.findall(r"\.(\w+)", f".{path}")
+    first = source.at_field(python_class(kind.cls), fields[0]) if fields else None
+    if first is None or is_spec_file(first.file):
+        return first
+    records = (part for part in all_parts(kind) if isinstance(part, RecordType))
+    owners = {python_class(part.cls) for part in records if fields[-1] in dict(part.fields)}
+    places = [at for cls in owners if (at := source.at_field(cls, fields[-1])) and is_spec_file(at.file)]
+    return places[0] if len(places) == 1 else first
+
+
 def misfit(
     function: Function, kind: RecordType, error: Misfit, state: Any, *, is_lowered: bool
 ) -> MisuseError:
@@ -62,8 +78,9 @@ def misfit(
     fault, name = error.fault, _describe(function)
     path, held = fault.path.lstrip("."), type(fault.value).__name__
     fields = re.findall(r"\.(\w+)", fault.path)
-    declared = source.at_field(python_class(kind.cls), fields[0]) if fields else None
-    at = _at_attribute(function, fields[::-1]) or declared or source.at_class(kind.cls)
+    at = (
+        _at_attribute(function, fields[::-1]) or at_declaration(kind, fault.path) or source.at_class(kind.cls)
+    )
     is_local = is_lowered and bool(fields) and fields[0] in own_annotations(python_class(kind.cls))
     if isinstance(error, HeldTwice):
         place = "that a process keeps across an await" if is_local else f"in `{path}`"

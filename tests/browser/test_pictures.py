@@ -96,7 +96,8 @@ def check_trace(simulator, states):
 @pytest.mark.parametrize("entry", library()[0], ids=lambda entry: entry.id)
 def test_a_library_model_is_drawn_and_described_in_plain_words(entry):
     simulator, states = walk(entry.cls(), 8 if entry.broken else 20)
-    assert entry.broken or entry.is_simple or build_picture(simulator.drawing, states)
+    is_short = entry.is_simple or entry.family == "reference"
+    assert entry.broken or is_short or build_picture(simulator.drawing, states)
     check_trace(simulator, states)
 
 

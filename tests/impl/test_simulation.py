@@ -12,6 +12,7 @@ from checker.cli.client_histories import find_violation
 from checker.cli.simulate_cluster import load_checked_subject
 from checker.lang import Cluster, Model, NodeProtocol
 from checker.lang.hints import type_arguments
+from checker.lang.node_handlers import Part, generate_cluster, parts_of
 from checker.lang.values import number_of
 from checker.library.discovery import Entry, library
 from checker.traces.nodes import Explained, Unexplained, validate
@@ -51,7 +52,7 @@ def followed(entry: Entry) -> type[Any]:
         return RaftDeployed  # likewise, and none of `RaftStore` does
     original = entry.variant_of or entry.cls
     does_more = type_arguments(original, NodeProtocol) != type_arguments(entry.cls, NodeProtocol)
-    return entry.cls if does_more else original
+    return entry.cls if does_more and not parts_of(original) else original
 
 
 def nodes(*, broken: bool) -> list[Any]:
@@ -103,11 +104,21 @@ class Rejoining(ProtocolSubject):
 NEED_A_LEARNER = (RaftLearnerVotesAtOnce, RaftLearnerRefusesVotes)
 
 
+def with_states_of(right: type[Any], cls: type[Any]) -> type[Any]:
+    """A variant's node classes with the states of the original's, since the class alone must not give it away."""
+    if cls is right or not parts_of(cls):
+        return cls
+    pairs = zip(parts_of(right), parts_of(cls), strict=True)
+    return frozen(
+        type(cls.__name__, (generate_cluster([Part(a.state, b.code) for a, b in pairs], None, [cls]),), {})
+    )
+
+
 def first_caught(
     cls: type[Any], right: type[Model[Any]], seeds: int, workload: type[ProtocolSubject] = ProtocolSubject
 ) -> int | None:
     """The first seed of which the right protocol does not explain the logs."""
-    protocol = with_large_bounds(owning(cls))
+    protocol = with_large_bounds(owning(with_states_of(right, cls)))
     subject, judge_ = workload(protocol), with_constants_of(owning(right), protocol)
     for seed in range(seeds):
         run = play(subject, schedule(subject, seed, ROUGH, 4))

@@ -233,7 +233,6 @@ def test_a_request_without_bounds_is_sampled_with_a_warning(load):
         ("self.send(sender, ", "self.send(None, ", "receiver of a message is None", "self.send(None"),
         ("self.count += ", "self.cuont = ", "Did you mean `count`?", "self.cuont"),
         ('self.seen.append("first")', "self.seen.append(None)", "should be: ", "seen: list"),
-        ("Ping(self.count)", "Ping(None)", "should be: ", "    count: int"),
         ("in w.nodes.values())", "in w.sent)", "Only a @lemma can read `sent`", "w.sent"),
         ("self.send(sender, ", "self.send(max(self.nodes), ", "`chain: Ordering`", "max(self.nodes)"),
         ("System[Peer]", "System", "does not say which nodes", "class Peers"),

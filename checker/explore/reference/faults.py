@@ -5,7 +5,6 @@ Each function returns the error for the caller to raise. It may rerun the spec's
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable
 from pathlib import Path
 from traceback import walk_tb
@@ -19,7 +18,7 @@ from checker.display.show import call, show
 from checker.explore.reference.advice import advice
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Action, Declaration, Property
-from checker.frontend.misuse import MisuseError
+from checker.frontend.misuse import MisuseError, at_declaration
 from checker.frontend.owners import is_spec_file, is_user_function
 from checker.frontend.parameters import Parameter
 from checker.lang import source
@@ -28,8 +27,7 @@ from checker.lang.errors import InternalError, Location, SpecError
 from checker.lang.node_handlers import parts_of
 from checker.lang.plain import python_class
 from checker.lang.protocol import NodeProtocol
-from checker.lang.type_parts import all_parts
-from checker.lang.types import Fault, RecordType
+from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
 from checker.lang.wrappers import as_written
 
@@ -310,9 +308,7 @@ def outside_type(
 ) -> SpecError:
     """Return the error for a successor or initial state with a value that is not of its declared type."""
     field = fault.path.partition("[")[0].partition("{")[0].partition(".")[0]
-    at: Location | None = source.at_field(python_class(declaration.state.cls), field)
-    if parts_of(type(declaration.model)):
-        at = _at_inner_field(declaration, fault) or at
+    at = at_declaration(declaration.state, fault.path)
     notes = _context_notes(declaration, state, arguments, action) if action and state is not None else ()
     name = f"`{action.name}`" if action else "an initial state"
     declared = f"The field is declared in {at}." if at else ""
@@ -334,18 +330,6 @@ def outside_type(
         at=at,
         notes=(*notes, declared) if declared else notes,
     )
-
-
-def _at_inner_field(declaration: Declaration, fault: Fault) -> Location | None:
-    """Return the declaration of the last field on a fault's path, if only one of the state's records has it."""
-    name = re.split(r"\W", fault.path.rpartition(".")[2])[0]
-    owners = {
-        python_class(part.cls)
-        for part in all_parts(declaration.state)
-        if isinstance(part, RecordType) and name in dict(part.fields)
-    }
-    places = [at for cls in owners if (at := source.at_field(cls, name)) and is_spec_file(at.file)]
-    return places[0] if len(places) == 1 else None
 
 
 def unhashable(

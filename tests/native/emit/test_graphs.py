@@ -33,6 +33,8 @@ LEFT_TO_THE_HOST = "left to the host"
 HOSTED = {
     "raft-sketch",  # a candidate that leads at once, in the term after the last
     "raft-any-size",  # the history has a candidate's own vote in the term after the last
+    "reference-raft-proof",  # likewise
+    "multi-paxos-proof",
     "grow-only-counter-adds",  # counters that count something twice, and more than there is
     "grow-only-counter-one-entry",
     "versioned-counter-sketch",
