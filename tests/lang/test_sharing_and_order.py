@@ -9,6 +9,7 @@ import pytest
 from checker.api import check, prove
 from checker.diagnostics import WarningCode
 from checker.lang.errors import SpecError
+from checker.lang.node_steps import isolate
 from tests.processes.comparisons import load
 
 SPEC = """
@@ -114,7 +115,7 @@ def test_a_stored_global_that_is_never_read_again_is_harmless(tmp_path):
 
 
 CLUSTER = """
-from quorate import Cluster, Durable, Send
+from quorate import Cluster, Durable, Send, sometimes
 
 class Node(Sort): pass
 
@@ -145,17 +146,50 @@ class Spec(Cluster[Node, Disk, bool, None, None, None, None]):
         return s, ()
 
     def save(self, me, s):
-        s.saved = {saved}
+        s.saved = s.log
         return s, (Send(me, True),)
+
+    @always
+    def only_the_log_grows(self, w) -> bool:
+        return not any(s.saved for s in w.nodes.values())
+
+    @sometimes
+    def the_log_grows(self, w) -> bool:
+        return any(s.log for s in w.nodes.values())
+"""
+
+
+OWN_ACTION = """
+    @action
+    def grow(self, w, me: Node):
+        if w.nodes[me].log:
+            return None
+        w.nodes[me].log.append(1)
+        return w
 """
 
 
 def test_the_compiler_finds_sharing_in_a_handler(monkeypatch, tmp_path):
+    """An action of the spec's own could see it."""
+    text = CLUSTER + OWN_ACTION
     monkeypatch.setattr("checker.lang.freezing.Freezing.hold", lambda *_: None)
-    assert refusal(load(CLUSTER.format(saved="s.log"), tmp_path).Spec(), natively) == "state/shared-object"
+    assert refusal(load(text, tmp_path).Spec(), natively) == "state/shared-object"
     monkeypatch.setattr("checker.explore.twin.sharing.MAX_TRANSITIONS", 1)
-    result = natively(load(CLUSTER.format(saved="list(s.log)"), tmp_path).Spec())
+    result = natively(load(text.replace("= s.log", "= list(s.log)"), tmp_path).Spec())
     assert WarningCode.MODEL_LIMIT not in [warning.code for warning in result.warnings]
+
+
+def test_the_fields_of_a_node_share_nothing_in_its_next_step(tmp_path):
+    module = load(CLUSTER, tmp_path)
+    model = module.Spec()
+    for result in (in_python(model), natively(model)):
+        assert result.holds
+        assert WarningCode.MODEL_LIMIT not in [warning.code for warning in result.warnings]
+    running, me = isolate(model), module.Node(1)
+    node = running.boot(me)
+    for message in (False, True):
+        node, _ = running.receive(me, node, me, message)
+    assert (node.log, node.saved) == ([1], [])
 
 
 @pytest.mark.parametrize("second", ["s.log = [*s.log, 1]", "s.saved = []; s.log.append(1)"])
