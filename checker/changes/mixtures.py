@@ -40,9 +40,8 @@ def mixed_by(
 ) -> type[Any]:
     """Build a model in which a node runs the old version if the expression `test` is true for it."""
     versions = Versions(old, new, same)
-    names = [
-        name for name in (*HANDLERS, "_boot_as") if hasattr(new, name)
-    ]  # the last is for nodes with roles
+    # Nodes with roles or an order boot through `_boot_as`.
+    names = [name for name in (*HANDLERS, "_boot_as") if hasattr(new, name)]
     drafts = [versions.draft_dispatcher(name, test) for name in names if versions.differs(name)]
     all_constants = {**constants, **extra_constants(old, new)}
     return derived(new, f"{new.__name__}WithOldNodes", [*drafts, *versions.draft_renamed()], all_constants)

@@ -275,7 +275,7 @@ class Adapter:
 
         def call(_: Any, *arguments: Any) -> Any:
             result = self._handlers[name](*arguments)
-            return self._in_first_order(name, arguments[0], accept_step(result)) if name in STEPS else result
+            return self._accept_result(name, arguments[0], result)
 
         def attempt(model: Any, frozen: Sequence[Any], iteration: Iteration | None) -> Any:
             result = self._call(call, model, self._thaw_all(kinds, frozen, iteration))
@@ -535,9 +535,7 @@ class Adapter:
             def handle(*arguments: Any) -> Any:
                 is_immutable = self._drafts.is_immutable and not self._has_mutable_parameter
                 result = handler(*(arguments if is_immutable else map(copy_value, arguments)))
-                return (
-                    self._in_first_order(name, arguments[0], accept_step(result)) if name in STEPS else result
-                )
+                return self._accept_result(name, arguments[0], result)
 
             return handle
 
@@ -550,12 +548,14 @@ class Adapter:
         handlers = {name: isolate(name, handler) for name, handler in self._handlers.items()}
         return _with_methods(model, {**handlers, "boot": boot})
 
-    def _in_first_order(self, handler: str, me: Any, step: Any) -> Any:
-        """Give a step's effects the order that they had in the first run of a call, if that makes no difference.
+    def _accept_result(self, handler: str, me: Any, result: Any) -> Any:
+        """Return a handler's result. A step's effects take the order of the call's first run, if that makes no difference.
 
         A cluster names a message to lose by its position, which a loop over a set would change from run to run.
         """
-        match step:
+        if handler not in STEPS:
+            return result
+        match step := accept_step(result):
             case (state, (_, _, *_) as effects) if self._first_effects is not None:
                 with suppress(TypeError):  # what cannot be hashed is reported when it is frozen
                     key = handler, me, without_order(effects, fifo=cast(Any, self._model).fifo)

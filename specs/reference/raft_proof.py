@@ -257,14 +257,14 @@ class ReferenceRaftProof(ReferenceRaft, System[Server, History]):
 
     @lemma
     def appends_come_from_leader_logs(self, w: State) -> bool:
-        """AppendEntries carries a piece of the log of its term's leader."""
+        """AppendEntries carries a segment of the log of its term's leader."""
         return all(
-            Election(p.message.term, p.sender) in w.history.elections and self.is_piece(w, p.message)
+            Election(p.message.term, p.sender) in w.history.elections and self.is_segment(w, p.message)
             for p in w.sent
             if isinstance(p.message, AppendEntries)
         )
 
-    def is_piece(self, w: State, m: AppendEntries) -> bool:
+    def is_segment(self, w: State, m: AppendEntries) -> bool:
         led, previous = w.history.led, (m.term, m.prev_log_index - 1, m.prev_log_term)
         return (m.entry is None or Led(m.term, m.prev_log_index, m.entry) in led) and (
             m.prev_log_index == 0 or any((x.term, x.position, x.entry.term) == previous for x in led)

@@ -72,7 +72,7 @@ class ReferenceTwoPhaseCommitProof(ReferenceTwoPhaseCommit):
 
     @lemma
     def commits_bind_every_participant(self, w: State) -> bool:
-        """Whoever has committed a transaction has the coordinator's decision, which needed every yes."""
+        """A node that has committed a transaction has the coordinator's decision, which needed every yes."""
         return all(
             self.has_decided(w, t, True)
             and all(self.is_bound(w, n, t) for n in w.nodes if isinstance(w.nodes[n], Participant))

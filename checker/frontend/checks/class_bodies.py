@@ -102,9 +102,8 @@ def _redefinition_error(cls: type[Any], file: str, first: _Definition, second: _
 def _check_field_overrides(cls: type[Any], file: str, node: ast.ClassDef) -> None:
     """Reject an unannotated override of an inherited field under attrs' `frozen`. Quorate's `frozen` supports it."""
     inherited = {field.name for field in vars(cls).get("__attrs_attrs__", ()) if field.inherited}
-    is_namesake = any(
-        source.class_node(base) == (file, node) for base in cls.__bases__
-    )  # a tool has derived it
+    # A class that a tool has derived has the source of its base.
+    is_namesake = any(source.class_node(base) == (file, node) for base in cls.__bases__)
     for statement in () if is_namesake else node.body:
         if not isinstance(statement, ast.Assign):
             continue

@@ -128,9 +128,8 @@ def choose_delays(types: Types, preset: Delays, configured: Mapping[str, tuple[f
     timers = {
         timer_name(timer): timer for timer in ([] if types.timer is Never else types.values(types.timer))
     }
-    quoted = {
-        format_value(timer): name for name, timer in timers.items()
-    }  # as earlier releases wrote a string
+    # Earlier releases wrote the name of a string timer in quotes.
+    quoted = {format_value(timer): name for name, timer in timers.items()}
     configured = {quoted.get(name, name): delay for name, delay in configured.items()}
     for name in configured:
         if name not in timers:
