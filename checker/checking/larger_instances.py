@@ -49,7 +49,7 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     bounds = {}
     for name in free:
         value = getattr(model, name)
-        if type(value) is not int or _list_sorts(cls, name) or name in (*marks, *written):
+        if type(value) is not int or list_sorts(cls, name) or name in (*marks, *written):
             continue
         larger = raise_bounds(model, ((name, value + 1),))
         with suppress(CallError):  # the constant is outside its type
@@ -58,7 +58,7 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     return bounds
 
 
-def _list_sorts(cls: type[Model[Any]], name: str) -> list[object]:
+def list_sorts(cls: type[Model[Any]], name: str) -> list[object]:
     """Return the sorts whose size is this constant."""
     marks = getattr(field_hints(cls)[name], "__metadata__", ())
     return [mark.sort for mark in marks if isinstance(mark, SizeOf)]
@@ -71,7 +71,7 @@ def list_conditions(cluster: Model[Any], larger: Larger, bounds: Collection[str]
         (name, value)
         for name, value in larger
         if name not in ("crashes", IN_FLIGHT)
-        and node not in _list_sorts(type(cluster), name)
+        and node not in list_sorts(type(cluster), name)
         and not (name in bounds and value > getattr(cluster, name))
     )
 

@@ -81,6 +81,7 @@ __all__ = [
     "declare",
     "declare_lowered",
     "declare_tabulated",
+    "declare_written",
     "declared_class",
     "describe",
     "lift_caps",
@@ -207,19 +208,24 @@ def lift_caps(declaration: Declaration) -> Declaration:
         return redeclare(declaration)
 
 
+def declare_written(model: Model[Any], guesses: Guesses | None = None) -> Declaration:
+    """Declare a model without running any of its code. The types that it leaves open have blank or given guesses."""
+    errors = Errors()
+    try:
+        with _trying_to_lower():
+            return _Reader(_lowered(model, errors), errors, guesses or Guesses()).declaration()
+    except SpecError as error:
+        if not (has_processes(model) and is_lowering_obstacle(error)):
+            raise
+    return _Reader(model, Errors(), Guesses(), runs_processes=True).declaration()
+
+
 def written_types(model: Model[Any]) -> tuple[FiniteType, ...]:
     """Return the types of the state and of all parameters, as far as the spec writes them: with blank guesses.
 
     The steps of processes are left out, because which of them exist depends on the fault constants.
     """
-    errors = Errors()
-    try:
-        with _trying_to_lower():
-            declaration = _Reader(_lowered(model, errors), errors, Guesses()).declaration()
-    except SpecError as error:
-        if not (has_processes(model) and is_lowering_obstacle(error)):
-            raise
-        declaration = _Reader(model, Errors(), Guesses(), runs_processes=True).declaration()
+    declaration = declare_written(model)
     generated = lowering.steps if (lowering := lowering_of(declaration.model)) else {}
     steps = [step for step in (*declaration.initial, *declaration.actions) if step.name not in generated]
     return declaration.state, *(parameter.type for step in steps for parameter in step.parameters)

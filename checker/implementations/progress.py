@@ -1,9 +1,6 @@
 """Checks progress: from a reachable state the faults stop, and the nodes that are connected must reach the goals.
 
-An ending loses the messages in flight, and then runs in rounds: timers fire, and all messages arrive. A real cluster
-has random timeouts, so one schedule of timers that reaches the goals is enough. The cluster is stuck only if all of
-`SCHEDULES` fail. None of them lets a node begin an election while it hears its leader, since a new leader would hide
-most bugs of replication.
+Each ending loses the messages in flight, and then runs the rounds of `checker.simulation.ending`.
 """
 
 from __future__ import annotations
@@ -11,64 +8,24 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import partial
-from itertools import combinations, count, pairwise
-from typing import Any, NamedTuple
+from itertools import combinations
+from typing import Any
 
 from checker.implementations.bounds import READ, Stimulus, build_request
 from checker.implementations.interface import Network, Quorum, Receive, Reply, Timeout, thaw
 from checker.implementations.labels import name_message, name_type
-from checker.implementations.player import Move, Player, Stall
+from checker.implementations.player import Move, Player, Sent, Stall
 from checker.implementations.properties import ANSWERED, Property, Source, call_method, evaluate
 from checker.implementations.raft_views import WRITES_COMMIT, RaftViews
 from checker.implementations.system import CONVENTIONAL_TIMERS, System
 from checker.implementations.table import MAX_MESSAGES, Start
 from checker.lang.errors import CallError
+from checker.simulation.ending import FAIR, SCHEDULES, Ending, Schedule, Stuck, Unmet
 
 Group = frozenset[int]
 
 
-class Schedule(NamedTuple):
-    """How an ending fires timers. It has `steps` to reach each goal with three nodes, and more with more nodes.
-
-    Routine timers fire in every round. After `patience` further rounds, each other timer fires with the probability
-    `share`, and at least one does.
-    """
-
-    steps: int
-    patience: int
-    share: float
-
-
-FAIR = Schedule(150, 0, 1)
-QUICK = (Schedule(100, 0, 0), FAIR, Schedule(150, 2, 0))
-SCHEDULES = (
-    *QUICK,
-    *(Schedule(400, patience, share) for patience in (0, 1, 4) for share in (0, 0.5)),
-    *(Schedule(1000, patience, share) for patience, share in ((0, 0), (0, 1), (30, 0), (30, 1))),
-)
-
 READS = (READ, "get")
-
-MAX_DELIVERIES, CHARGED_DELIVERIES = 200, 20
-"""How many messages arrive between two timers, and how many of them count as a schedule's steps.
-
-If nodes go on answering each other beyond that, only the messages in flight arrive, so that timers get their turn.
-"""
-
-
-class Unmet(NamedTuple):
-    """A goal that does not hold, and why."""
-
-    goal: str
-    reason: str
-
-
-class Round(NamedTuple):
-    """The end of a round: the length of the trace, the state, and what was still missing."""
-
-    length: int
-    state: Hashable
-    unmet: Unmet
 
 
 class Progress:
@@ -160,7 +117,9 @@ class Progress:
             try:
                 ending.run()
                 following = ending.shift() if shifts else None
-            except _Stuck:
+            except Stuck:
+                if ending.is_excused:
+                    return None
                 failed.append(ending)
                 continue
             except _Cut:
@@ -174,51 +133,43 @@ class Progress:
         return max(failed, key=lambda each: (each.rank, each.schedule == FAIR)).show_stall(len(failed))
 
 
-class _Stuck(Exception):
-    """The schedule has used up its steps."""
-
-
 class _Cut(Exception):
-    """The ending has violated a safety property, or has failed with a group that need not make progress."""
+    """The ending has violated a safety property, or has met a step that raises."""
 
 
-class _Ending:
-    """One schedule, from the end of a trace."""
+class _Ending(Ending):
+    """One schedule, from the end of a trace. It `is_excused` once its group need not make progress."""
 
     def __init__(
         self, progress: Progress, start: Player, group: Group, schedule: Schedule, seed: int
     ) -> None:
-        self.player, self.schedule, self.steps = start.fork(), schedule, 0
+        super().__init__(group, schedule, random.Random(hash((seed, *start.locals))))
+        self.player, self.is_excused = start.fork(), False
         self.player.lose_in_flight()
         self.player.stopped = {*range(start.system.nodes)} - group
         self._progress, self._system, self._monitor = progress, start.system, start.system.monitor
-        self._group, self._nodes, self._healed = group, sorted(group), len(self.player.taken)
-        self._random = random.Random(hash((seed, *start.locals)))
+        self._group, self._healed = group, len(self.player.taken)
         self._goals = {prop.name: prop for prop in self._monitor.goals}
-        self._reached, self._rounds = 0, list[Round]()
-        self._free_steps, self._is_storm, self._is_excused = 0, False, False
-        self._storm_shown: int | None = None  # a length of the trace that shows how this goal's storm began
         self._answered: set[int] = set()
-        self._heard: set[tuple[int, int]] = set()
 
     @property
     def rank(self) -> tuple[int, int]:
         """How far the ending has got."""
-        return self._reached, max(list(self._goals).index(each.unmet.goal) for each in self._rounds)
+        return self.reached, max(list(self._goals).index(each.unmet.goal) for each in self.rounds)
 
     def run(self) -> None:
         """Reach the goals of views, get new requests served, and reach those goals again."""
-        for node in self._nodes:
+        for node in self.nodes:
             self._finish_step(node)
-        self._drain()
-        self._pursue(self._find_unmet)
+        self.drain()
+        self.pursue(self._find_unmet)
         issued = len(self.player.issued)
         if ANSWERED in self._goals:
             self._require_answers()
         if WRITES_COMMIT in self._goals:
             self._require_commit()
         if len(self.player.issued) > issued:
-            self._pursue(self._find_unmet)
+            self.pursue(self._find_unmet)
             self._read_from_minority()
 
     def shift(self) -> Group | None:
@@ -228,9 +179,9 @@ class _Ending:
         self.player.stopped = {*self._group}
         for node in sorted(writers):
             self._give(node, build_request(len(self.player.issued) + 1, "write"))
-        self._drain()
+        self.drain()
         groups = [each for each in self._progress.list_groups(self.player.locals) if each & writers]
-        return self._random.choice(groups) if groups else None
+        return self.random.choice(groups) if groups else None
 
     def _read_from_minority(self) -> None:
         """The nodes that were cut off have missed the new writes, and must not answer as if there were none."""
@@ -244,12 +195,12 @@ class _Ending:
         ):
             self.player.stopped = self._group - {node}
             self._give(node, build_request(len(self.player.issued) + 1, reads[node]))
-            self._drain()
+            self.drain()
 
     # -- goals --
 
     def _parse_views(self) -> dict[int, Any]:
-        return self._system.parse_views(self.player.locals, self._nodes)
+        return self._system.parse_views(self.player.locals, self.nodes)
 
     def _find_unmet(self) -> Unmet | None:
         for name, goal in self._goals.items():
@@ -280,9 +231,7 @@ class _Ending:
 
         if not list_offered() and checker is not None:
             self._progress.pursued.add(ANSWERED)
-            self._pursue(
-                lambda: None if list_offered() else Unmet(ANSWERED, "none of them accepts a request")
-            )
+            self.pursue(lambda: None if list_offered() else Unmet(ANSWERED, "none of them accepts a request"))
         targets: dict[tuple[str, int | None], list[int]] = {}
         # A read comes first, because a write would hide a value that was lost.
         for node, name in sorted(
@@ -303,7 +252,7 @@ class _Ending:
             is_answered = any(id >= first for id in self._answered)
             return None if is_answered else Unmet(ANSWERED, f"a new `{name}` {where} gets no reply")
 
-        self._pursue(find_unmet, partial(self._submit, lambda: nodes, name, find_unmet))
+        self.pursue(find_unmet, partial(self._submit, lambda: nodes, name, find_unmet))
 
     def _require_commit(self) -> None:
         family = self._monitor.family
@@ -320,7 +269,7 @@ class _Ending:
                 reason = "a new write does not enter the leader's log"
             return Unmet(WRITES_COMMIT, reason) if reason else None
 
-        self._pursue(
+        self.pursue(
             lambda: None if list_leader() else Unmet(WRITES_COMMIT, "none of them is the leader"),
             check_first=True,
         )
@@ -328,7 +277,7 @@ class _Ending:
         length = len(self._parse_views()[leader].log)
         if "write" in map(name_type, self._list_operations(leader)):
             self._progress.pursued.add(WRITES_COMMIT)
-            self._pursue(find_unmet, partial(self._submit, list_leader, "write", find_unmet))
+            self.pursue(find_unmet, partial(self._submit, list_leader, "write", find_unmet))
         else:
             self._progress.unwritable += 1
 
@@ -338,67 +287,37 @@ class _Ending:
         """Try one node after another, as a client does that is redirected."""
         for node in list_nodes():
             if operations := [each for each in self._list_operations(node) if name_type(each) == name]:
-                self._give(node, build_request(len(self.player.issued) + 1, self._random.choice(operations)))
-                self._drain()
+                self._give(node, build_request(len(self.player.issued) + 1, self.random.choice(operations)))
+                self.drain()
                 if find_unmet() is None:
                     return
 
     # -- rounds --
 
-    def _pursue(
-        self,
-        find_unmet: Callable[[], Unmet | None],
-        submit: Callable[[], None] | None = None,
-        *,
-        check_first: bool = False,
-    ) -> None:
-        """Run rounds until nothing is unmet. A client submits its request again after ever longer waits."""
-        end, self._rounds = (
-            self.steps - self._free_steps + self.schedule.steps * max(1, len(self._nodes) / 3),
-            [],
-        )
-        for number in count():
-            self._progress.poll()
-            if submit is not None and number in (0, 2, 6, 14, 62):
-                submit()
-            # Otherwise a round comes first: it tells a deposed leader, and may show that a goal does not last.
-            if (submit is not None or check_first) and find_unmet() is None:
-                break
-            self._heard.clear()
-            self._fire(self._list_timers(routine=True))
-            unmet = find_unmet()
-            if unmet is None:
-                break
-            self._is_excused |= not self._progress.must_recover(self._group, self.player.locals)
-            in_flight = tuple(each[:3] for each in self.player.in_flight)
-            state = *self.player.locals, len(self.player.issued), in_flight
-            self._rounds.append(Round(len(self.player.taken), state, unmet))
-            self.steps += 1
-            if self.steps - self._free_steps > end:
-                raise _Cut if self._is_excused else _Stuck
-            if (number + 1) % (self.schedule.patience + 1) == 0 and (
-                others := self._list_timers(routine=False)
-            ):
-                chosen = [each for each in others if self._random.random() < self.schedule.share]
-                self._fire(chosen or [self._random.choice(others)])
-        self._reached, self._storm_shown = self._reached + 1, None
+    @property
+    def length(self) -> int:
+        return len(self.player.taken)
 
-    def _list_timers(self, *, routine: bool) -> list[tuple[int, str]]:
-        served = () if routine else self._monitor.family.list_served(self._parse_views(), self._heard)
-        timers = [
-            (node, timer)
-            for node in self._nodes
-            for timer in self._system.table.states[self.player.locals[node]].transition.timers
-            if self._is_routine(node, timer) == routine
-            and not (node in served and self._is_election(node, timer))
-        ]
-        if self.schedule not in QUICK:
-            self._random.shuffle(timers)
-        return timers
+    @property
+    def in_flight(self) -> Sequence[Sent]:
+        return self.player.in_flight
 
-    def _is_routine(self, node: int, timer: str) -> bool:
+    def end_round(self) -> object:
+        self._progress.poll()
+        self.is_excused |= not self._progress.must_recover(self._group, self.player.locals)
+        return *self.player.locals, len(self.player.issued), [each[:3] for each in self.player.in_flight]
+
+    def list_timers(self, node: int) -> Sequence[str]:
+        return self._system.table.states[self.player.locals[node]].transition.timers
+
+    def is_routine(self, node: int, timer: str) -> bool:
         is_routine = self._system.classify(self.player.locals[node], timer) is Stimulus.ROUTINE
         return is_routine and not self._is_election(node, timer)
+
+    def is_postponed(self, node: int, timer: str, heard: set[tuple[int, int]]) -> bool:
+        return self._is_election(node, timer) and node in self._monitor.family.list_served(
+            self._parse_views(), heard
+        )
 
     def _is_election(self, node: int, timer: str) -> bool:
         if timer in CONVENTIONAL_TIMERS:
@@ -407,44 +326,21 @@ class _Ending:
         views = table.view(local), table.view(table.step(local, Timeout(timer)).target)
         return self._monitor.family.is_election(*map(self._monitor.parse, views))
 
-    def _fire(self, timers: Iterable[tuple[int, str]]) -> None:
-        """Fire timers one at a time, unless an earlier one has given their node a leader."""
-        heard, self._heard = self._heard, set()
-        for node, timer in timers:
-            state = self._system.table.states[self.player.locals[node]]
-            self.steps += 1
-            if timer not in state.transition.timers:
-                continue
-            row = self._system.table.step(self.player.locals[node], Timeout(timer))
-            is_idle = row.target == self.player.locals[node] and not row.sends and not row.outputs
-            served = self._monitor.family.list_served
-            if not is_idle and not (
-                self._is_election(node, timer) and node in served(self._parse_views(), self._heard | heard)
-            ):
-                self._give(node, Timeout(timer))
-                self._drain()
-        self._drain()
+    def fire(self, node: int, timer: str) -> bool:
+        row = self._system.table.step(self.player.locals[node], Timeout(timer))
+        if row.target == self.player.locals[node] and not row.sends and not row.outputs:
+            return False
+        self._give(node, Timeout(timer))
+        return True
 
-    def _drain(self) -> None:
-        player, length = self.player, len(self.player.taken)
-        limit = min(len(player.in_flight), MAX_DELIVERIES) if self._is_storm else MAX_DELIVERIES
-        for count_so_far in range(limit):
-            if not player.in_flight:
-                break
-            self._free_steps += count_so_far >= CHARGED_DELIVERIES
-            sent = player.in_flight[0]
-            if self.schedule not in QUICK:
-                sent = self._random.choice(player.in_flight)
-                if self._system.manifest.network is not Network.UNORDERED:
-                    sent = player.list_link(sent.sender, sent.to)[0]
-            if not player.deliver(sent):
-                raise _Cut  # the step raises, and exceptions are not checked
-            self._heard.add((sent.sender, sent.to))
-            self._observe(sent.to)
-            player.lose_in_flight(keep=MAX_MESSAGES)
-        if not (self._is_storm and player.in_flight):
-            self._storm_shown = length + CHARGED_DELIVERIES if player.in_flight else None
-        self._is_storm = bool(player.in_flight)
+    def deliver(self, message: Sent) -> Iterable[Hashable]:
+        if self._system.manifest.network is not Network.UNORDERED:
+            message = self.player.list_link(message.sender, message.to)[0]
+        if not self.player.deliver(message):
+            raise _Cut  # the step raises, and exceptions are not checked
+        self._observe(message.to)
+        self.player.lose_in_flight(keep=MAX_MESSAGES)
+        return [(message.sender, message.to)]
 
     def _give(self, node: int, event: Any) -> None:
         if self.player.give(node, event):
@@ -470,28 +366,13 @@ class _Ending:
     def show_stall(self, schedules: int) -> Player:
         """Return the trace up to the end of the first rounds that repeat."""
         goal = list(self._goals)[self.rank[1]]
-        rounds = [each for each in self._rounds if each.unmet.goal == goal]
-        loop, last, is_exact = next(self._list_loops(rounds), (None, rounds[:3][-1], False))
-        earlier = [each.length for each in self._rounds if each.length < rounds[0].length]
-        if self._storm_shown is not None and max(earlier, default=0) < self._storm_shown < last.length:
-            reason = f"{last.unmet.reason}, while the nodes never stop answering each other"
-            loop, last, is_exact = None, Round(self._storm_shown, None, Unmet(goal, reason)), False
+        loop, last, is_exact = self.find_loop(goal)
         player = Player(self._system).play(self.player.taken[: last.length])
         player.stall = Stall(*last.unmet, self._group, self._healed, loop, is_exact, schedules)
         return player
 
-    def _list_loops(self, rounds: Sequence[Round]) -> Iterator[tuple[int, Round, bool]]:
-        """Yield where a loop begins, the round that ends it, and whether that returns to the same state."""
-        seen: dict[Hashable, Round] = {}
-        for each in rounds[:12] if self.schedule.share == 1 and not self.schedule.patience else ():
-            if (first := seen.setdefault(each.state, each)) is not each:
-                yield first.length, each, True
-        for (first, second), (_, third) in pairwise(pairwise(rounds)):
-            if self._list_shapes(first, second) == self._list_shapes(second, third):
-                yield first.length, second, False
-
-    def _list_shapes(self, first: Round, last: Round) -> list[Hashable]:
-        moves = (move for move in self.player.taken[first.length : last.length] if isinstance(move, Move))
+    def list_shapes(self, start: int, stop: int) -> Sequence[object]:
+        moves = (move for move in self.player.taken[start:stop] if isinstance(move, Move))
         return [
             (x.node, name_message(x.event.message) if isinstance(x.event, Receive) else x.event)
             for x in moves

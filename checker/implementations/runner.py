@@ -15,7 +15,7 @@ from checker.implementations.audit import Auditor
 from checker.implementations.bounds import Bounds, Stimulus
 from checker.implementations.plan import Origin, Stage, prepare_start
 from checker.implementations.player import Move, Player, find_stimulus, shorten
-from checker.implementations.progress import FAIR, QUICK, Progress
+from checker.implementations.progress import Progress
 from checker.implementations.properties import Activity
 from checker.implementations.search import BoundedTables, Endless, UnboundedTables
 from checker.implementations.system import System
@@ -23,6 +23,7 @@ from checker.implementations.table import Table
 from checker.lang.errors import CallError, InternalError
 from checker.native.compiler import require_compiler
 from checker.native.remedies import format_install_hint
+from checker.simulation.ending import FAIR, QUICK
 from checker.tables.engine import Candidate, Counters, Engine, Walks
 from checker.tables.system import MAX_IN_FLIGHT
 

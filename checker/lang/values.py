@@ -266,7 +266,10 @@ class Bag(Generic[T]):
         remaining = self[member] - copies
         if remaining < 0:
             raise KeyError(member)
-        return self.of_counts({**self._counts, member: remaining})
+        counts = {**self._counts, member: remaining}
+        if not remaining:
+            del counts[member]
+        return self._make(counts)
 
     def __add__(self, other: Bag[T]) -> Bag[T]:
         counts = dict(self._counts)

@@ -1,0 +1,104 @@
+"""Raises the bounds of a cluster so far that a long run does not reach them, for the simulator and the explorer.
+
+Most bounds cost nothing to raise. The exceptions are those of a type whose values are all listed, as the commands are.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from enum import Enum, auto
+from typing import Any
+
+from checker.checking.larger_instances import bounds_among, list_sorts
+from checker.checking.wide_walks import raise_bounds
+from checker.frontend.constants import constant_types
+from checker.frontend.declarations import declare_written
+from checker.frontend.relaxed import marks_of_constants, relaxed_constants
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, NamesRequest, Provided
+from checker.lang.errors import CallError, SpecError
+from checker.lang.hints import field_hints, type_arguments
+from checker.lang.model import Model, constants_of
+from checker.lang.plain import is_guessed, options_of, python_class
+from checker.lang.protocol import N, NodeProtocol
+from checker.lang.types import RecordType
+
+
+class Use(Enum):
+    """What a constant limits."""
+
+    STATE = auto()  # only the values in a state, as `max_term` does
+    REQUESTS = auto()  # the number of requests, or their ids
+    DATA = auto()  # another part of a request
+    CHOICE = auto()  # a parameter of an initial state, or of an action of the spec's own
+    GUARD = auto()  # its name begins with `max_`, and only code reads it. So it may be part of the protocol.
+
+
+def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]:
+    """Return the use of each of the `free` constants that limits a search. Assumptions and node counts do not."""
+    cls, node = type(model), type_arguments(type(model), NodeProtocol)[N]
+    fixed = {*relaxed_constants(cls), *(name for _, name, _ in marks_of_constants(cls, Provided))}
+    names = [
+        name
+        for name in free
+        if type(getattr(model, name)) is int
+        and name not in (*fixed, SMALLEST_INT, *SAMPLE_CONSTANTS.values())
+        and node not in list_sorts(cls, name)
+    ]
+    bounds, before, uses = bounds_among(model, names), _count_choices(model), {}
+    for name in names:
+        value = getattr(model, name)
+        is_guard = name.startswith("max_") and value > 0
+        if name == "requests":
+            uses |= {name: Use.REQUESTS} if value else {}
+        elif (name in bounds or is_guard or list_sorts(cls, name)) and (
+            larger := raise_bounds(model, ((name, value + 1),))
+        ):
+            with suppress(CallError, SpecError):
+                grown = [use for use, count in _count_choices(larger).items() if count != before[use]]
+                if grown and (grown[0] is not Use.CHOICE or not list_sorts(cls, name)):
+                    uses[name] = grown[0]
+                elif not list_sorts(cls, name):
+                    uses[name] = Use.STATE if name in bounds else Use.GUARD
+    return uses
+
+
+def lift(model: Model[Any], uses: Mapping[str, Use], state: int, requests: int) -> dict[str, int]:
+    """Return raised constants, which may exceed their types: `state` for most, and room for so many `requests`."""
+    least = {Use.STATE: state, Use.GUARD: state, Use.REQUESTS: requests, Use.DATA: 2}
+    values = {name: getattr(model, name) for name in uses}
+    return {name: max(value, least.get(uses[name], value + 3)) for name, value in values.items()}
+
+
+def clamp(model: Model[Any], constants: Mapping[str, int]) -> dict[str, int]:
+    """Lower constants to the largest values that their types allow."""
+    types = constant_types(type(model), constants_of(model))
+    highest = {name: getattr(kind, "high", None) for name, kind in types.items() if not is_guessed(kind)}
+    return {name: min(value, highest.get(name) or value) for name, value in constants.items()}
+
+
+def find_id_field(cls: type[Any]) -> str | None:
+    """Return the field that identifies a request or its reply: the one marked `RequestId`, or else `id`."""
+    hints = field_hints(cls)
+    marked = (name for name, hint in hints.items() if NamesRequest() in getattr(hint, "__metadata__", ()))
+    return next(marked, "id" if "id" in hints else None)
+
+
+def _count_choices(model: Model[Any]) -> dict[Use, list[int]]:
+    """Return the sizes of the types whose values are listed."""
+    declaration = declare_written(model)
+    counts: dict[Use, list[int]] = {Use.REQUESTS: [], Use.DATA: [], Use.CHOICE: []}
+    for step in (*declaration.initial, *declaration.actions):
+        for parameter in step.parameters:
+            if step.name == "client_requests":
+                counts[Use.DATA].append(parameter.type.count())
+                records = (each for each in options_of(parameter.type) if isinstance(each, RecordType))
+                counts[Use.REQUESTS] += [
+                    kind.count()
+                    for record in records
+                    for name, kind in record.fields
+                    if name == find_id_field(python_class(record.cls))
+                ]
+            elif parameter.over_type:
+                counts[Use.CHOICE].append(parameter.type.count())
+    return counts

@@ -1,0 +1,212 @@
+"""Schedules the events of one run, so that it gets deep into a protocol.
+
+Uniformly random steps rarely finish an election. Here one node, the driver, gets most timeouts and requests, and the
+messages within its group arrive at once. Driver and group change every few turns, so rounds of the protocol complete,
+or are cut short at any point. Messages that cannot arrive are held back, and some arrive much later.
+
+Each run draws its own rates, because bugs need different mixes (Groce et al., "Swarm testing", ISSTA 2012). The
+scheduler only chooses among the events that `Nodes` offers, so every run is a behaviour of the system.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Sequence
+from random import Random
+from typing import Any, NamedTuple, Protocol
+
+RATES = {
+    "move": (0.15, 0.3, 0.5),  # before a turn, the group and perhaps the driver change
+    "cut": (0, 0.02, 0.08),  # the same after any step
+    "deaf": (0, 0.15, 0.4),  # a new group hears its driver, which hears nothing
+    "noise": (0, 0.1, 0.5),  # another node takes the turn, or the same timer fires in the whole group
+    "request": (0.2, 0.4, 0.6),  # the turn is a request, and not a timeout
+    "hold": (0, 0.05, 0.2),  # a message is held back, or a copy of it
+    "echo": (0.1, 0.3, 1),  # an old message follows a new one of its type
+    "flush": (0, 0.1, 0.3),  # after a turn, the old messages to the driver arrive
+    "crash": (0, 0.01, 0.05),  # after a step, its node crashes
+    "shuffle": (0, 0.3, 1),  # any message arrives next, and not the oldest
+    "hurry": (0, 0, 0.15),  # the next turn begins with messages in flight
+    "other": (0.05, 0.3),  # before a turn, the system takes a step of its own choice
+}
+"""The probabilities from which a run draws its own."""
+
+TURNS = (8, 25, 60)
+"""The numbers of turns from which a run draws its own. A turn is a timeout or a request, and what follows from it."""
+
+MAX_HELD, MAX_FLUSHED = 48, 12
+"""Maximum number of messages that a lossy network holds back, and of those that arrive in one flush."""
+
+
+class Message(NamedTuple):
+    """A message in flight. Serial numbers grow in the order of sending. Only `Nodes` reads the `content`."""
+
+    serial: int
+    sender: int
+    to: int
+    type: Hashable
+    content: Any
+
+
+class Nodes(Protocol):
+    """A system in its current state. An event that is no longer possible does nothing, and an exception ends the run.
+
+    If the network `is_ordered`, only the oldest message of a link is delivered or lost.
+    """
+
+    size: int
+    is_ordered: bool
+    is_lossy: bool
+    is_duplicating: bool
+
+    def take_sent(self) -> Iterable[Message]:
+        """Return the messages that were sent since the last call."""
+
+    def is_up(self, node: int) -> bool:
+        """True unless a node has crashed and not yet restarted."""
+
+    def list_timers(self, node: int) -> Sequence[Hashable]:
+        """Return the timers that may fire at a node, in a fixed order."""
+
+    def fire(self, node: int, timer: Any) -> None:
+        """Fire a timer."""
+
+    def request(self, node: int, random: Random) -> bool:
+        """Submit some request. Return False if the node accepts none."""
+
+    def deliver(self, message: Message, *, keep: bool) -> None:
+        """Deliver a message. With `keep`, a copy stays in flight."""
+
+    def lose(self, message: Message) -> None:
+        """Lose a message."""
+
+    def crash(self, node: int, random: Random) -> None:
+        """Crash a node."""
+
+    def restart(self, node: int) -> None:
+        """Restart a node that is down."""
+
+    def take_other_step(self, random: Random) -> None:
+        """Take a step of any other type, if the system has one."""
+
+
+class Run:
+    """One run with faults, from the current state of `nodes`."""
+
+    def __init__(self, nodes: Nodes, random: Random) -> None:
+        self._nodes, self._random = nodes, random
+        self._rates = {name: random.choice(rates) for name, rates in RATES.items()}
+        self._driver, self._group, self._is_deaf = random.randrange(nodes.size), set[int](), False
+        self._due: list[Message] = []
+        self._held: list[Message] = []
+
+    def play(self, turns: Sequence[int] = TURNS) -> None:
+        """Take one of these numbers of turns."""
+        random = self._random
+        self._move()
+        for _ in range(random.choice(turns)):
+            if self._chance("move"):
+                self._move()
+            if self._chance("other"):
+                self._nodes.take_other_step(random)
+            if self._chance("hold"):
+                self._release(self._held, 1)
+            self._take_turn(random.randrange(self._nodes.size) if self._chance("noise") else self._driver)
+            if self._chance("flush"):
+                self._release([each for each in self._held if each.to == self._driver], MAX_FLUSHED)
+
+    def _chance(self, name: str) -> bool:
+        return self._random.random() < self._rates[name]
+
+    def _move(self) -> None:
+        """Choose a new group. Most are bare majorities, since bugs hide in how quorums intersect."""
+        nodes, random = self._nodes, self._random
+        if random.random() < 0.6:
+            self._driver = random.randrange(nodes.size)
+        others = [node for node in range(nodes.size) if node != self._driver]
+        count = random.choice((nodes.size // 2, nodes.size // 2, random.randrange(nodes.size)))
+        self._group, self._is_deaf = {self._driver, *random.sample(others, count)}, self._chance("deaf")
+        for node in sorted(self._group):
+            if not nodes.is_up(node):
+                nodes.restart(node)
+        if not nodes.is_lossy:  # then a partition only delays
+            self._due[:0], self._held = self._held, []
+
+    def _take_turn(self, node: int) -> None:
+        nodes, random = self._nodes, self._random
+        if nodes.is_up(node):
+            is_taken = self._chance("request") and nodes.request(node, random)
+            if not is_taken and (timers := nodes.list_timers(node)):
+                nodes.fire(node, timer := random.choice(timers))
+                for other in sorted(self._group - {node}) if self._chance("noise") else ():
+                    if timer in nodes.list_timers(other):
+                        nodes.fire(other, timer)
+            self._strike(node)
+        self._settle()
+
+    def _strike(self, node: int) -> None:
+        if self._chance("crash"):
+            self._nodes.crash(node, self._random)
+            if not self._nodes.is_up(node) and self._random.random() < 0.7:
+                self._nodes.restart(node)
+        if self._chance("cut"):
+            self._move()
+
+    def _settle(self) -> None:
+        """Deliver messages until none is due. Some protocols never fall silent."""
+        for _ in range(12 * self._nodes.size**2):
+            self._due += self._nodes.take_sent()
+            if not self._due or self._chance("hurry"):
+                return
+            message = self._due.pop(self._random.randrange(len(self._due)) if self._chance("shuffle") else 0)
+            if self._is_cut(message) or self._chance("hold"):
+                self._hold(message)
+                continue
+            self._deliver(message, keep=self._nodes.is_duplicating and self._chance("hold"))
+            if self._chance("echo"):  # the receiver may be waiting for just this type
+                self._release([each for each in self._held if each[2:4] == message[2:4]], 1)
+            self._strike(message.to)
+
+    def _is_cut(self, message: Message) -> bool:
+        return (
+            (message.sender in self._group) != (message.to in self._group)
+            or (self._is_deaf and message.to == self._driver != message.sender)
+            or not self._nodes.is_up(message.to)
+        )
+
+    def _hold(self, message: Message) -> None:
+        self._held.append(message)
+        if self._nodes.is_lossy and len(self._held) > MAX_HELD:
+            lost = self._held.pop(self._random.randrange(MAX_HELD))
+            for each in (*self._take_earlier(lost), lost):
+                self._nodes.lose(each)
+
+    def _release(self, messages: Sequence[Message], most: int) -> None:
+        for message in self._random.sample(messages, min(most, len(messages))):
+            if self._nodes.is_up(message.to) and message in self._held:
+                self._held.remove(message)
+                self._deliver(message, keep=False)
+
+    def _deliver(self, message: Message, *, keep: bool) -> None:
+        earlier = self._take_earlier(message)
+        are_lost = bool(earlier) and self._nodes.is_lossy and self._random.random() < 0.7
+        for each in earlier:
+            if are_lost:
+                self._nodes.lose(each)
+            else:
+                self._nodes.deliver(each, keep=False)
+        self._nodes.deliver(message, keep=keep)
+        if keep:
+            self._hold(message)
+
+    def _take_earlier(self, message: Message) -> list[Message]:
+        """Remove and return the messages that this one may not overtake, oldest first."""
+        if not self._nodes.is_ordered:
+            return []
+        earlier = {
+            each.serial: each
+            for each in (*self._held, *self._due)
+            if each[1:3] == message[1:3] and each.serial < message.serial
+        }
+        for messages in (self._held, self._due) if earlier else ():
+            messages[:] = [each for each in messages if each.serial not in earlier]
+        return [earlier[serial] for serial in sorted(earlier)]
