@@ -15,18 +15,36 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import click
 
 from checker.cli import options
-from checker.cli.client_histories import exit_with_verdict, find_violation
+from checker.cli.client_histories import check_client_history, exit_with_verdict
 from checker.cli.streams import Command, reports
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from checker.traces.worlds import InvariantCheck
     from impl.simulation.faults import Faults
     from impl.simulation.schedules import Run, Subject
 
 SHOWN = 14
 """The number of events that the report of a failed run shows."""
+
+
+class Gap(NamedTuple):
+    """Why a run was not checked to its end, and what to do about it."""
+
+    reason: str
+    remedy: str
+
+
+MORE_ANSWERS = "Increase --seconds, or inject fewer faults."
+USE_THE_MODEL = "Use `quorate check` or `quorate simulate`, which take only the model's own steps."
+IDLE = Gap(
+    "no node did anything after its start",
+    "Increase --seconds, and check that a timer or a request can make a node act.",
+)
+UNFINISHED = Gap("the clients had not finished when the time was over", MORE_ANSWERS)
+UNANSWERED = Gap("too few requests succeeded for the history to show anything", MORE_ANSWERS)
+UNDECIDED = Gap("the check of the client history ran out of time", "Inject fewer faults.")
+UNSEEDED = Gap("nodes cannot start in the model's initial state", USE_THE_MODEL)
 
 
 @click.command("sim", cls=Command, short_help="Test a cluster under faults, in simulated time.")
@@ -93,8 +111,8 @@ def command(
     The first failing run is shrunk and shown.
 
     The last line is the verdict. Exit code 0 (PASS): no run failed. 1 (FAIL): a run failed. 3 (INCONCLUSIVE):
-    no run completed all its operations. Invariants are checked only while a run stays within the model's
-    assumptions, and the verdict says that they held only if all runs did.
+    most runs were not checked to their end, for example because they left the model's assumptions, or because
+    their clients got no answers. The report gives the reasons.
     """
     from functools import partial
 
@@ -109,7 +127,7 @@ def command(
     target = load_target(subject, constants)
     given = {name: value for name, value in faults.items() if value is not None}
     chosen = evolve(target.faults, **given)
-    began, total, stops = time.monotonic(), Counter[str](), Counter[str]()
+    began, total, gaps = time.monotonic(), Counter[str](), Counter[Gap]()
     batches = [
         range(first, min(first + BATCH_SIZE, seed + runs)) for first in range(seed, seed + runs, BATCH_SIZE)
     ]
@@ -121,30 +139,38 @@ def command(
             tried = counted(failed - seed + 1, "schedule")
             exit_with_verdict(ctx, 1, f"{tried}, violation with seed {failed}")
         total += counts
-        stops += reasons
+        gaps += reasons
     spent = time.monotonic() - began
     schedules, steps = counted(total["runs"], "schedule"), total["steps"]
     click.echo(f"{subject}: {schedules} from seed {seed}, {steps:,} steps; {spent:.1f} s", file=reports())
-    if not isinstance(target.subject, ServiceSubject):
-        evidence = f"{schedules}, {counted(steps, 'step')}, all nodes followed the protocol"
-        if not target.invariants:
-            exit_with_verdict(ctx, 0, f"{evidence}; the spec has no invariants")
+    if target.invariants:
         click.echo(f"invariants: {', '.join(target.invariants)}", file=reports())
-        for reason, count in sorted(stops.items()):
-            click.echo(f"not checked to the end of {counted(count, 'run')}: {escape(reason)}", file=reports())
+    for gap, count in sorted(gaps.items()):
+        click.echo(f"not checked to the end of {counted(count, 'run')}: {escape(gap.reason)}", file=reports())
+    if isinstance(target.subject, ServiceSubject):
+        evidence = f"{schedules}, {counted(total['operations'], 'operation')}"
+        finding = target.subject.model
+    else:
+        evidence = f"{schedules}, {counted(steps, 'step')}, all nodes followed the protocol"
         states = counted(total["states"], "state")
-        if not stops:
-            exit_with_verdict(ctx, 0, f"{evidence}, invariants held in {states}")
-        extent = f"checked only in part, in {states}" if total["states"] else "not checked"
-        exit_with_verdict(ctx, 0, f"{evidence}; invariants were {extent}")
-    evidence = f"{schedules}, {counted(total['operations'], 'operation')}"
-    if not total["finished"]:
-        exit_with_verdict(ctx, 3, f"{evidence}, but no run answered all requests of its clients")
-    exit_with_verdict(ctx, 0, f"{evidence}, {target.subject.model}")
+        finding = f"invariants held in {states}" if target.invariants else "the spec has no invariants"
+    unchecked = f"{counted(gaps.total(), 'run')} not checked to the end"
+    if 2 * gaps.total() > total["runs"]:
+        gap = gaps.most_common(1)[0][0]
+        exit_with_verdict(ctx, 3, f"{evidence}, but {unchecked}: {escape(gap.reason)}. {gap.remedy}")
+    exit_with_verdict(ctx, 0, f"{evidence}, {finding}" + (f"; {unchecked}" if gaps else ""))
 
 
 BATCH_SIZE = 50
 """Number of runs in each batch that is given to a worker process."""
+
+
+class Outcome(NamedTuple):
+    """The result of checking one run."""
+
+    violation: str | None = None
+    gap: Gap | None = None
+    states: int = 0  # on which the invariants were evaluated
 
 
 class Target(NamedTuple):
@@ -158,22 +184,34 @@ class Target(NamedTuple):
     invariants: tuple[str, ...] = ()
     first_world: Any = None
 
-    def check(self, run: Run, note: Callable[[InvariantCheck], None] = lambda check: None) -> str | None:
-        """Describe a run's violation, or return None. `note` is told how far the invariants were checked."""
+    def check(self, run: Run) -> str | None:
+        """Describe a run's violation, or return None."""
+        return self.examine(run).violation
+
+    def examine(self, run: Run) -> Outcome:
+        """Check a run as far as possible."""
         from checker.cli.cluster_specs import format_violation
         from checker.traces.nodes import Unexplained, validate
-        from checker.traces.worlds import InvariantCheck, check_invariants, with_faults
+        from checker.traces.worlds import check_invariants, with_faults
+        from impl.simulation.services import ServiceSubject
 
         if run.failed is not None:
-            return run.failed
+            return Outcome(run.failed)
         result = validate(self.protocol, run.notes.logs)
         if isinstance(result, Unexplained):
-            return result.why
+            return Outcome(result.why)
+        if isinstance(self.subject, ServiceSubject):
+            problem, code = check_client_history(run.history, self.consistency, strict=True)
+            if code == 1:
+                return Outcome(problem)
+            if not run.finished:
+                return Outcome(gap=UNFINISHED)
+            return Outcome(gap=(UNDECIDED if problem else UNANSWERED) if code else None)
+        idle = IDLE if run.notes.is_idle() else None
         if not self.invariants:
-            return find_violation(run.history, self.consistency)
+            return Outcome(gap=idle)
         if self.model is None:
-            note(InvariantCheck(0, stopped="nodes cannot start in the model's initial state"))
-            return None
+            return Outcome(gap=UNSEEDED)
         faults = run.schedule.faults
         model = with_faults(
             self.model,
@@ -182,8 +220,8 @@ class Target(NamedTuple):
             duplicating=bool(faults.duplicating),
         )
         check = check_invariants(model, result.order, world=self.first_world)
-        note(check)
-        return format_violation(check) if check.violated else None
+        gap = Gap(check.stopped, USE_THE_MODEL) if check.stopped else idle
+        return Outcome(format_violation(check) if check.violated else None, gap, check.states)
 
 
 def run_batch(
@@ -193,33 +231,30 @@ def run_batch(
     seconds: float,
     seeds: range,
     stopped: Callable[[], bool],
-) -> tuple[Counter[str], Counter[str], int | None]:
-    """Run a batch of seeds. Returns the numbers of runs, steps and so on, the reasons why invariant checks
-    ended early, and the first failing seed.
+) -> tuple[Counter[str], Counter[Gap], int | None]:
+    """Run a batch of seeds. Returns the numbers of runs, steps and so on, the reasons why runs were not
+    checked to their end, and the first failing seed.
     """
     from impl.services.store.histories import WATCH
     from impl.simulation.schedules import play, schedule
 
-    target, counts, stops = load_target(subject, constants), Counter[str](), Counter[str]()
-
-    def note(check: InvariantCheck) -> None:
-        counts["states"] += check.states
-        if check.stopped:
-            stops[check.stopped] += 1
-
+    target, counts, gaps = load_target(subject, constants), Counter[str](), Counter[Gap]()
     for seed in seeds:
         if stopped():
             break
         run = play(target.subject, schedule(target.subject, seed, faults, seconds))
+        outcome = target.examine(run)
         counts.update(
             runs=1,
             steps=sum(map(len, run.notes.logs.values())),
             operations=sum(event["type"] == "ok" and event["f"] != WATCH for event in run.history),
-            finished=run.finished,
+            states=outcome.states,
         )
-        if target.check(run, note) is not None:
-            return counts, stops, seed
-    return counts, stops, None
+        if outcome.violation is not None:
+            return counts, gaps, seed
+        if outcome.gap is not None:
+            gaps[outcome.gap] += 1
+    return counts, gaps, None
 
 
 def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:

@@ -11,6 +11,7 @@ from typing import Any, Protocol
 from attrs import Factory, define, evolve, frozen
 
 from checker.files.journal import JournalEntry, Started, Stepped
+from checker.lang import Reply, Send, Start
 from impl.node import Batch
 from impl.simulation.cluster import Cluster, NodeFailed, Parts
 from impl.simulation.faults import Fault, Faults, draw, draw_limits
@@ -43,6 +44,18 @@ class MemoryJournal:
             )
             for step in batch.steps
         ]
+
+    def is_idle(self) -> bool:
+        """True if no step after a start has changed a node's state, or done more than set and cancel timers."""
+        states: dict[tuple[Any, str], Any] = {}
+        for me, log in self.logs.items():
+            for step in (entry for entry in log if isinstance(entry, Stepped)):
+                is_visible = any(isinstance(effect, Send | Reply) for effect in step.effects)
+                if isinstance(step.event, Start):
+                    states[me, step.instance] = step.after
+                elif is_visible or step.after != states.get((me, step.instance)):
+                    return False
+        return True
 
 
 class Subject(Protocol):

@@ -170,17 +170,19 @@ def test_the_simulator_checks_invariants(arguments: str, code: int, message: str
 
 
 @pytest.mark.parametrize(
-    ("spec", "verdict"),
+    ("spec", "reason"),
     [
-        ("raft-elections", "invariants were checked only in part"),
-        ("raft-pre-vote", "invariants were not checked"),
-        ("quorum-replicas", "invariants were checked only in part"),  # its invariant relies on `requests`
+        ("raft-elections", "leads a node to another state"),
+        ("raft-pre-vote", "cannot start"),
+        ("quorum-replicas", "not checked to the end"),  # its invariant relies on `requests`
     ],
+    ids=["raft-elections", "raft-pre-vote", "quorum-replicas"],
 )
-def test_a_simulation_that_leaves_the_model_claims_no_invariants(spec: str, verdict: str) -> None:
+def test_a_simulation_that_leaves_the_model_claims_no_invariants(spec: str, reason: str) -> None:
     code, output = run("cluster", "simulate", spec, "--runs", "3", "--seconds", "1.5", "--jobs", "1")
-    assert code == 0
-    assert verdict in output
+    assert code == 3
+    assert reason in output.splitlines()[-1]
+    assert "Use `quorate check`" in output
     assert "held" not in output
 
 
