@@ -3,12 +3,34 @@
 Modelling decisions. Any amount of time can pass at any await, so clients can pause. Calls can time out, and with `late`
 take effect later. The clocks do not drift; `pessimistic-lock` models that. The real client renews from a thread, and
 this one between its other calls.
+
+No lease survives arbitrary pauses and timeouts, so each liveness property states which of them it rules out.
 """
 
 from contextlib import suppress
 from typing import Any
 
-from quorate import Model, Service, Shared, Size, Sort, action, always, frozen, process, sometimes
+from quorate import (
+    Formula,
+    Model,
+    Service,
+    Shared,
+    Size,
+    Sort,
+    action,
+    always,
+    eventually,
+    eventually_always,
+    frozen,
+    implies,
+    next_state,
+    now,
+    process,
+    sometimes,
+    taken,
+    temporal,
+    weakly_fair,
+)
 
 from specs.client.lease_lock import LeaseLock
 
@@ -91,7 +113,7 @@ class LeaseClient(Model[State]):
             if await self.acquire(s, lock):
                 s.believes[me] = lock.expires
                 value = await s.store.read()
-                await lock.renew()
+                await self.renew(s, lock)
                 assert lock.is_lost() or s.clock.now < lock.expires, "an expired lease is not lost"
                 s.believes[me] = 0 if lock.is_lost() else lock.expires
                 await self.write(s, lock, value + 1)
@@ -101,6 +123,9 @@ class LeaseClient(Model[State]):
 
     async def acquire(self, s: State, lock: LeaseLock) -> bool:
         return await lock.try_acquire()
+
+    async def renew(self, s: State, lock: LeaseLock) -> None:
+        await lock.renew()
 
     async def write(self, s: State, lock: LeaseLock, value: int) -> None:
         written = await lock.write(KEY, value)
@@ -136,6 +161,55 @@ class LeaseClient(Model[State]):
         """The lock can pass from one client to the next."""
         return s.store.value == self.clients
 
+    # -- liveness --
+
+    def clients_run(self) -> Formula[State]:
+        """Some client takes a step if one can. Time need not pass, so nothing can rely on the expiry of a lease."""
+        return weakly_fair(taken(where=lambda s, after: s.clock.now == after.clock.now))
+
+    def no_timeouts(self) -> Formula[State]:
+        return always(lambda s: self.timeouts == 0 or s.timeouts_so_far == 0)
+
+    def no_delays(self) -> Formula[State]:
+        return self.no_timeouts() & always(~taken(self.tick))
+
+    def has_fresh_lease(self, s: State) -> bool:
+        """True if a client believes that it has the lock for a whole `ttl` from now."""
+        return any(expires == s.clock.now + self.ttl for expires in s.believes.values())
+
+    @temporal
+    def a_prompt_client_writes(self) -> Formula[State]:
+        """Without delays, some client gets the lock, keeps it, and writes."""
+        return implies(self.clients_run() & self.no_delays(), eventually(lambda s: s.store.value > 0))
+
+    @temporal
+    def a_prompt_renewal_extends_the_lease(self) -> Formula[State]:
+        """If a tick passes between the grant and the renewal, and nothing else is delayed, the lease is whole again."""
+        granted = taken(where=lambda s, after: len(after.believes) > len(s.believes))
+        renewed = implies(
+            now(self.a_client_has_a_valid_lease) & self.no_delays(), eventually(self.has_fresh_lease)
+        )
+        aged = granted & next_state(taken(self.tick))
+        return implies(self.clients_run(), always(implies(aged, next_state(next_state(renewed)))))
+
+    @temporal
+    def an_accepted_lease_can_be_renewed(self) -> Formula[State]:
+        """A client starts to use a lease only if more than half of it is left, enough for a renewal as slow as the grant."""
+        return always(~taken(where=self.accepts_short_lease))
+
+    def accepts_short_lease(self, s: State, after: State) -> bool:
+        return any(
+            client not in s.believes and 2 * (expires - after.clock.now) <= self.ttl
+            for client, expires in after.believes.items()
+        )
+
+    @temporal
+    def the_lock_is_released(self) -> Formula[State]:
+        """Without timeouts, every lease is given back, even one that came too late. No client waits for its expiry."""
+        return implies(
+            self.clients_run() & self.no_timeouts(), eventually_always(lambda s: s.store.left == 0)
+        )
+
 
 # -- broken variants ------------------------------------------------------------------------------
 
@@ -158,3 +232,11 @@ class LeaseClientCountsFromReply(LeaseClient):
         lock.token = token
         lock.expires = s.clock.now + self.ttl
         return token != 0
+
+
+@frozen
+class LeaseClientNeverRenews(LeaseClient):
+    """Broken: the lease is never extended. That is safe, but no client can hold the lock for longer than `ttl`."""
+
+    async def renew(self, s: State, lock: LeaseLock) -> None:
+        pass

@@ -8,8 +8,25 @@ from abc import abstractmethod
 from contextlib import suppress
 from typing import Any, Literal
 
-from quorate import Model, Service, Shared, Size, Sort, always, at_end, each, frozen, process, sometimes
+from quorate import (
+    Formula,
+    Model,
+    Service,
+    Shared,
+    Size,
+    Sort,
+    always,
+    at_end,
+    each,
+    eventually,
+    eventually_always,
+    frozen,
+    process,
+    sometimes,
+    temporal,
+)
 
+from specs.client.progress import any_step, unless_halted
 from specs.client.updates import Vector, increment, increment_vector, merge_vector, update, update_once
 
 KEY = "key"
@@ -100,6 +117,13 @@ class _Increments(Model[State]):
     def every_call_returns(self, s: State) -> bool:
         """All clients can succeed."""
         return len(s.results) == self.clients
+
+    @temporal
+    def calls_return_or_time_out(self) -> Formula[State]:
+        """No client retries forever, since each conflict is another's success. A timeout ends at most one call."""
+        return unless_halted(
+            eventually(lambda s: len(s.results) + (s.timeouts_so_far if self.timeouts else 0) >= self.clients)
+        )
 
 
 @frozen
@@ -200,6 +224,11 @@ class RetryClient(Model[RetryState]):
         """Both requests have taken effect once, and each was answered with its own result."""
         return s.store.values.get(KEY) == 2 and set(s.results.values()) == {1, 2}
 
+    @temporal
+    def requests_are_answered(self) -> Formula[RetryState]:
+        """Once the timeouts and crashes are over, no client retries forever."""
+        return unless_halted(eventually(lambda s: len(s.results) == 2))
+
 
 @frozen
 class RetryClientWithoutReceipt(RetryClient):
@@ -294,6 +323,20 @@ class VectorClient(Model[Sites]):
     def the_copies_converge(self, s: Sites) -> bool:
         """Both copies can reflect both increments."""
         return len(s.heard) == 4
+
+    @temporal
+    def increments_return_or_time_out(self) -> Formula[Sites]:
+        """A timeout ends at most one of the two increments, and the others return."""
+        return unless_halted(eventually(lambda s: self.count_ended_increments(s) >= 2))
+
+    def count_ended_increments(self, s: Sites) -> int:
+        returned = sum(1 for copy, site in s.heard if copy == site)
+        return returned + (s.timeouts_so_far if self.timeouts else 0)
+
+    @temporal
+    def retries_end(self) -> Formula[Sites]:
+        """No increment or merge starts over forever."""
+        return eventually_always(~any_step())
 
 
 @frozen

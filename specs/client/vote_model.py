@@ -3,6 +3,7 @@
 from typing import Annotated, Literal
 
 from quorate import (
+    Formula,
     Model,
     Relaxed,
     Service,
@@ -11,12 +12,15 @@ from quorate import (
     Sort,
     at_end,
     choose,
+    eventually,
     frozen,
     process,
     step,
+    temporal,
     until,
 )
 
+from specs.client.progress import unless_halted
 from specs.client.vote import RunFailed, vote
 
 Outcome = Literal["right", "wrong", "failed"]
@@ -76,6 +80,11 @@ class VoteClient(Model[State]):
     def correct_result_wins_the_vote(self, s: State) -> bool:
         """A minority of wrong results is outvoted."""
         return s.accepted == "right"
+
+    @temporal
+    def the_vote_ends(self) -> Formula[State]:
+        """The voter gets a result, although a minority of the runs may hang."""
+        return unless_halted(eventually(lambda s: s.accepted is not None))
 
 
 # -- broken variants ------------------------------------------------------------------------------
