@@ -74,7 +74,7 @@ def clamp(model: Model[Any], constants: Mapping[str, int]) -> dict[str, int]:
     """Lower constants to the largest values that their types allow."""
     types = constant_types(type(model), constants_of(model))
     highest = {name: getattr(kind, "high", None) for name, kind in types.items() if not is_guessed(kind)}
-    return {name: min(value, highest.get(name) or value) for name, value in constants.items()}
+    return {name: n if (high := highest.get(name)) is None else min(n, high) for name, n in constants.items()}
 
 
 def find_id_field(cls: type[Any]) -> str | None:
@@ -99,6 +99,6 @@ def _count_choices(model: Model[Any]) -> dict[Use, list[int]]:
                     for name, kind in record.fields
                     if name == find_id_field(python_class(record.cls))
                 ]
-            elif parameter.over_type:
+            elif parameter.over_type or step in declaration.initial:  # `one_of` may list the whole type
                 counts[Use.CHOICE].append(parameter.type.count())
     return counts
