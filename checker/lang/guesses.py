@@ -130,6 +130,9 @@ class Guesses:
         self.needs_probe = True
         self.frontier: Any = None
         self.unnamed = Observed()
+        self.samples: frozenset[str] = (
+            frozenset()
+        )  # a place that holds one of these is expected to hold them all
         self._places: dict[tuple[Any, str], Observed] = {}
         self.max_integer = MAX_INTEGER
         self._max_items = MAX_ITEMS
@@ -177,8 +180,9 @@ class Guesses:
             if not seen.integers or not min(seen.integers) <= value <= max(seen.integers):
                 self._add(seen.integers, value)
         elif cls is str:
-            if len(seen.strings) < MAX_STRINGS:
-                self._add(seen.strings, value)
+            for string in sorted(self.samples) if value in self.samples else (value,):
+                if len(seen.strings) < MAX_STRINGS:
+                    self._add(seen.strings, string)
         elif cls in (list, tuple, set, frozenset, Bag):
             size = value.total() if cls is Bag else len(value)
             self._add(seen.sizes, size)
