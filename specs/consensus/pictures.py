@@ -5,7 +5,8 @@ The specs get these hooks when they are defined, so this module recognises their
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import cache
 from typing import Any
 
 from quorate import evolve
@@ -23,25 +24,59 @@ from checker.lang.views import (
     format_value,
 )
 
+MAX_COLUMNS = 5
+"""Maximum number of indices or ballots in a picture. Earlier ones scroll out."""
+
+
+def iter_changes(trace: TracePrefix) -> Iterator[tuple[Any, Any]]:
+    """Yield each node with its first state, and again whenever a step replaces that."""
+    latest: dict[Any, Any] = {}
+    for s in trace.states:
+        for position, (node, local) in enumerate(s.nodes.items()):
+            if latest.get(position) is not local:
+                latest[position] = local
+                yield node, local
+
+
 # -- replicated logs ------------------------------------------------------------------------------
 
 Logs = dict[Any, tuple[Sequence[Cell], int]]
 """Each node's log, and the number of entries that it knows to be committed."""
 
 
+def list_logs(
+    trace: TracePrefix, read: Callable[[Any], tuple[Any, int]], draw: Callable[[Any], Cell]
+) -> list[Logs]:
+    """Return the logs after each change. `read` returns a server's log, and how much of it is committed."""
+    draw = cache(draw)
+    history: list[Logs] = [dict.fromkeys(trace.states[0].nodes, ((), 0))]
+    latest: dict[Any, tuple[Any, int]] = {}
+    for node, server in iter_changes(trace):
+        log, count = read(server)
+        if (old := latest.get(node)) != (log, count):
+            latest[node] = log, count
+            cells = history[-1][node][0] if old and old[0] == log else tuple(map(draw, log))
+            history.append(history[-1] | {node: (cells, count)})
+    return history
+
+
 def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Picture:
     """Draw the last logs of a trace, with what they have overwritten and what has ever been committed."""
     committed: dict[tuple[int, Cell], Any] = {}
     replaced: dict[tuple[Any, int], tuple[Cell, bool]] = {}
-    for before, logs in zip([history[0], *history], history, strict=False):
+    empty: Logs = dict.fromkeys(history[0], ((), 0))
+    for before, logs in zip([empty, *history], history, strict=False):
         for node, (log, count) in logs.items():
-            for index, entry in enumerate(log[:count]):
-                committed.setdefault((index, entry), node)
-            for index, entry in enumerate(before[node][0]):
+            old, known = before[node]
+            has_grown = log[: len(old)] == old
+            for index in range(min(known, len(old)) if has_grown else 0, min(count, len(log))):
+                committed.setdefault((index, log[index]), node)
+            for index, entry in enumerate(() if has_grown else old):
                 if entry not in log[index : index + 1]:
                     # A follower may drop an entry that others commit later.
                     replaced[node, index] = entry, (index, entry) in committed
     width = max(1, *(len(log) for logs in history for log, _ in logs.values()))
+    indices = range(width)[-MAX_COLUMNS:]
 
     def draw_entry(node: Any, index: int) -> Cell | None:
         log, count = history[-1][node]
@@ -55,10 +90,10 @@ def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Pic
         return evolve(log[index], was=old)
 
     rows = {
-        Cell(role.node, role.role, role.tone): [draw_entry(role.node, index) for index in range(width)]
+        Cell(role.node, role.role, role.tone): [draw_entry(role.node, index) for index in indices]
         for role in roles
     }
-    grid = Grid(rows, [f"index {index + 1}" for index in range(width)], f"{title}; ✓ = committed")
+    grid = Grid(rows, [f"index {index + 1}" for index in indices], f"{title}; ✓ = committed")
     for (node, index), (entry, is_lost) in replaced.items():
         if is_lost and entry not in history[-1][node][0][index : index + 1]:
             verb = "overwritten" if index < len(history[-1][node][0]) else "lost"
@@ -68,7 +103,8 @@ def draw_logs(history: Sequence[Logs], roles: Sequence[Role], title: str) -> Pic
         if (index, entry) in committed and 2 * copies <= len(history[-1]):
             text = f"{entry.value} is committed, but no majority has it: {node} had dropped it."
             return [*roles, grid, Banner(text, "bad")]
-    entries = ", ".join(f"{entry.value} at index {index + 1}" for index, entry in committed)
+    texts = [f"{entry.value} at index {index + 1}" for index, entry in committed]
+    entries = ", ".join(texts) if len(texts) < MAX_COLUMNS else f"{len(texts)} entries, up to {texts[-1]}"
     return [
         *roles,
         grid,
@@ -98,10 +134,7 @@ def draw_raft(model: Any, w: Any, trace: TracePrefix) -> Picture:
             else Role(node, role, status, tones.get(role, "warn"))
         )
 
-    history: list[Logs] = [
-        {node: ([draw_entry(e) for e in server.log], server.commit_index) for node, server in s.nodes.items()}
-        for s in trace.states
-    ]
+    history = list_logs(trace, lambda server: (server.log, server.commit_index), draw_entry)
     return draw_logs(history, [draw_role(*item) for item in w.nodes.items()], "Logs, coloured by term")
 
 
@@ -199,13 +232,7 @@ def draw_zab(model: Any, w: Any, trace: TracePrefix) -> Picture:
             return Role(node, role, server.phase, "plain" if server.leader is None else "warn")
         return Role(node, role, f"epoch {server.current_epoch}", "active" if role == "leader" else "plain")
 
-    history: list[Logs] = [
-        {
-            node: ([draw_transaction(t) for t in server.history], server.delivered)
-            for node, server in s.nodes.items()
-        }
-        for s in trace.states
-    ]
+    history = list_logs(trace, lambda server: (server.history, server.delivered), draw_transaction)
     return draw_logs(history, [draw_role(*item) for item in w.nodes.items()], "Histories, coloured by epoch")
 
 
@@ -269,7 +296,9 @@ def draw_ballots(
     votes: set[tuple[Any, int, Any]],
 ) -> Picture:
     """Draw what each acceptor has done in each ballot, below the proposals, and the values that are chosen."""
-    ballots = range(model.max_ballot + 1)
+    ballots: Sequence[int] = range(model.max_ballot + 1)
+    if len(ballots) > MAX_COLUMNS:
+        ballots = sorted({*proposals, *(b for _, b in promises)} - {-1} or {0})[-MAX_COLUMNS:]
     voters = {(b, v): frozenset(a for a, *vote in votes if vote == [b, v]) for _, b, v in votes}
     is_quorum = getattr(model, "is_quorum", None) or (lambda nodes: any(q <= nodes for q in model.quorums()))
     chosen = sorted(((b, v) for (b, v), nodes in voters.items() if is_quorum(nodes)), key=str)
@@ -368,7 +397,7 @@ def describe_paxos_step(model: Any, step: TraceStep) -> str | None:
 
 def draw_paxos_nodes(model: Any, w: Any, trace: TracePrefix) -> Picture:
     """The ballots, from what the nodes have stored along the trace."""
-    seen = [item for s in trace.states for item in s.nodes.items()]
+    seen = list(iter_changes(trace))
     proposals = {n.tried: Cell(f"{a}: prepare", tone="active") for a, n in seen}
     proposals |= {
         n.tried: Cell(f"{a}: {n.proposed}", tone="active", color=n.proposed) for a, n in seen if n.proposed
