@@ -85,7 +85,7 @@ def test_the_command_uses_an_installer_that_exists(
 def test_a_wrapped_command_can_be_pasted_into_a_shell(monkeypatch: pytest.MonkeyPatch, width: int) -> None:
     monkeypatch.setattr(sys, "executable", "echo")
     monkeypatch.setattr(importlib.util, "find_spec", lambda name: object())
-    error = explain_missing_package(ModuleNotFoundError(name="starlette.routing"))
+    error = explain_missing_package(ModuleNotFoundError(name="cryptography.x509"))
     assert error is not None
     pasted = render_error(error, width=width).partition("command:\n")[2]
     shell = subprocess.run(["sh", "-ec", pasted], capture_output=True, text=True, check=True)
