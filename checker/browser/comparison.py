@@ -7,6 +7,7 @@ from typing import Any
 
 from attrs import NOTHING
 
+from checker.browser.bounds import set_bounds
 from checker.browser.divergence import find_divergence, list_differing_methods
 from checker.browser.indicators import build_indicators
 from checker.browser.simulator import Execution, RefusedStep, Simulator, TraceState
@@ -24,14 +25,21 @@ MAX_DIFFERENCES = 12
 def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     """Return a simulator of `cls` with the same constants, unless their defaults are all that sets the two apart."""
     is_tabulated = simulator.system.declaration.tabulation is not None
-    other = Simulator(alike(simulator.model, cls), is_tabulated)
+    model = simulator.declared or simulator.model
+    lifted = {name: n for name, n in constants_of(simulator.model).items() if n != getattr(model, name)}
+
+    def build(kept: Sequence[str]) -> Simulator:
+        declared = alike(model, cls, kept)
+        return Simulator(set_bounds(declared, lifted), is_tabulated, simulator.declared and declared)
+
+    other = build(())
     # A helper that only one of them has changes no step, unless an overriding method calls it.
     overrides = any(all(pair) for pair in list_differing_methods(simulator, other).values())
     if overrides or simulator.system.action_names != other.system.action_names:
         return other
     ours, theirs = (defaults_of(each) for each in (type(simulator.model), cls))
     kept = [name for name, value in theirs.items() if value not in (NOTHING, ours.get(name))]
-    return Simulator(alike(simulator.model, cls, kept), is_tabulated)
+    return build(kept)
 
 
 def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) -> Model[Any]:
@@ -47,8 +55,10 @@ def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) ->
         ) from error
 
 
-def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulator) -> dict[str, Any]:
-    """Replay the trace in the `other` model, and return the comparison as JSON."""
+def compare_trace(
+    game: Simulator, moments: Sequence[TraceState], other: Simulator, only: int | None = None
+) -> dict[str, Any]:
+    """Replay the trace in the `other` model, and return the comparison as JSON. It may have `only` one frame."""
     if other.system.declaration.tabulation is not None and game.system.declaration.tabulation is None:
         raise CallError(
             "explore/not-alike",
@@ -57,7 +67,9 @@ def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulat
             instead="Compare the two with `quorate diff`.",
         )
     played = other.follow([moment.taken for moment in moments])
-    parted = played.refused
+    parted, count = played.refused, len(played.states)
+    drawn = range(count) if only is None else range(count)[min(only, count - 1) :][:1]
+    frames = {at: build_frame(other, played.states[: at + 1]) for at in drawn}
     return {
         "name": other.system.declaration.name,
         "doc": other.system.declaration.doc,
@@ -69,8 +81,9 @@ def compare_trace(game: Simulator, moments: Sequence[TraceState], other: Simulat
         "constants": _format_differing_constants(game.model, other.model),
         "divergence": find_divergence(game, moments, other, played),
         "frames": [
-            {key: frame[key] for key in ("state", "scene", "picture", "listing", "verdict")}
-            for frame in (build_frame(other, played.states[: at + 1]) for at in range(len(played.states)))
+            frames.get(at)
+            and {key: frames[at][key] for key in ("state", "scene", "picture", "listing", "verdict")}
+            for at in range(count)
         ],
     }
 

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from typing import Any, cast
+from typing import Any
 
 from attrs import define, evolve, field
 
 from checker.browser.background_search import BackgroundSearch
+from checker.browser.bounds import REQUEST, fit_bounds, lift_bounds, raise_capacity, set_bounds
 from checker.browser.comparison import (
     build_counterpart,
     compare_trace,
@@ -29,20 +30,21 @@ from checker.browser.links import (
     parse_step,
 )
 from checker.browser.network import lose_message
-from checker.browser.network_capacity import fit_capacity, raise_capacity
-from checker.browser.scheduler import CRASH, REQUEST, RESTART, Stop, schedule
+from checker.browser.scheduler import CRASH, RESTART, Stop, rank_choices, schedule
 from checker.browser.simulator import Execution, Simulator, TraceState
-from checker.browser.steps import group_disabled_steps
+from checker.browser.steps import group_disabled_steps, offer_commands
 from checker.browser.trace_conversion import load_examples, steps_of_file, steps_of_property
 from checker.browser.verdict import describe_stop
 from checker.browser.view import build_view
+from checker.checking.lifted_bounds import Use, classify_constants
 from checker.display.show import show
 from checker.explore.budget import ProgressSink
 from checker.frontend.constants import describe, names_of_constants
+from checker.frontend.declarations import declare
 from checker.lang.cluster import Cluster
-from checker.lang.errors import CallError, suggestion
+from checker.lang.errors import CallError, QuorateError, suggestion
 from checker.lang.guesses import restart_if_outgrown
-from checker.lang.model import Model
+from checker.lang.model import Model, constants_of
 from checker.library.constants import format_changed_constants, instantiate, instantiate_recorded, name_in
 from checker.library.discovery import is_broken, is_path
 from checker.result.codec import decode
@@ -53,6 +55,7 @@ REQUESTS = (
     "advance",
     "partition",
     "crash",
+    "request",
     "lose",
     "choose",
     "why",
@@ -85,21 +88,26 @@ class Explorer:
     is_edited: bool = False
     _simulators: dict[tuple[str, ...], Simulator] = field(init=False, factory=dict)
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
+    _latest: tuple[str, LinkedTrace] = field(init=False, default=("", LinkedTrace()))
     _hunt: BackgroundSearch | None = field(init=False, default=None)
     _examples: list[dict[str, str]] | None = field(init=False, default=None)
 
     def get_simulator(self, run: LinkedTrace) -> Simulator:
         """Return the cached simulator for the constants of the command line and of the trace."""
         chosen = self._merge_constants(run)
-        if chosen in self._simulators and not self._simulators[chosen].is_current():
-            del self._simulators[chosen]
-        if chosen not in self._simulators:
+        key = (*chosen, str(run.lifted))
+        if key in self._simulators and not self._simulators[key].is_current():
+            del self._simulators[key]
+        if key not in self._simulators:
             if len(self._simulators) >= MAX_CACHED_MODELS:
                 self._simulators.pop(next(iter(self._simulators)))
-            self._simulators[chosen] = Simulator(
-                raise_capacity(instantiate(self.cls, chosen), list(map(name_in, chosen)))
-            )
-        return self._simulators[chosen].for_steps(run.steps)
+            declared = instantiate(self.cls, chosen)
+            model = raise_capacity(declared, list(map(name_in, chosen)))
+            if run.lifted is not None and isinstance(model, Cluster):
+                self._simulators[key] = Simulator(set_bounds(model, run.lifted), declared=declared)
+            else:
+                self._simulators[key] = Simulator(model)
+        return self._simulators[key].for_steps(run.steps)
 
     def _merge_constants(self, run: LinkedTrace) -> tuple[str, ...]:
         """Return the constants set on the command line or in the link, as NAME=VALUE."""
@@ -138,11 +146,11 @@ class Explorer:
     @restart_if_outgrown
     def look(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Return the view of a trace at one position. If the request has `take`, that step replaces the rest
-        of the trace. If it has `trace`, that names a featured trace.
+        of the trace. If it has `trace`, that names a featured trace. With `lift`, the bounds are lifted first.
         """
         if request.get("trace") is not None:
             request = {**request, "run": self._link_featured(str(request["trace"]))}
-        run, game, played, at = self._replay(request)
+        run, game, played, at = self._lift(request) if request.get("lift") else self._replay(request)
         if request.get("take") is not None:
             taken = parse_step(request["take"])
             steps = () if request.get("anew") else tuple(moment.taken for moment in played.states[: at + 1])
@@ -156,7 +164,7 @@ class Explorer:
 
         If it takes none, the view is `stopped`, and its verdict says why.
         """
-        run, game, played, at = self._replay(request)
+        run, game, played, at = self._lift(request)
         since, isolated = run.find_partition(at)
         seed = request.get("seed")
         choice = schedule(game, played.states[: at + 1], isolated, since, seed if type(seed) is int else 0)
@@ -180,22 +188,32 @@ class Explorer:
 
     @restart_if_outgrown
     def crash(self, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Crash the `node`, or restart it if it is down. The constant `crashes` is raised if it is used up."""
-        run, game, played, at = self._replay(request)
+        """Crash the `node`, or restart it if it is down."""
+        run, game, played, at = self._lift(request)
         (node,) = _name_nodes(game, played.states[at], [str(request.get("node"))])
         world = played.states[at].state
         action = RESTART if node in map(show, world.down) else CRASH
-        if action == CRASH and world.crashes >= cast(Any, game.model).crashes:
-            run = evolve(run, constants={**run.constants, "crashes": str(world.crashes + 1)})
-            run, game, played, at = self._replay({"run": encode_link(run), "at": at})
-        others = frozenset(game.system.action_names) - {action}
-        for choice in game.choices(played.states[at].state, others):
-            if show(choice.arguments[0]) == node:
+        for choice in game.choices(world, {*game.system.action_names} - {action}):
+            if show(choice.arguments[0]) == node and not choice.bound:
                 return self._take(run, game, played, at, choice.taken)
         raise CallError(
             "explore/no-step",
             f"the model does not let {node} {'crash' if action == CRASH else 'restart'} here",
-            instead="" if cast(Any, game.model).restarts else "Set the constant `restarts` to true.",
+            instead="Raise the constant `crashes`." if action == CRASH else "Set `restarts` to true.",
+        )
+
+    @restart_if_outgrown
+    def request(self, request: Mapping[str, Any]) -> dict[str, Any]:
+        """Let a client send its next request now."""
+        run, game, played, at = self._lift(request)
+        states, others = played.states[: at + 1], {*game.system.action_names} - {REQUEST}
+        choices = game.choices(states[-1].state, others, offer_commands(game, states))
+        if allowed := [choice for choice in choices if not choice.bound]:
+            return self._take(run, game, played, at, rank_choices(game, allowed, states)[0].taken)
+        raise CallError(
+            "explore/no-step",
+            "no node accepts a request here",
+            instead="Play on until one does, or raise the constant `requests` if it is used up.",
         )
 
     def _take(
@@ -221,7 +239,8 @@ class Explorer:
         """Change the constants and replay the trace, up to the first step that is no longer possible."""
         run, _, _, at = self._replay(request)
         constants = {str(name): str(value) for name, value in dict(request.get("constants") or {}).items()}
-        run = evolve(run, constants={**run.constants, **constants})
+        lifted = run.lifted and {name: value for name, value in run.lifted.items() if name not in constants}
+        run = evolve(run, constants={**run.constants, **constants}, lifted=lifted)
         game = self.get_simulator(run)
         played = game.follow(run.steps)
         return self._build_response(run, game, played if played.states else game.follow(()), at)
@@ -256,8 +275,8 @@ class Explorer:
 
     @restart_if_outgrown
     def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
-        """Replay the trace in a related model."""
-        _, game, played, _ = self._replay(request)
+        """Replay the trace in a related model. If the request has `at`, only that state is drawn."""
+        _, game, played, at = self._replay(request)
         name = str(request.get("other"))
         models = find_correct_model(self.name, self.cls)
         if name not in models:  # finding the other variants imports the whole library
@@ -268,7 +287,10 @@ class Explorer:
                 f"`{name}` is not a variant of this model",
                 instead=suggestion(name, models),
             )
-        return compare_trace(game, played.states, build_counterpart(game, models[name]))
+        other = game.counterparts.get(name)
+        if other is None or not other.is_current():
+            other = game.counterparts[name] = build_counterpart(game, models[name])
+        return compare_trace(game, played.states, other, at if "at" in request else None)
 
     # -- searching --
 
@@ -280,9 +302,10 @@ class Explorer:
             return {"answer": answer, "states": 0, "depth": 0}
         self.end()
         run, game, played, at = self._replay(request)
-        default = instantiate(self.cls, self._merge_constants(run))
-        model = fit_capacity(game.model, default, played.states[at].state)
-        self._hunt = BackgroundSearch(model, played.states[: at + 1], on_progress=self.on_progress)
+        model, states = game.model, played.states[: at + 1]
+        if isinstance(model, Cluster):
+            model, states = _prepare_search(game, instantiate(self.cls, self._merge_constants(run)), states)
+        self._hunt = BackgroundSearch(model, states, on_progress=self.on_progress)
         if game.system.declaration.tabulation is None:
             self._hunt.start()
         else:
@@ -321,7 +344,8 @@ class Explorer:
     # -- responses --
 
     def _replay(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
-        run = decode_link(str(request.get("run") or ""))
+        link = str(request.get("run") or "")
+        run = self._latest[1] if link == self._latest[0] else decode_link(link)
         game = self.get_simulator(run)
         played = game.follow(run.steps)
         if not played.states:
@@ -329,6 +353,24 @@ class Explorer:
         last = len(played.states) - 1
         at = request.get("at")
         return run, game, played, min(at, last) if type(at) is int and at >= 0 else last
+
+    def _lift(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
+        """Like `_replay`, but lift a cluster's bounds: all, or else the crashes, if that keeps the trace's violations."""
+        run, game, played, at = self._replay(request)
+        if run.lifted is not None or self.of_real_nodes or not isinstance(game.model, Cluster):
+            return run, game, played, at
+        # The constants of a featured trace are not the user's choice.
+        featured = [decode_link(each["run"]).constants for each in self._link_examples()]
+        chosen = [name for name, text in run.constants.items() if all(f.get(name) != text for f in featured)]
+        declared = instantiate(self.cls, self._merge_constants(run))
+        bounds = lift_bounds(declared, [*chosen, *map(name_in, self.assignments)])
+        for lifted in (bounds, {name: bounds[name] for name in bounds.keys() & {"crashes"}}):
+            with suppress(QuorateError):  # the spec may refuse such constants
+                other = self.get_simulator(evolve(run, lifted=lifted))
+                replay = other.adopt(played.states[: at + 1])
+                if _list_violations(other, replay.states) == _list_violations(game, played.states[: at + 1]):
+                    return evolve(run, lifted=lifted), other, replay, at
+        return run, game, played, at
 
     def _build_response(
         self, run: LinkedTrace, game: Simulator, played: Execution, at: int
@@ -345,8 +387,10 @@ class Explorer:
         view = build_view(game, played.states, at, played.refused, spec, run.find_partition(at)[1])
         if self.of_real_nodes:
             view["state"]["shared"] = []  # these are only indices into the search's tables
+        run = evolve(run, steps=steps).truncate(len(steps) - 1)
+        self._latest = encode_link(run), run  # the next request usually has this link
         return {
-            "run": encode_link(evolve(run, steps=steps).truncate(len(steps) - 1)),
+            "run": self._latest[0],
             "about": self._describe_model(game, run),
             "starts": _starts(game) if at == 0 else [],
             "stories": self._link_examples(),
@@ -401,12 +445,36 @@ class Explorer:
                 for action in declaration.actions
             ),
             "constants": constants,
+            "lifted": run.lifted,
             "given": list(self.assignments),
             "whole_runs": [
                 *(each.name for each in declaration.temporal),
                 *(each.name for each in declaration.refinements),
             ],
         }
+
+
+def _list_violations(game: Simulator, states: Sequence[TraceState]) -> list[set[str]]:
+    safety = [prop.name for prop in game.system.declaration.properties if prop.kind != "sometimes"]
+    return [{name for name in safety if state.truth.get(name) is False} for state in states]
+
+
+def _prepare_search(
+    game: Simulator, declared: Model[Any], states: tuple[TraceState, ...]
+) -> tuple[Model[Any], tuple[TraceState, ...]]:
+    """Return a cluster with small bounds for a search from the end of a trace, and the trace for that search."""
+    # A constant that sizes the initial state shows in every state, so it takes a replay to lower it.
+    names = [name for name, value in constants_of(game.model).items() if value != getattr(declared, name)]
+    uses = classify_constants(declared, names) if game.declared else {}
+    for name in (name for name, use in uses.items() if use is Use.CHOICE):
+        for value in (getattr(declared, name) + extra for extra in (0, 3, 10, 30)):
+            other = Simulator(set_bounds(game.model, {name: value}), declared=declared)
+            if (replay := other.adopt(states)).refused is None:
+                game, states = other, replay.states
+                break
+    declaration, last = game.system.declaration, states[-1]
+    model = fit_bounds(declaration, declared, last.state)
+    return model, (*states[:-1], evolve(last, state=declare(model).freeze(declaration.thaw(last.state))))
 
 
 def _name_nodes(game: Simulator, moment: TraceState, names: Sequence[str]) -> tuple[str, ...]:

@@ -38,11 +38,13 @@ class LinkedTrace:
 
     `partitions` has the nodes that are cut off from the others, by the index of the state from which they are.
     A partition only delays messages, so it is no step, and the trace is valid without it.
+    `lifted` has the bounds of free play, which may exceed the types of their constants; None before free play.
     """
 
     steps: tuple[NamedStep, ...] = ()
     constants: Mapping[str, str] = field(factory=dict)
     partitions: Mapping[int, tuple[str, ...]] = field(factory=dict)
+    lifted: Mapping[str, int] | None = None
 
     def find_partition(self, at: int) -> tuple[int, tuple[str, ...]]:
         """Return the index of the last change of the partition up to `at`, and the nodes that it cuts off."""
@@ -63,6 +65,8 @@ def encode_link(run: LinkedTrace) -> str:
     }
     if run.partitions:
         data["partitions"] = sorted(run.partitions.items())
+    if run.lifted is not None:
+        data["lifted"] = dict(run.lifted)
     text = json.dumps(data, separators=(",", ":"), ensure_ascii=False)
     packed = zlib.compress(text.encode(), 9, wbits=-15)
     return urlsafe_b64encode(packed).decode().rstrip("=")
@@ -95,10 +99,14 @@ def _parse_trace(data: Any) -> LinkedTrace:
         raise _bad_link_error("its constants are not strings")
     if not isinstance(steps, list) or len(steps) > MAX_STEPS:
         raise _bad_link_error(f"it does not contain a list of at most {MAX_STEPS} steps")
-    partitions = data.get("partitions", [])
+    partitions, lifted = data.get("partitions", []), data.get("lifted")
     if not isinstance(partitions, list):
         raise _bad_link_error("its partitions are not a list")
-    return LinkedTrace(tuple(map(parse_step, steps)), constants, dict(map(parse_partition, partitions)))
+    bounds = lifted.values() if isinstance(lifted, dict) else [] if lifted is None else [None]
+    if not all(type(bound) is int and 0 < bound <= MAX_STEPS for bound in bounds):
+        raise _bad_link_error(f"its lifted bounds are not numbers from 1 to {MAX_STEPS}")
+    cuts = dict(map(parse_partition, partitions))
+    return LinkedTrace(tuple(map(parse_step, steps)), constants, cuts, lifted)
 
 
 def parse_partition(data: Any) -> tuple[int, tuple[str, ...]]:

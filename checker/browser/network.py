@@ -13,7 +13,7 @@ from attrs import frozen
 
 from checker.browser.links import NamedStep
 from checker.browser.packets import iter_in_flight
-from checker.browser.simulator import Simulator, TraceState
+from checker.browser.simulator import Simulator, TraceState, fold
 from checker.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError
@@ -36,21 +36,20 @@ class Sent:
 
 def list_messages(moments: Sequence[TraceState]) -> list[Sent]:
     """Return the messages in flight at the end of a trace."""
-    return [
-        Sent(packet, copies, _find_send_step(moments, packet))
-        for packet, copies in iter_in_flight(moments[-1].state)
-    ]
+    dates = _date_messages(moments)
+    return [Sent(packet, copies, dates[packet]) for packet, copies in iter_in_flight(moments[-1].state)]
 
 
-def _find_send_step(moments: Sequence[TraceState], packet: Packet[Any, Any]) -> int:
-    """Return the index of the step that sent `packet`, which is in flight in the last state of the trace.
+def _date_messages(moments: Sequence[TraceState]) -> dict[Packet[Any, Any], int]:
+    """Return the index of the step that sent each message that is in flight in the last state of the trace.
 
     Copies of a packet cannot be told apart, so this is the step since which some copy has always been in flight.
     """
-    index = len(moments) - 1
-    while index > 0 and any(other == packet for other, _ in iter_in_flight(moments[index - 1].state)):
-        index -= 1
-    return index
+
+    def extend(dates: dict[Packet[Any, Any], int], index: int) -> dict[Packet[Any, Any], int]:
+        return {packet: dates.get(packet, index) for packet, _ in iter_in_flight(moments[index].state)}
+
+    return fold(moments, "messages", {}, extend)
 
 
 def lose_message(
@@ -66,7 +65,7 @@ def lose_message(
             why="Its network is reliable.",
             instead="Set the constant `lossy` to true.",
         )
-    index = _find_send_step(moments, packet)
+    index = _date_messages(moments).get(packet, len(moments) - 1)
     steps = [moment.taken for moment in moments]
     if index == 0:
         source = game.system.declaration.initial[0]

@@ -10,12 +10,12 @@ import json
 import traceback
 from collections.abc import Mapping, Sequence
 from functools import cache
-from itertools import groupby, pairwise
+from itertools import groupby
 from pathlib import Path
-from typing import Any, get_args
+from typing import Any, cast, get_args
 
 from checker.browser.captions import build_step, find_hook, format_text
-from checker.browser.simulator import TraceState
+from checker.browser.simulator import TraceState, fold
 from checker.display.show import show
 from checker.frontend.adapter import THAW_STEP
 from checker.frontend.owners import is_quorate_module
@@ -53,10 +53,13 @@ def build_picture(model: Model[Any], states: Sequence[TraceState]) -> list[JSON]
         takes_trace = len(signature(hook).parameters) > 1
 
         def draw(count: int) -> list[JSON]:
+            if "picture" in (memo := states[count - 1].memo):
+                return cast("list[JSON]", json.loads(memo["picture"]))
             prefix = TracePrefix(trace.states[:count], trace.steps[: count - 1])
             result = hook(prefix.states[-1], prefix) if takes_trace else hook(prefix.states[-1])
             views = result if isinstance(result, list | tuple) else [result]
-            return [_convert_view(model, view) for view in views if view is not None]
+            memo["picture"] = json.dumps([_convert_view(model, view) for view in views if view is not None])
+            return draw(count)
 
         picture = draw(len(states))
     except Exception as error:
@@ -69,12 +72,13 @@ def build_picture(model: Model[Any], states: Sequence[TraceState]) -> list[JSON]
 
 
 def _build_prefix(model: Model[Any], states: Sequence[TraceState]) -> TracePrefix:
-    steps = tuple(
-        build_step(
-            model, new.taken[0], dict(zip(new.taken[1], new.arguments, strict=True)), old.state, new.state
-        )
-        for old, new in pairwise(states)
-    )
+    def extend(_: Any, index: int) -> Any:
+        old, new = states[index : index + 2]
+        arguments = dict(zip(new.taken[1], new.arguments, strict=True))
+        return build_step(model, new.taken[0], arguments, old.state, new.state)
+
+    fold(states[1:], "step", None, extend)
+    steps = tuple(state.memo["step"] for state in states[1:])
     first, thaw = states[0].state, getattr(model, THAW_STEP, None)
     first = first if thaw is None else thaw("", {}, first, first)[1]
     return TracePrefix((first, *(step.after for step in steps)), steps)
@@ -221,15 +225,17 @@ def _convert_timeline(model: Model[Any], view: Timeline) -> JSON:
 
 def narrate(spec: str, model: Model[Any], states: Sequence[TraceState]) -> str | None:
     """Return the narration of the last step, if the trace so far is the beginning of a featured trace of `spec`."""
-    taken = json.loads(json.dumps([state.taken for state in states[1:]]))
+    runs = [
+        run for run in _read_featured_traces() if run["spec"] == spec and len(run["steps"]) >= len(states)
+    ]
+    taken = runs and json.loads(json.dumps([state.taken for state in states[1:]]))
     constants = constants_of(model)
-    for run in _read_featured_traces():
+    for run in runs:
         steps = run["steps"][: len(states)]
         # The explorer raises the network's capacity, which changes no step.
         required = {name: value for name, value in run["constants"].items() if name != "max_in_flight"}
         if (
-            run["spec"] == spec
-            and all(constants.get(name) == value for name, value in required.items())
+            all(constants.get(name) == value for name, value in required.items())
             and [[step["action"], step.get("arguments", {})] for step in steps[1:]] == taken
             and "caption" in steps[-1]
         ):

@@ -14,6 +14,7 @@ from checker.browser.captions import build_caption, build_step, format_text, has
 from checker.browser.network import list_messages
 from checker.browser.packets import extract_packet, iter_in_flight
 from checker.browser.pictures import narrate
+from checker.browser.scheduler import list_timers
 from checker.browser.simulator import Arrow, Simulator, TraceState
 from checker.display.process_view import strip_locations
 from checker.display.show import show
@@ -40,6 +41,7 @@ def build_scene(
         "actor": None if event.at is None else show(event.at),
         "messages": _list_traffic(simulator, states),
         "isolated": list(isolated),
+        "timers": [] if simulator.declared is None else list_timers(simulator, states, isolated),
         "calls": [
             {"from": arrow.sender, "to": arrow.receiver, "text": arrow.text, "fate": arrow.fate}
             | {"reply": arrow.is_reply}
@@ -150,7 +152,7 @@ def _list_traffic(simulator: Simulator, states: Sequence[TraceState]) -> list[di
         if event.sender is None or event.at is None:
             return []
         return [{"from": show(event.sender), "to": show(event.at), "text": event.label, "fate": "received"}]
-    packets = [packet for packet in map(extract_packet, last.arguments) if packet is not None]
+    packets = [packet for packet in map(extract_packet, last.move.arguments) if packet is not None]
     traffic = [_encode_packet(model, packet, "received") for packet in packets]
     copies: dict[Packet[Any, Any], int] = {}
     if len(states) > 1:

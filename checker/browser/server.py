@@ -4,8 +4,8 @@ Only a browser on this machine may use the server. The Host header must name loc
 cannot arrange, and requests must be JSON, which a foreign page may not send. The page loads nothing from
 other hosts.
 
-`/` explores the spec of the command line, `/library.html` is the start page, and `/explore.html?spec=ID` explores a
-spec of the library.
+`/library.html` is the start page, and `/explore.html?spec=ID` explores a spec of the library. `/` explores the spec of the
+command line, and without one is the start page.
 """
 
 from __future__ import annotations
@@ -59,11 +59,11 @@ GENERATED: Mapping[str, Callable[[], str]] = {
 """The files of the start page, which are built when they are first requested."""
 
 
-def application(explorer: Explorer, port: int) -> Starlette:
+def application(explorer: Explorer | None, port: int) -> Starlette:
     """Build the explorer's ASGI application, which only accepts requests addressed to localhost."""
     lock = threading.Lock()
 
-    explorers: dict[str | None, Explorer] = {None: explorer}
+    explorers: dict[str | None, Explorer] = {} if explorer is None else {None: explorer}
 
     def answer(spec: str | None, name: str, body: Mapping[str, Any]) -> dict[str, Any]:
         with lock:
@@ -76,7 +76,7 @@ def application(explorer: Explorer, port: int) -> Starlette:
             return Watchdog(REQUEST_TIMEOUT_S).run(lambda: handler(body))
 
     def generate(request: Request) -> Response:
-        path = PAGE / request.url.path.removeprefix("/")
+        path = PAGE / (request.url.path.removeprefix("/") or "library.html")
         with lock:
             return Response(GENERATED[path.name](), media_type=MEDIA_TYPES[path.suffix])
 
@@ -115,7 +115,7 @@ def application(explorer: Explorer, port: int) -> Starlette:
 
     return Starlette(
         routes=[
-            Route("/", file),
+            Route("/", generate if explorer is None else file),
             Route("/explore.html", file),
             *(Route(f"/{name}", generate) for name in GENERATED),
             Route("/ask/{question}", ask, methods=["POST"]),
@@ -168,7 +168,7 @@ def open_listener(port: int) -> socket.socket:
     return socket.create_server(("127.0.0.1", port))
 
 
-def server(explorer: Explorer, listener: socket.socket) -> uvicorn.Server:
+def server(explorer: Explorer | None, listener: socket.socket) -> uvicorn.Server:
     """Build the server for a socket. `run(sockets=[...])` serves until it is stopped."""
     app = application(explorer, listener.getsockname()[1])
     # With the default loop, uvicorn before 0.36 installs uvloop's policy for the whole process.

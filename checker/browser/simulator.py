@@ -7,13 +7,16 @@ take. A link is therefore never trusted: every step in it is checked.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
-from typing import Any, Literal
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import islice, takewhile
+from string import ascii_lowercase
+from time import process_time
+from typing import Any, Literal, TypeVar
 
-from attrs import define, field, frozen
+from attrs import define, evolve, field, frozen
 
-from checker.browser.links import NamedStep
+from checker.browser.bounds import REQUEST, is_any_value, resize
+from checker.browser.links import MAX_STEPS, NamedStep
 from checker.browser.packets import extract_packet, iter_in_flight
 from checker.display.drawing import draw_event
 from checker.display.show import call, show
@@ -24,7 +27,8 @@ from checker.explore.reference.witnesses import Enumerator
 from checker.explore.system import Arguments, State
 from checker.frontend.declarations import Action, declare, declare_tabulated, lift_caps
 from checker.lang.errors import CallError
-from checker.lang.model import Model
+from checker.lang.guesses import guesses_for
+from checker.lang.model import Model, constants_of
 from checker.lang.types import MapType, SortType
 from checker.lang.values import Sort
 from checker.lang.world import World
@@ -36,11 +40,10 @@ from checker.traces.tabulated import align_step, needs_tables
 MAX_INITIAL_STATES = 60
 """Maximum number of initial states offered per initial-state function."""
 
-MAX_CACHED_STATES = 4_000
+MAX_CACHED_STATES = 2 * MAX_STEPS
 """Maximum number of cached states, which make stepping back instant. A full cache is cleared."""
 
-
-UNKNOWN = object()
+T = TypeVar("T")
 
 
 @frozen
@@ -59,8 +62,8 @@ class TraceState:
     """A state of a trace, with the step that led to it. `action` is None for an initial state.
 
     `truth` gives the value of each state property in this state, and of each step property on that step.
-    `successors` caches the following states, keyed by the JSON of their step. `decisive` caches the decisive
-    step of the trace that ends here, and `arrows` the calls of the step.
+    `successors` caches the following states, keyed by the JSON of their step. `arrows` caches the calls of the
+    step, and `memo` whatever else follows from the trace that ends here.
     """
 
     state: State
@@ -70,13 +73,22 @@ class TraceState:
     event: Event
     truth: dict[str, bool]
     successors: dict[str, TraceState] = field(factory=dict)
-    decisive: object = UNKNOWN
+    memo: dict[str, Any] = field(factory=dict)
     arrows: tuple[Arrow, ...] | None = None
 
     @property
     def move(self) -> Move:
         """The step and its resulting state, in the form that searches and explanations use."""
-        return Move(self.state, self.action, self.arguments)
+        return Move(self.state, self.action, () if self.action is None else self.arguments)
+
+
+def fold(states: Sequence[TraceState], key: str, first: T, extend: Callable[[T, int], T]) -> T:
+    """Fold `extend` over the indices of a trace. Each state caches its result, so a new step costs one call."""
+    known = next((index for index in reversed(range(len(states))) if key in states[index].memo), -1)
+    value: T = states[known].memo[key] if known >= 0 else first
+    for index in range(known + 1, len(states)):
+        value = states[index].memo[key] = extend(value, index)
+    return value
 
 
 @frozen
@@ -111,13 +123,20 @@ class Choice:
 
 @define(eq=False)
 class Simulator:
-    """Executes and caches the traces of one model. If it `is_tabulated`, even coroutines that can be lowered are run."""
+    """Executes and caches the traces of one model. If it `is_tabulated`, even coroutines that can be lowered are run.
+
+    In free play, `declared` is the model before its bounds were lifted.
+    """
 
     model: Model[Any]
     is_tabulated: bool = False
+    declared: Model[Any] | None = None
+    counterparts: dict[str, Simulator] = field(init=False, factory=dict)
     system: ReferenceSystem = field(init=False)
     drawing: Model[Any] = field(init=False)
     _initial_cache: dict[str, TraceState] = field(init=False, factory=dict)
+    _latest: tuple[TraceState, ...] = field(init=False, default=())
+    _choices: tuple[Any, Any, dict[int, list[Choice]]] = field(init=False, default=(None, None, {}))
     _cache_size: int = field(init=False, default=0)
     _tabulated: Simulator | None = field(init=False, default=None)
 
@@ -125,6 +144,12 @@ class Simulator:
     """The sorts that are used as map keys in the state, such as `RM` in `Map[RM, Phase]`."""
 
     def __attrs_post_init__(self) -> None:
+        guesses = guesses_for(type(self.model), constants_of(self.model))
+        if (
+            self.declared is not None and not guesses.samples
+        ):  # each outgrown guess costs a replay of the trace
+            guesses.samples = frozenset(ascii_lowercase)
+            guesses.saturate()
         declaration = declare_tabulated(self.model) if self.is_tabulated else declare(self.model)
         self.system = ReferenceSystem(lift_caps(declaration))
         self.drawing = self.system.declaration.drawing
@@ -149,12 +174,33 @@ class Simulator:
     def starts(self, most: int | None = MAX_INITIAL_STATES) -> Iterator[TraceState]:
         """Yield the initial states, at most `most` per initial-state function."""
         declaration = self.system.declaration
-        enumerator = Enumerator(declaration, None)
         for source in declaration.initial:
-            for arguments in islice(enumerator.of(source)(None), most):
+            for arguments in islice(self._list_arguments(source, {}), most):
                 state = self.system.build_initial(source, arguments)
                 if state is not None:
                     yield self._build_initial(source, arguments, state)
+
+    def _list_arguments(self, source: Action, given: dict[str, Any]) -> Iterable[Arguments]:
+        """List the arguments of an initial state. With lifted bounds, `every(...)` is one value, like the given one."""
+        parameters = tuple(
+            evolve(each, function=lambda _, each=each: [resize(each.type, given.get(each.name))])
+            if self.declared is not None and is_any_value(self.model, each)
+            else each
+            for each in source.parameters
+        )
+        return Enumerator(self.system.declaration, None).of(evolve(source, parameters=parameters))(None)
+
+    def adopt(self, states: Sequence[TraceState]) -> Execution:
+        """Execute a trace of the same cluster with other bounds."""
+        first, *steps = (state.taken for state in states)
+        source = next(each for each in self.system.declaration.initial if each.name == first[0])
+        given = zip(source.parameters, states[0].arguments, strict=True)
+        resized = {
+            each.name: encode(resize(each.type, value), each.type)
+            for each, value in given
+            if is_any_value(self.model, each)
+        }
+        return self.follow([(first[0], {**first[1], **resized}), *steps])
 
     def _build_initial(self, source: Action, arguments: Arguments, state: State) -> TraceState:
         fault = self.system.fault(state, None)
@@ -163,7 +209,12 @@ class Simulator:
         names = [parameter.name for parameter in source.parameters]
         event = Event(None, call(source.name, zip(names, arguments, strict=True)))
         return TraceState(
-            state, encode_step(source, arguments), None, (), event, self._evaluate_properties(None, state)
+            state,
+            encode_step(source, arguments),
+            None,
+            arguments,
+            event,
+            self._evaluate_properties(None, state),
         )
 
     def _start(self, taken: NamedStep) -> TraceState:
@@ -173,7 +224,9 @@ class Simulator:
         if source is None:
             raise StepRefused(f"begin with `{name}`", ["the model has no such initial state"])
         arguments = _decode_arguments(source, data)
-        allowed = Enumerator(self.system.declaration, None).of(source)(None)
+        allowed = self._list_arguments(
+            source, {p.name: a for p, a in zip(source.parameters, arguments, strict=True)}
+        )
         state = self.system.build_initial(source, arguments) if arguments in allowed else None
         if state is None:
             raise StepRefused("start in this state", [f"`{name}` does not produce this initial state"])
@@ -190,11 +243,12 @@ class Simulator:
             return Execution(() if first is None else (first,))
         if self.system.declaration.tabulation is not None:
             steps = self._align(steps)
-        moments: list[TraceState] = []
         if self._cache_size > MAX_CACHED_STATES:
-            self._initial_cache, self._cache_size = {}, 0
-        cache = self._initial_cache
-        for number, taken in enumerate(steps):
+            self._initial_cache, self._latest, self._cache_size = {}, (), 0
+        shared = takewhile(lambda pair: pair[0].taken == pair[1], zip(self._latest, steps, strict=False))
+        moments = [moment for moment, _ in shared]
+        cache = moments[-1].successors if moments else self._initial_cache
+        for number, taken in enumerate(steps[len(moments) :], len(moments)):
             text = json.dumps(taken, sort_keys=True)
             moment = cache.get(text)
             if moment is None:
@@ -206,7 +260,8 @@ class Simulator:
                 self._cache_size += 1
             moments.append(moment)
             cache = moment.successors
-        return Execution(tuple(moments))
+        self._latest = tuple(moments)
+        return Execution(self._latest)
 
     def _align(self, steps: Sequence[NamedStep]) -> Sequence[NamedStep]:
         """Return the steps as the current tables name them, up to the first that they lack."""
@@ -266,7 +321,10 @@ class Simulator:
     def _build_state(self, before: State, index: int, arguments: Arguments, state: State) -> TraceState:
         taken = encode_step(self.system.declaration.actions[index], arguments)
         event = self._event(index, arguments, state)
-        return TraceState(state, taken, index, arguments, event, self._evaluate_properties(before, state))
+        start, truth = process_time(), self._evaluate_properties(before, state)
+        return TraceState(
+            state, taken, index, arguments, event, truth, memo={"seconds": process_time() - start}
+        )
 
     def _evaluate_properties(self, before: State | None, state: State) -> dict[str, bool]:
         """Evaluate the properties in a state and on the step to it. Step properties are skipped for a
@@ -287,25 +345,34 @@ class Simulator:
 
     # -- enabled steps --
 
-    def choices(self, before: State, excluded: frozenset[str] = frozenset()) -> Iterator[Choice]:
+    def choices(
+        self, before: State, excluded: Collection[str] = (), commands: Collection[Any] | None = None
+    ) -> Iterator[Choice]:
         """Yield every step from a state, including those that a bound prevents, except for the actions in
-        `excluded`.
+        `excluded`, and for requests other than the `commands`.
         """
         if self.is_out_of_bounds(before) or not self.system.inside(before):
             return
+        if self._choices[0] is not before or self._choices[1] is not commands:
+            self._choices = before, commands, {}  # the view of a state and the next step need the same ones
+        cache = self._choices[2]
         for index, action in enumerate(self.system.declaration.actions):
-            if action.name in excluded:
-                continue
-            for arguments, state in self.system.transitions(index, before):
-                yield Choice(
-                    encode_step(action, arguments),
-                    self._event(index, arguments, state),
-                    action.fault,
-                    state != before,
-                    self._forbidding_bound(before, index, arguments, state),
-                    arguments,
-                    state,
-                )
+            if action.name not in excluded and index not in cache:
+                is_limited = commands is not None and action.name == REQUEST
+                meant = (lambda arguments: arguments[1] in (commands or ())) if is_limited else None
+                cache[index] = [
+                    Choice(
+                        encode_step(action, arguments),
+                        self._event(index, arguments, state),
+                        action.fault,
+                        state != before,
+                        self._forbidding_bound(before, index, arguments, state),
+                        arguments,
+                        state,
+                    )
+                    for arguments, state in self.system.transitions(index, before, meant)
+                ]
+            yield from () if action.name in excluded else cache[index]
 
     def _event(self, index: int, arguments: Arguments, state: State) -> Event:
         """Return the lane and the label of a step in the sequence chart.

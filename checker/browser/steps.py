@@ -8,15 +8,19 @@ them.
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Collection, Sequence
 from itertools import islice
 from typing import Any
 
+import attrs
+
+from checker.browser.bounds import REQUEST, find_command_type
 from checker.browser.captions import build_caption, has_own_label
 from checker.browser.drawing import format_label
 from checker.browser.network import LOSSY_ACTIONS, list_messages
 from checker.browser.packets import crosses
-from checker.browser.simulator import Choice, Simulator, TraceState
+from checker.browser.simulator import Choice, Simulator, TraceState, fold
 from checker.display.show import show
 from checker.explore.system import State
 from checker.frontend.declarations import Action
@@ -43,7 +47,7 @@ def group_enabled_steps(
     cards: dict[str, list[dict[str, Any]]] = {}
     others: list[dict[str, Any]] = []
     moves, is_optional = False, has_optional_faults(game.system.declaration.state)
-    for choice in game.choices(state, excluded):
+    for choice in game.choices(state, excluded, offer_commands(game, moments)):
         moves = moves or (choice.changes and not choice.bound and not (choice.fault and is_optional))
         step = _encode_choice(choice)
         name, parameters = choice.taken
@@ -67,6 +71,42 @@ def group_enabled_steps(
         "others": others,
         "moves": moves,
     }
+
+
+def offer_commands(game: Simulator, moments: Sequence[TraceState]) -> dict[Any, int] | None:
+    """Return the commands that clients have in free play, with their ranks; None if they have all.
+
+    Those whose parts were used longest ago come first, so requests differ. Each class has as many as it had before
+    the bounds were lifted, and at least two.
+    """
+    if (declared := game.declared) is None or REQUEST not in game.system.action_names:
+        return None
+    kind = game.system.declaration.actions[game.system.action_names.index(REQUEST)].parameters[1].type
+
+    def split(command: Any) -> list[Any]:
+        fields = attrs.asdict(command, recurse=False) if attrs.has(type(command)) else {"": command}
+        return [type(command), *fields.items()]
+
+    def extend(offer: tuple[dict[Any, int], Counter[str], dict[Any, int]], index: int) -> Any:
+        uses, sizes, _ = offer
+        if index == 0:
+            sizes = Counter(
+                type(each).__name__ for old in find_command_type(declared) for each in old.members()
+            )
+        elif moments[index].taken[0] == REQUEST:
+            uses = uses | dict.fromkeys(split(moments[index].arguments[1]), index)
+        else:
+            return offer
+        ranks, counts = dict[Any, int](), Counter[str]()
+        for command in sorted(
+            kind.members(), key=lambda each: sum(uses.get(part, 0) for part in split(each))
+        ):
+            counts[name := type(command).__name__] += 1
+            if counts[name] <= max(2, sizes[name]):
+                ranks[command] = len(ranks)
+        return uses, sizes, ranks
+
+    return fold(moments, "commands", ({}, Counter(), {}), extend)[2]
 
 
 def _encode_choice(choice: Choice) -> dict[str, Any]:

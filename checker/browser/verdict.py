@@ -5,13 +5,15 @@ Only a search can show that a protocol is correct, so no verdict here reads as a
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import Any
 
+from checker.browser.links import MAX_STEPS
 from checker.browser.packets import iter_in_flight
 from checker.browser.scene import first_sentence
-from checker.browser.scheduler import MAX_FREE_STEPS, Stop, StopReason
-from checker.browser.simulator import Simulator
+from checker.browser.scheduler import Stop, StopReason
+from checker.browser.simulator import Simulator, TraceState
+from checker.browser.steps import offer_commands
 from checker.display.show import show
 from checker.explore.search import DEADLOCK
 from checker.lang.cluster import Cluster
@@ -24,9 +26,13 @@ MAX_EVENTS = 200
 
 
 def build_verdict(
-    simulator: Simulator, state: Any, indicators: Sequence[dict[str, Any]], steps: Sequence[dict[str, Any]]
+    simulator: Simulator,
+    states: Sequence[TraceState],
+    indicators: Sequence[dict[str, Any]],
+    steps: Sequence[dict[str, Any]],
 ) -> dict[str, str]:
-    """Return the `status`, `title` and `text` of the verdict on a state, given the steps that it offers."""
+    """Return the `status`, `title` and `text` of the verdict on the last state, given the steps that it offers."""
+    state = states[-1].state
     violated = sorted(
         (each for each in indicators if each["state"] == "violated"), key=lambda each: -each["since"]
     )
@@ -42,7 +48,7 @@ def build_verdict(
         return _verdict("bounded", "Beyond the model's bounds", safe)
     if simulator.system.final(state):
         return _verdict("calm", "", f"The protocol may end here. {safe}")
-    if is_blocked(simulator, state):
+    if is_blocked(simulator, state, offer_commands(simulator, states)):
         # Only the spec's picture can tell whether a node is blocked, or has finished.
         if state.down:
             down = " and ".join(map(show, sorted(state.down, key=order)))
@@ -63,7 +69,9 @@ def describe_stop(
     if stop.reason is StopReason.VIOLATION:
         return verdict
     if stop.reason is StopReason.LENGTH:
-        return _verdict("stopped", "Stopped", f"Free play ends after {MAX_FREE_STEPS} steps.")
+        return _verdict(
+            "stopped", "Stopped", f"Free play ends after {MAX_STEPS - 1:,} steps, which a link can hold."
+        )
     if stop.reason is StopReason.BOUND:
         text = f"The next step would exceed the bound `{stop.bound}`."
         return {**_verdict("bounded", "Stopped at a bound", text), "bound": stop.bound}
@@ -90,7 +98,7 @@ def _verdict(status: str, title: str, text: str) -> dict[str, str]:
     return {"status": status, "title": title, "text": text}
 
 
-def is_blocked(simulator: Simulator, state: Any) -> bool:
+def is_blocked(simulator: Simulator, state: Any, commands: Collection[Any] | None = None) -> bool:
     """True if no timer, message or request can ever change a running node, unless a node crashes or restarts.
 
     Such a cluster is no deadlock, because it may keep sending messages. This tries every event that could
@@ -105,7 +113,8 @@ def is_blocked(simulator: Simulator, state: Any) -> bool:
     requests = [index for index, action in enumerate(declaration.actions) if action.name == "client_requests"]
     events: list[Any] = [packet for packet, _ in iter_in_flight(state)]
     events += [Firing(node, timer) for node in state.timers for timer in state.timers[node]]
-    events += [Asking(*given) for index in requests for given in simulator.system.available(index, state)]
+    asked = (given for index in requests for given in simulator.system.available(index, state))
+    events += [Asking(*given) for given in asked if commands is None or given[1] in commands]
     for event in events:  # the list grows
         node = event.to if isinstance(event, Packet) else event.node
         if node in state.down:

@@ -11,7 +11,7 @@ from checker.browser.indicators import build_indicators
 from checker.browser.listing import build_listing
 from checker.browser.pictures import build_picture
 from checker.browser.scene import build_scene
-from checker.browser.simulator import UNKNOWN, RefusedStep, Simulator, TraceState
+from checker.browser.simulator import RefusedStep, Simulator, TraceState
 from checker.browser.steps import group_enabled_steps
 from checker.browser.verdict import build_verdict
 from checker.checking.decisive import decisive_step
@@ -65,7 +65,7 @@ def build_frame(
         "scene": scene,
         "picture": picture,
         "listing": build_listing(simulator, states[-1]),
-        "verdict": build_verdict(simulator, state, indicators, [*buttons, *deliveries]),
+        "verdict": build_verdict(simulator, states, indicators, [*buttons, *deliveries]),
     }
 
 
@@ -82,17 +82,15 @@ def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any
     for indicator in build_indicators(game, moments, stuck=False):
         if indicator["state"] == "violated":
             violations.setdefault(indicator["since"], []).append(indicator["name"])
-    journeys = MessageTracker(moments[0].state)
+    _track_messages(moments)
     last = max(violations, default=0)
     decisive = _find_decisive_step(game, moments[: last + 1], violations[last][0]) if violations else None
     rows = []
     for index, (moment, arrows) in enumerate(zip(moments, list_arrows(game, moments), strict=True)):
         event = moment.event
-        at = None if event.at is None else show(event.at)
-        sender = None if event.sender is None else show(event.sender)
+        at, sender, sent = moment.memo.get("row", (None, None, None))
         if arrows and arrows[0].fate == "received":
             sender, at = arrows[0].sender, arrows[0].receiver
-        sent = journeys.after(index, moment.arguments, moment.state) if index else None
         fault = moment.action is not None and game.system.declaration.actions[moment.action].fault
         is_decisive = decisive is not None and decisive.step == index
         row = {"label": event.label, "at": at, "from": sender, "sent": sent, "fault": fault}
@@ -106,9 +104,21 @@ def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any
     return {"lanes": lanes, "rows": rows}
 
 
+def _track_messages(moments: Sequence[TraceState]) -> None:
+    """Give each step a `row`: its lane, and the sender and the sending step of its message. The tracker moves on."""
+    start = next((index for index in reversed(range(len(moments))) if "tracker" in moments[index].memo), 0)
+    tracker = moments[start].memo.pop("tracker", None) or MessageTracker(moments[0].state)
+    for index, moment in enumerate(moments[start + 1 :], start + 1):
+        lanes = (None if lane is None else show(lane) for lane in (moment.event.at, moment.event.sender))
+        moment.memo["row"] = (*lanes, tracker.after(index, moment.arguments, moment.state))
+    moments[-1].memo["tracker"] = tracker
+
+
 def _find_decisive_step(game: Simulator, moments: Sequence[TraceState], violated: str) -> Decisive | None:
     """Return the last step of a counterexample that the correct protocol would not take. The result is cached."""
-    last = moments[-1]
-    if last.decisive is UNKNOWN:
-        last.decisive = decisive_step(game.system.declaration, [moment.move for moment in moments], violated)
-    return cast("Decisive | None", last.decisive)
+    memo = moments[-1].memo
+    if "decisive" not in memo:
+        memo["decisive"] = decisive_step(
+            game.system.declaration, [moment.move for moment in moments], violated
+        )
+    return cast("Decisive | None", memo["decisive"])

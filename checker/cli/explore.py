@@ -68,6 +68,7 @@ PORT = 8410
 def command(**given: Any) -> None:
     """Open SPEC in the browser and choose its steps yourself: messages, timers, requests and crashes.
 
+    Without SPEC, open the list of the library's protocols.
     Indicators show which properties hold, and why. The page is served only to this machine and works offline.
     Press Ctrl-C to stop.
     """
@@ -99,7 +100,12 @@ def run(
     if includes:
         raise click.UsageError("--include needs --site DIR.")
     if spec is None:
-        raise click.UsageError("Missing argument 'SPEC'.")
+        if constants or trace_file or name or save:
+            raise click.UsageError(
+                "Missing argument 'SPEC', which -c, --load-trace, --property and --save need."
+            )
+        serve(None, "", port, no_open)
+        return
     explorer = Explorer(spec, find(spec), constants)
     link = _find_initial_link(explorer, trace_file, name)
     explorer.look({"run": link})  # report errors in the spec in the terminal, not on the page
@@ -156,8 +162,8 @@ def save_page(explorer: Explorer, link: str, save: str) -> None:
     write_file(save, render_saved_page(explorer, link, lambda text: click.echo(f"warning: {text}", err=True)))
 
 
-def serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> None:
-    """Serve the explorer until Ctrl-C. `link` is the fragment of the address to open."""
+def serve(explorer: Explorer | None, link: str, port: int | None, no_open: bool) -> None:
+    """Serve the explorer, or else the start page, until Ctrl-C. `link` is the fragment of the address to open."""
     import webbrowser
 
     from checker.browser.server import server
@@ -165,14 +171,16 @@ def serve(explorer: Explorer, link: str, port: int | None, no_open: bool) -> Non
     listener = _open_listener(port)
     address = f"http://localhost:{listener.getsockname()[1]}/{link}"
     try:
-        write_report(f"{explorer.name} is at {address}\nPress Ctrl-C to stop.\n", colour=False)
+        title = "The explorer" if explorer is None else explorer.name
+        write_report(f"{title} is at {address}\nPress Ctrl-C to stop.\n", colour=False)
         if not no_open:
             webbrowser.open(address)
         server(explorer, listener).run(sockets=[listener])
     except KeyboardInterrupt:
         pass  # the normal way to stop
     finally:
-        explorer.end()
+        if explorer is not None:
+            explorer.end()
 
 
 def _open_listener(port: int | None) -> Any:

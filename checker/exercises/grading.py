@@ -15,7 +15,7 @@ from typing import Any
 
 import attrs
 
-from checker.browser.network_capacity import raise_capacity
+from checker.browser.bounds import raise_capacity
 from checker.browser.simulator import Simulator
 from checker.checking.decisive import decisive_step
 from checker.checking.drawn_trace import trace_of

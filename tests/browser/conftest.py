@@ -41,10 +41,10 @@ def site(tmp_path_factory):
 @pytest.fixture
 def serve() -> Iterator[Callable[..., str]]:
     """Serves explorers until the end of the test; gives their addresses."""
-    running: list[tuple[Any, threading.Thread, Explorer]] = []
+    running: list[tuple[Any, threading.Thread, Explorer | None]] = []
 
-    def serving(spec: str, *constants: str) -> str:
-        explorer = explorer_of(spec, *constants)
+    def serving(spec: str | None, *constants: str) -> str:
+        explorer = None if spec is None else explorer_of(spec, *constants)
         listener = open_listener(0)
         one = server(explorer, listener)
         thread = threading.Thread(target=one.run, kwargs={"sockets": [listener]}, daemon=True)
@@ -54,7 +54,8 @@ def serve() -> Iterator[Callable[..., str]]:
 
     yield serving
     for one, thread, explorer in running:
-        explorer.end()
+        if explorer is not None:
+            explorer.end()
         one.should_exit = True
         thread.join()
 

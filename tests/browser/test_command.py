@@ -80,6 +80,12 @@ def test_a_port_that_is_taken_is_an_error_only_if_it_was_asked_for() -> None:
     assert "explore/port" in done.output
 
 
+def test_without_a_spec_the_start_page_is_served(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("uvicorn.Server.run", lambda _, sockets: sockets[0].close())
+    assert "The explorer is at http://localhost:" in quorate("explore", "--no-open", "--port", 0).output
+    assert "Missing argument 'SPEC'" in quorate("explore", "-c", "nodes=5").output
+
+
 def test_a_mistake_in_the_spec_is_told_in_the_terminal() -> None:
     done = quorate("explore", "no-such-spec", "--no-open")
     assert done.exit_code == 2

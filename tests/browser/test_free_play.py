@@ -69,10 +69,10 @@ def test_a_new_step_discards_the_later_partitions(settled):
     assert view["scene"]["isolated"] == []
 
 
-def test_a_crash_raises_the_limit_and_only_the_lecturer_restarts_a_node(settled):
+def test_crashes_have_no_limit_and_only_the_lecturer_restarts_a_node(settled):
     explorer, view = settled
     view = run(explorer, explorer.crash({"run": view["run"], "node": "n1"}))
-    assert decode_link(view["run"]).constants == {"crashes": "1"}
+    assert (decode_link(view["run"]).constants, view["about"]["lifted"]["crashes"]) == ({}, 999)
     assert (list_primaries(explorer, view), view["state"]["cards"][0]["down"]) == ({"n2": 2}, True)
     assert not explorer.crash({"run": view["run"], "node": "n1"})["state"]["cards"][0]["down"]
 
@@ -100,7 +100,7 @@ def test_processes_run_in_random_orders_without_faults():
 
 
 def test_play_is_limited_in_length(monkeypatch):
-    monkeypatch.setattr("checker.browser.scheduler.MAX_FREE_STEPS", 1)
+    monkeypatch.setattr("checker.browser.scheduler.MAX_STEPS", 2)
     explorer = explorer_of(COUNTS)
     view = run(explorer, explorer.look({}))
     assert (view["at"], view["verdict"]["title"]) == (1, "Stopped")
@@ -118,6 +118,9 @@ def test_a_spec_of_actions_lists_its_last_action():
         (TAKEOVER, "partition", {"nodes": ["n9"]}),
         (TAKEOVER, "partition", {"nodes": "n1"}),
         (TAKEOVER, "look", {"run": encode_link(LinkedTrace(partitions={-1: ("n1",)}))}),
+        (TAKEOVER, "look", {"run": encode_link(LinkedTrace(lifted={"nodes": 10**9}))}),
+        (TAKEOVER, "request", {}),
+        (LETTERS, "request", {}),
         (LETTERS, "crash", {"node": "n1"}),
     ],
 )
@@ -143,6 +146,13 @@ def test_an_address_names_only_specs_of_the_library(serve):
     assert file.json()["error"]["code"] == "call/unknown-spec"
 
 
+def test_without_a_spec_the_root_is_the_start_page(serve):
+    with httpx.Client(base_url=serve(None), trust_env=False, timeout=120) as client:
+        assert 'href="explore.html?spec=raft"' in client.get("/").text
+        assert client.post("/ask/look", params={"spec": "raft"}, json={}).json()["about"]["spec"] == "raft"
+        assert client.post("/ask/look", json={}).json()["error"]["code"] == "call/unknown-spec"
+
+
 @pytest.mark.external
 def test_a_lecturer_plays_partitions_and_opens_a_featured_trace(chromium, serve):
     with chromium.new_page(viewport={"width": 1280, "height": 720}, reduced_motion="reduce") as page:
@@ -156,6 +166,7 @@ def test_a_lecturer_plays_partitions_and_opens_a_featured_trace(chromium, serve)
         page.locator("#verdict", has_text="still partitioned").wait_for()
         assert page.locator(".nodes").first.locator(".name").all_inner_texts() == ["n3"]
         assert "held back" in page.inner_text(".partition")
+        assert page.locator(".timer").count() == 3
         assert page.evaluate(FAULTS, 16) == []
         page.get_by_text("Heal").click()
         page.locator(".partition").wait_for(state="detached")

@@ -56,6 +56,14 @@ def page(chromium: Any, address: str) -> Iterator[Any]:
     assert wrong == []
 
 
+def test_a_cluster_plays_beyond_its_bounds(page, address):
+    page.goto(f"{address}explore.html?spec=paxos-nodes")
+    page.locator("#position", has_text="step 0 of 0").wait_for()
+    page.keyboard.press("Space")
+    page.locator(".timer").wait_for()
+    assert "no limit" in page.inner_text("#faults")
+
+
 def replace_line(page, old, new):
     page.locator(".cm-line", has_text=old).first.click()
     page.keyboard.press("End")

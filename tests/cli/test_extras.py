@@ -25,10 +25,13 @@ class Nothing(MetaPathFinder):
 sys.meta_path.insert(0, Nothing())
 from click.testing import CliRunner
 from checker.cli.app import group
+import uvicorn
+
+uvicorn.Server.run = lambda server, sockets: (server.config.load(), sockets[0].close())
 
 for line in sys.stdin:
     done = CliRunner().invoke(group, line.split(), prog_name="quorate")
-    print(done.exit_code, REQUIREMENTS["cluster"]["uvicorn"] in done.stderr, line.strip())
+    print(done.exit_code, REQUIREMENTS["cluster"]["httpx"] in done.stderr, line.strip())
 """
 
 NEED_CLUSTER = """cluster init
@@ -53,6 +56,7 @@ sim --help
 list
 show voting
 check transaction-commit --brief
+explore --no-open --port 0
 compile consensus --show ir
 history --help"""
 

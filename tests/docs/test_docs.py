@@ -34,7 +34,7 @@ PAGES_TO_RUN = [
 ]
 EXIT = re.compile(r"#\s*exit (\d+)\s*$")
 SECONDS = re.compile(r"\d+(\.\d+)? s\b|(?<=[✓✗?] )\d+\.\d\d")
-SERVES = re.compile(r"quorate explore (?!.*--(save|site))")
+SERVES = re.compile(r"quorate explore\b(?!.*--(save|site))")
 SETS_UP = re.compile(
     r"-m venv|pip install|\bnpm\b|--pyodide|http\.server|activate|\bpytest\b|\bruff\b|\.ci/run|\bgit\b"
 )

@@ -9,6 +9,8 @@ import { createPlayer } from "./player.js";
 import { drawComparison, drawScene, verdictParts } from "./stage.js";
 import { asked, forget, hunt, toolParts } from "./tools.js";
 
+const MAX_COMPARED = 100; // a longer trace, or one of free play, is drawn side by side one state at a time
+
 const query = new URLSearchParams(location.search);
 const isExercise = query.has("exercise");
 const isEmbedded = query.get("embed") === "1";
@@ -32,12 +34,14 @@ const act = {
   choose: (constants) => change("choose", { constants }),
   crash: (node) => injectFault("crash", { node }),
   partition: (nodes) => injectFault("partition", { nodes }),
-  allowRequests: (requests) => injectFault("choose", { constants: { requests } }),
-  refuse(why, bound) {
+  request: () => injectFault("request", {}),
+  refuse(why, bound, step) {
     announce(why);
     const written = bound.slice(bound.lastIndexOf("(")); // the bound as written in the spec, without the field name before it
     const constant = view.about.constants.find((candidate) => new RegExp(`\\b${candidate.name}\\b`).test(written));
     if (!constant) return;
+    const isChosen = constant.chosen || view.about.given.some((text) => text.split("=")[0].trim() === constant.name);
+    if (step && mayRun && view.about.cluster && !view.about.lifted && !isChosen) return change("look", { take: step, lift: true });
     document.querySelector('[data-keep="constants"]').open = true;
     const field = document.querySelector(`[data-keep="constants"] [name="${constant.name}"]`);
     field.focus();
@@ -129,7 +133,7 @@ function here() {
 
 function show(next, push) {
   const isNextStep = view !== null && next.at === view.at + 1;
-  if (view?.run !== next.run) comparison = null;
+  if (view?.run !== next.run || comparison?.frames[Math.min(next.at, comparison.frames.length - 1)] === null) comparison = null;
   view = next;
   showError(null);
   if (!saved) {
@@ -163,9 +167,10 @@ async function compare(name) {
   other = name;
   comparison = null;
   if (name) {
-    const { run } = view;
-    const answer = await tryAsk("beside", { run, other: name });
-    if (name !== other || run !== view.run) return;
+    const { run, at } = view;
+    const isPartial = view.about.lifted || view.chart.rows.length > MAX_COMPARED;
+    const answer = await tryAsk("beside", { run, other: name, ...(isPartial && { at }) });
+    if (name !== other || run !== view.run || (isPartial && at !== view.at)) return;
     if (answer) comparison = answer;
     else other = "";
   }
@@ -303,6 +308,7 @@ export function setDrawer(isOpen) {
 function toggleDrawer() {
   setDrawer(byId("drawer").hidden);
   if (!byId("drawer").hidden) byId("drawer").scrollIntoView({ block: "nearest" });
+  if (view) showRow(0);
 }
 
 function select(group) {

@@ -4,6 +4,7 @@ import { h, svg, words } from "./dom.js";
 const NARROW = 30;
 const MAX_WIDTH = 190;
 const LETTER = 8;
+const NEAR = 100; // only this many steps before and after the current one are drawn
 
 // `tell` reveals the decisive step; it is null once the step is revealed.
 export function chartParts(view, go, tell) {
@@ -11,10 +12,13 @@ export function chartParts(view, go, tell) {
   const lanes = fits ? view.chart.lanes : []; // without lanes, each row names its node
   const rows = tell ? view.chart.rows.map((row) => ({ ...row, late: "" })) : view.chart.rows;
   const lane = widthOf(lanes);
+  const first = Math.max(0, view.at - NEAR);
+  const near = rows.slice(first, view.at + NEAR + 1);
   const list = h(
     "ol",
-    { class: "rows", start: "0" },
-    rows.map((row, place) => {
+    { class: "rows", start: String(first) },
+    near.map((row, index) => {
+      const place = first + index;
       const kind = (place === view.at ? " here" : "") + (place > view.at ? " ahead" : "") + (row.broken.length ? " broken" : "") + (row.late ? " late" : "") + (row.fault ? " fault" : "");
       const where = row.at ? (row.from ? `${row.from} to ${row.at}: ` : `${row.at}: `) : "";
       const label = place ? words(row.label) : "start";
@@ -37,7 +41,7 @@ export function chartParts(view, go, tell) {
   const observer = new ResizeObserver(() => {
     if (!list.isConnected) return observer.disconnect();
     drawn.querySelector("svg")?.remove();
-    drawn.prepend(arrowsOf(view, lanes, rows, lane, list));
+    drawn.prepend(arrowsOf(view, lanes, near, first, lane, list));
   });
   if (lanes.length) observer.observe(list);
   return [
@@ -55,12 +59,13 @@ function namesOf(lanes, lane) {
   return names;
 }
 
-function arrowsOf(view, lanes, rows, width, list) {
+function arrowsOf(view, lanes, rows, first, width, list) {
   const x = (lane) => lanes.indexOf(lane) * width + width / 2;
-  const y = (place) => list.children[place].offsetTop + list.children[place].offsetHeight / 2;
+  const y = (place) => (place < first ? 0 : list.children[place - first].offsetTop + list.children[place - first].offsetHeight / 2);
   const height = list.offsetHeight;
   const parts = lanes.map((lane) => svg("line", { class: "life", x1: x(lane), x2: x(lane), y1: 0, y2: height }));
-  rows.forEach((row, place) => {
+  rows.forEach((row, index) => {
+    const place = first + index;
     const kind = place > view.at ? " ahead" : place === view.at ? " here" : "";
     if (!lanes.includes(row.at)) return;
     if (lanes.includes(row.from)) parts.push(arrow(x(row.from), y(row.sent === null ? place : row.sent), x(row.at), y(place), kind));

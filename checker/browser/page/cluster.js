@@ -5,6 +5,7 @@ import { value } from "./values.js";
 
 const MAX_WAITING = 2; // older messages that are shown beside those of the current step
 const MAX_AGE = 3; // in steps; a message in flight for longer is only counted
+const MAX_ITEMS = 4;
 const TRAVEL_MS = 650;
 
 export function drawCluster(frame, motion, controls) {
@@ -15,7 +16,7 @@ export function drawCluster(frame, motion, controls) {
   // Beside a picture, a process shows only how far it is. Its line and its locals are in the drawer.
   if (frame.picture.length) for (const card of cards) if (card.progress && !roles.has(card.name)) roles.set(card.name, { status: card.progress });
   const services = cards.filter((card) => card.service).length;
-  const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, controls)]));
+  const nodes = new Map(cards.map((card) => [card.name, drawNode(card, roles.get(card.name), card.name === frame.scene.actor, frame.scene.timers.filter((timer) => timer.node === card.name), controls)]));
   const isIsolated = (name) => frame.scene.isolated.includes(name);
   const all = frame.scene.messages.map((message) => ({ ...message, from: resolve(message.from), to: resolve(message.to), isHeld: "index" in message && isIsolated(message.from) !== isIsolated(message.to) }));
   const recent = all.filter((message) => message.fate === "waiting" && !message.isHeld && message.age <= MAX_AGE).slice(0, MAX_WAITING);
@@ -76,18 +77,22 @@ export function drawFields(fields) {
   return panel;
 }
 
-function drawNode(card, role, isActor, controls) {
+function drawNode(card, role, isActor, timers, controls) {
   const marks = card.marks.filter((mark) => mark !== "down");
   const isDownShown = role && /\b(down|crashed)\b/.test(`${role.role} ${role.status}`);
   const hint = card.hint.filter((part) => part !== "" && part.row?.length !== 0);
-  const fields = card.fields.filter((field) => !field.position); // the listing shows where a process is
+  const fields = card.fields.filter((field) => !field.position && !(timers.length && field.name === "timers")); // the listing shows where a process is
   const details = role
     ? [role.role && h("span", { class: "role" }, role.role), role.status && h("span", {}, role.status)]
     : h("span", { class: "fields" }, card.progress && h("span", { class: "field faint" }, card.progress), marks.length > 0 && h("span", { class: "field role" }, marks.join(", ")), hint.length ? hint.map((part) => h("span", { class: "field" }, value(typeof part === "string" ? words(part) : part))) : fields.map(drawField), h("span", { class: "more" }));
   const options = { class: `node tone-${card.down ? "muted" : (role?.tone ?? "plain")}` + (card.down ? " crashed" : "") + (isActor ? " actor" : "") + (card.service ? " service" : ""), "data-node": card.name };
   const nameParts = nodeName(card.name).split(/(?=\[)/).map((part) => [part, h("wbr")]); // `replicas[n1]` may wrap at its key
   const button = controls.select && { type: "button", "data-key": "node " + card.name, title: "Show its steps and fields", onclick: () => controls.select(card.name) };
-  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), nameParts), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details);
+  return h(button ? "button" : "div", { ...options, ...button }, h("b", { class: "name" }, card.down && h("span", { class: "cross" }, "✖ "), nameParts), card.down && !isDownShown && h("span", { class: "role cross" }, "crashed"), details, timers.length > 0 && h("span", { class: "timers" }, timers.map(drawTimer)));
+}
+
+function drawTimer({ text, next }) {
+  return h("span", { class: "timer" + (next ? " next" : ""), title: next ? "This timer fires next." : "This timer is set." }, next && "next: ", words(text));
 }
 
 export function nodeName(name) {
@@ -95,7 +100,13 @@ export function nodeName(name) {
 }
 
 function drawField(field) {
-  return h("span", { class: "field" + (field.changed ? " changed" : "") }, h("span", { class: "faint" }, field.name), " ", value(field.value));
+  return h("span", { class: "field" + (field.changed ? " changed" : "") }, h("span", { class: "faint" }, field.name), " ", value(shorten(field.value)));
+}
+
+// A log grows without limit in free play, so the stage has room only for its end.
+function shorten(data) {
+  const kind = data.row ? "row" : "set";
+  return data[kind]?.length > MAX_ITEMS + 1 ? { [kind]: [`${data[kind].length - MAX_ITEMS} more`, ...data[kind].slice(-MAX_ITEMS)] } : data;
 }
 
 function drawMessage(message, nodes, controls) {

@@ -9,12 +9,11 @@ export function faultParts(view, act) {
     const group = isolated.includes(name) ? isolated.filter((other) => other !== name) : [...isolated, name];
     act.partition(group.length < nodes.length ? group : []);
   };
-  // A crash may raise the model's limit, and a violation must not seem to happen within the old one.
-  const limit = view.about.constants.find(({ name, chosen, value }) => name === "crashes" && chosen && value !== "0");
-  const requests = Number(view.about.constants.find(({ name }) => name === "requests").value);
+  // A violation must not seem to happen within the number of crashes that the spec declares.
+  const isUnlimited = Boolean(view.about.lifted?.crashes);
   return [
-    view.about.has_requests && h("span", {}, h("button", { type: "button", "data-key": "request", title: `Let the clients send one more request than ${requests}`, onclick: () => act.allowRequests(requests + 1) }, "+ Request")),
-    h("span", {}, "Crash", limit && h("small", {}, `(crashes=${limit.value})`), nodes.map(({ name, down }) => button("crash " + name, name, `${down ? "Restart" : "Crash"} ${name}`, down, () => act.crash(name)))),
+    view.about.has_requests && h("span", {}, h("button", { type: "button", "data-key": "request", title: "Let a client send a request now", onclick: act.request }, "+ Request")),
+    h("span", {}, "Crash", isUnlimited && h("small", {}, "(no limit)"), nodes.map(({ name, down }) => button("crash " + name, name, `${down ? "Restart" : "Crash"} ${name}`, down, () => act.crash(name)))),
     nodes.length > 1 && h("span", {}, "Isolate", nodes.map(({ name }) => button("isolate " + name, name, `Isolate ${name}`, isolated.includes(name), () => move(name))), h("button", { type: "button", disabled: !isolated.length, onclick: () => act.partition([]) }, "Heal")),
   ];
 }
