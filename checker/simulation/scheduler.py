@@ -46,17 +46,25 @@ RATES: Style = {
 
 DUEL: Style = {
     **dict.fromkeys(("cut", "noise", "hold", "spare", "echo", "answer", "hurry"), (0,)),
-    **dict.fromkeys(("swap", "patient", "copy"), (1,)),
+    **dict.fromkeys(("swap", "pair", "wide", "patient", "copy"), (1,)),
     "move": (0.5, 0.8),
-    "pair": (0.8, 1),
-    "wide": (0.6, 1, 1),
     "shrink": (0.5, 0.7),
     "deaf": (0, 0, 0.15),
     "request": (0.7, 0.9),
-    "flush": (0.3, 0.7),
+    "flush": (0.5, 1),
     "crash": (0, 0, 0.02),
 }
-"""The probabilities that differ in a duel."""
+"""The probabilities that differ in a duel: two drivers alternate, and get old replies when they return."""
+
+RELAY: Style = {
+    **DUEL,
+    **dict.fromkeys(("wide", "deaf", "copy", "flush", "patient"), (0,)),
+    "move": (0.8, 1),
+    "pair": (0.3, 0.7),
+    "shrink": (0.6, 0.9),
+    "shuffle": (1,),
+}
+"""The same for a relay: a duel on bare majorities without old messages, which changes drivers in the fewest steps."""
 
 STORM: Style = {
     **dict.fromkeys(("shrink", "patient", "pair"), (0,)),
@@ -133,7 +141,9 @@ class Nodes(Protocol):
 class Run:
     """One run with faults, from the current state of `nodes`. It draws one of the `styles`."""
 
-    def __init__(self, nodes: Nodes, random: Random, styles: Sequence[Style] = (RATES, DUEL)) -> None:
+    def __init__(
+        self, nodes: Nodes, random: Random, styles: Sequence[Style] = (RATES, RATES, DUEL, RELAY)
+    ) -> None:
         self._nodes, self._random = nodes, random
         choices = {**RATES, **random.choice(styles)}
         self._rates = {name: random.choice(rates) for name, rates in choices.items()}
