@@ -11,6 +11,9 @@ A baseline is a TOML file:
 
 If `instead` is omitted, every mutation of that text is accepted.
 
+An entry may also say why in a form that a test can check, and then needs no `reason`: `claim` is one of `CLAIMS`,
+and `killed_with` is a table of constants with which a property kills the mutant.
+
 A reason may hold only for certain constants. The file then pins them, unless the caller passes others:
 
     [constants]
@@ -19,11 +22,11 @@ A reason may hold only for certain constants. The file then pins them, unless th
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from attrs import evolve, frozen
+from attrs import evolve, field, frozen
 
 from checker.files.toml import read_toml
 from checker.lang.errors import CallError, Location
@@ -31,7 +34,11 @@ from checker.lang.former_names import current_name, stable_name
 from checker.result.mutation import SURVIVES, MutantResult
 
 REQUIRED_KEYS = ("spec", "method", "text", "reason")
-KNOWN_KEYS = (*REQUIRED_KEYS, "instead")
+KNOWN_KEYS = (*REQUIRED_KEYS, "instead", "claim", "killed_with")
+
+SAME_GRAPH, FEWER_STEPS = "same graph", "fewer steps"
+CLAIMS = {SAME_GRAPH: "It has the same state graph.", FEWER_STEPS: "It only removes steps."}
+"""The claims about a mutant's state graph, each with the reason that it implies."""
 
 
 @frozen
@@ -43,6 +50,8 @@ class Accepted:
     text: str
     reason: str
     instead: str | None = None
+    claim: str | None = None
+    killed_with: Mapping[str, Any] = field(factory=dict, hash=False)
 
     def __str__(self) -> str:
         change = "" if self.instead is None else f" → `{self.instead}`"
@@ -72,7 +81,12 @@ def read_pinned_constants(file: Path, spec: str) -> tuple[str, ...]:
     own = _read(file)[1].get(spec, {})
     if not isinstance(own, dict):
         raise _baseline_error(file, f"the constants of `{spec}` are not a table such as {{ nodes = 3 }}")
-    return tuple(f"{name}={value}" for name, value in own.items())
+    return format_assignments(own)
+
+
+def format_assignments(constants: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return each constant as NAME=VALUE."""
+    return tuple(f"{name}={value}" for name, value in constants.items())
 
 
 def _read(file: Path) -> tuple[list[Any], dict[str, Any]]:
@@ -90,6 +104,16 @@ def _read(file: Path) -> tuple[list[Any], dict[str, Any]]:
 
 def _entry(file: Path, number: int, entry: Any) -> Accepted:
     table = entry if isinstance(entry, dict) else {}
+    if "killed_with" in table:
+        if not isinstance(constants := table["killed_with"], dict) or not constants:
+            raise _baseline_error(
+                file, f"entry {number} needs a table such as {{ nodes = 5 }} for `killed_with`"
+            )
+        table = {"reason": f"It is killed with {' '.join(format_assignments(constants))}."} | table
+    if "claim" in table:
+        if table["claim"] not in [*CLAIMS]:
+            raise _baseline_error(file, f'entry {number} needs "{SAME_GRAPH}" or "{FEWER_STEPS}" for `claim`')
+        table = {"reason": CLAIMS[table["claim"]]} | table
     missing = [
         name for name in REQUIRED_KEYS if not isinstance(table.get(name), str) or not table[name].strip()
     ]
@@ -107,7 +131,7 @@ def _baseline_error(file: Path, what: str) -> CallError:
         f"`{file}` is not a baseline: {what}",
         instead="Write [[accepted]] entries, each with "
         + ", ".join(REQUIRED_KEYS)
-        + ", and optionally `instead`.",
+        + ", and optionally `instead`, `claim` and `killed_with`.",
         at=Location(str(file), 1),
     )
 
