@@ -168,7 +168,8 @@ class LeaseClient(Model[State]):
         return weakly_fair(taken(where=lambda s, after: s.clock.now == after.clock.now))
 
     def no_timeouts(self) -> Formula[State]:
-        return always(lambda s: self.timeouts == 0 or s.timeouts_so_far == 0)
+        formula: Formula[State] = always(lambda s: self.timeouts == 0 or s.timeouts_so_far == 0)
+        return formula
 
     def no_delays(self) -> Formula[State]:
         return self.no_timeouts() & always(~taken(self.tick))

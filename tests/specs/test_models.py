@@ -32,7 +32,7 @@ something is asked of every single member of their only sort that has more than 
 # with the default constants, no sort has two members that could be exchanged
 ALONE = {"retry", "outbox", "saga"}
 # no sort at all, whatever the constants
-WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log"}
+WITHOUT_SORTS = {"retry-client", "vector-client", "write-ahead-log", "abstract-log", "store-sessions"}
 
 NEED_SYMMETRY = {"timestamp-store-own-writes-only"}
 """Specs whose counterexample takes long to find without it."""
