@@ -61,6 +61,9 @@ class WarningCode(Enum):
     EMPTY_NETWORK_FIELD = "empty-network-field"
     CLAIM_NOT_PROVED = "claim-not-proved"
     SAMPLED = "outcomes-sampled"
+    BROKEN_PROOF = "broken-proof"
+    GOAL_NOT_CHECKED = "goal-not-checked"
+    CLAIM_NOT_CHECKED = "claim-not-checked"
     OTHER = "other-warning"
 
 
@@ -77,6 +80,8 @@ LIMIT_CODES = frozenset(
         WarningCode.EMPTY_NETWORK_FIELD,
         WarningCode.CLAIM_NOT_PROVED,
         WarningCode.SAMPLED,
+        WarningCode.BROKEN_PROOF,
+        WarningCode.GOAL_NOT_CHECKED,
     }
 )
 """Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence."""
@@ -96,6 +101,7 @@ class NoteCode(Enum):
     SEARCH_RESTARTED = "search-restarted"
     CALL_INTERRUPTED = "call-interrupted"
     RECHECK_CUT_SHORT = "recheck-cut-short"
+    BEYOND_CLAIMS = "beyond-claims"
     SEED = "seed"
     SHORTENED_WALK = "shortened-walk"
     SHORTENED_TRACE = "shortened-trace"

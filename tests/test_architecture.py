@@ -63,7 +63,7 @@ ALLOWED = {
                           "checker.report", "checker.result", "checker.surveys", "checker.traces", "checker.lang", "attrs", "yaml"},
     "checker.implementations": {"specs", "checker.api", "checker.browser", "checker.checking", "checker.explore", "checker.files",
                                 "checker.history", "checker.library", "checker.native", "checker.network", "checker.result", "checker.tables", "checker.simulation", "checker.lang", "attrs"},
-    "checker.simulation": {"checker.explore", "checker.lang", "attrs"},
+    "checker.simulation": {"checker.explore.behaviour", "checker.lang", "attrs"},
     "checker.redis_service": {"checker.installation", "checker.lang", "redis"},
     "checker.testing": {"checker.api", "checker.checking.lowered_only", "checker.checking.selection", "checker.explore", "checker.result", "checker.report",
                         "checker.lang", "attrs", "hypothesis", "pytest"},

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import sys
 from enum import Enum
+from types import FunctionType
 from typing import Any, Literal, TypeGuard
 
 from checker.changes.counterparts import pair_classes, pair_node_classes
 from checker.changes.written import is_plain, python_classes, written_class
+from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes, functions_in, user_classes
 from checker.frontend.declarations import Declaration
 from checker.frontend.marks import marked_methods
@@ -22,6 +24,7 @@ from checker.frontend.methods import (
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.same_code import SameCode
 from checker.lang import source
+from checker.lang.goals import list_goals
 from checker.lang.hints import all_type_arguments, field_hints, function_hints
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Universe, constants_of
@@ -47,6 +50,25 @@ def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[Cha
         if name not in new_methods and ((now := find_method(new, name)) is None or not now.is_of_language)
     ]
     return tuple(changes)
+
+
+def list_changed_goals(old: type[Any], new: type[Any], same: SameCode) -> list[str]:
+    """Return the goals of one version that the other lacks, or defines with other code."""
+
+    def describe(cls: type[Any], name: str) -> list[Any]:
+        goal = list_goals(cls).get(name)
+        functions = (
+            [each for each in (goal.function, goal.connected) if isinstance(each, FunctionType)]
+            if goal
+            else []
+        )
+        names = sorted({name for function in functions for name in names_in(function.__code__)})
+        return [
+            goal,
+            *(method.function for method in methods_reached(cls, names) if not method.is_of_language),
+        ]
+
+    return [name for name in list_goals(old) if not same.values(describe(old, name), describe(new, name))]
 
 
 def _marks(cls: type[Any]) -> dict[str, Any]:
@@ -83,7 +105,7 @@ def _without_properties(model: Model[Any]) -> list[Any]:
     cls = type(model)
     marks = _marks(cls)
     properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES} | picture_hooks(cls)
-    properties -= {method.name for method in steps_of(cls)}
+    properties = (properties | list_goals(cls).keys()) - {method.name for method in steps_of(cls)}
     members = [
         (name, value, marks.get(name))
         for owner in user_classes(cls)

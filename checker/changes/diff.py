@@ -18,7 +18,7 @@ from typing import Any
 import attrs
 
 from checker.changes import lost_work
-from checker.changes.changed import changed_methods, changed_records
+from checker.changes.changed import changed_methods, changed_records, list_changed_goals
 from checker.changes.compared_constants import (
     given_to_one,
     list_dropped_claims,
@@ -60,6 +60,7 @@ from checker.frontend.probe import ending_probes_when
 from checker.frontend.same_code import SameCode
 from checker.lang.errors import MANUAL, CallError, SpecError
 from checker.lang.former_names import declared_names
+from checker.lang.goals import list_goals
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of, identify
@@ -114,7 +115,13 @@ UNREDUCED_FACTOR = 10
 That search may have to run without symmetry reduction, and so visit more states.
 """
 
-RECHECK_GAPS = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION, WarningCode.BEHAVIOURS_ABANDONED)
+RECHECK_GAPS = (
+    NoteCode.BOUNDED_NETWORK,
+    NoteCode.NETWORK_ASSUMPTION,
+    NoteCode.BEYOND_CLAIMS,
+    WarningCode.BEHAVIOURS_ABANDONED,
+    WarningCode.CLAIM_NOT_CHECKED,
+)
 """The codes that say what the recheck of the new version could not cover."""
 
 LIVENESS = ("temporal", "refinement")
@@ -246,6 +253,7 @@ class _Comparison:
             weakened=(
                 *(() if same else self._list_weakened(properties)),
                 *list_dropped_claims(self.old_model, self.new_model),
+                *self._list_changed_goals(),
             ),
             warnings=tuple(warning for warning in new.warnings if warning.code in LIMIT_CODES),
             rolling=self.request.rolling,
@@ -467,7 +475,12 @@ class _Comparison:
 
     @property
     def _has_new_claims(self) -> bool:
-        return bool(list_dropped_claims(self.new_model, self.old_model))
+        goals = list_changed_goals(self.new.cls, self.old.cls, self.same)
+        return bool(goals or list_dropped_claims(self.new_model, self.old_model))
+
+    def _list_changed_goals(self) -> list[str]:
+        names = list_changed_goals(self.old.cls, self.new.cls, self.same)
+        return [name for name in names if self.request.properties is None or name in self.request.properties]
 
     def _is_unchanged(self, same_program: bool) -> bool:
         """True if both versions have the same steps, properties and claims. Trying larger bounds is then pointless."""
@@ -669,6 +682,15 @@ class _Comparison:
         Walks and the unbounded network go deeper than a bounded search can follow. If a limited search does not decide,
         the old version gets the same check as the new one did, with its own walks.
         """
+        for name in (
+            results.keys() & list_goals(self.new.cls).keys()
+        ):  # a stall is the only violation of its result
+            goal = list_goals(self.old.cls).get(name)
+            return (
+                {}
+                if goal is None
+                else {name: self.searching.check_goal(self.old_model, name, goal, self.free)}
+            )
         if not _is_from_deep_search(new):
             return self._check_old_to_same_depth(results, dict(new.constants))
         old = (
@@ -732,7 +754,7 @@ class _Comparison:
                 lemma.name for lemma in self.declared[version].lemmas if lemma.name in self.request.lemmas
             ]
             return [*list_default_properties(self.declared[version]), *lemmas] if lemmas else None
-        known = (*names_of(self.declared[version]), DEADLOCK)
+        known = (*names_of(self.declared[version]), DEADLOCK, *list_goals(type(self.declared[version].model)))
         return [name for name in self.request.properties if name in known] or [*self.request.properties]
 
     def _check_remaining(self, first: Result, states: int) -> dict[str, PropertyResult]:
@@ -741,7 +763,7 @@ class _Comparison:
         undecided = [
             prop
             for prop in self._select_properties(1) or list_default_properties(self.declared[1])
-            if prop not in decided
+            if prop not in decided and prop not in list_goals(self.new.cls)
         ]
         if not undecided:
             return {}

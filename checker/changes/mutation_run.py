@@ -6,6 +6,7 @@ import os
 import sys
 import time
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any, TypeVar, cast
@@ -32,10 +33,13 @@ from checker.changes.survival import (
     check_mutant,
     check_reference,
     refuted,
+    simulate,
+    simulate_mutant,
 )
 from checker.changes.survival import tried as as_tried
 from checker.checking.lowered_only import require_lowered
 from checker.checking.selection import select
+from checker.checking.simulation import can_simulate
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.explore.reference.projection import Graph
 from checker.explore.reference.watchdog import Watchdog
@@ -44,13 +48,13 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
 from checker.frontend.per_class import once_per_class
 from checker.frontend.probe import ending_probes_when
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, SpecError
 from checker.lang.former_names import declared_name
 from checker.library.constants import instantiate
 from checker.library.discovery import find, is_path
 from checker.library.imports import ROOT
 from checker.library.manifest import Expected, instances
-from checker.result.mutation import InheritedCoverage, MutantResult, Mutation, MutationTarget
+from checker.result.mutation import SURVIVES, InheritedCoverage, MutantResult, Mutation, MutationTarget
 from checker.surveys.processes import is_distributed, side_by_side
 
 LARGE_STATES = 200_000
@@ -141,6 +145,12 @@ def mutate(
         tried += with_reasons([attempt], accepted)
         if progress is not None:
             progress(tried[-1], len(tried), len(numbers))
+    # An accepted mutant is simulated too, so that a reason which no longer holds becomes stale.
+    unkilled = [index for index, attempt in enumerate(tried) if attempt.fate in SURVIVES]
+    if unkilled and not should_stop() and _passes_simulation(cls(**constants), request, stopped):
+        kills = _results(request, [numbers[at] for at in unkilled], together, sizes, should_stop, _simulate)
+        for index, kill in zip(unkilled, kills, strict=False):
+            tried[index] = kill or tried[index]
     survivors = [index for index, attempt in enumerate(tried) if attempt.survives]
     larger_instance = (
         check_larger_instance(family, request, sizes, stopped) if survivors and not should_stop() else None
@@ -175,6 +185,16 @@ def mutate(
         elsewhere=elsewhere,
         unmutated=unmutated,
     )
+
+
+def _passes_simulation(model: Any, request: MutationRequest, stopped: Callable[[], bool] | None) -> bool:
+    """True for a cluster in which the simulator finds nothing. Otherwise it would kill mutants that do no harm."""
+    with suppress(SpecError):
+        return (
+            can_simulate(model)
+            and simulate(model, request.properties or None, request.budget, stopped) is None
+        )
+    return False
 
 
 def _empty_result(
@@ -375,6 +395,14 @@ def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
     mutant = every_mutant(cls)[task.number - 1]
     with ending_probes_when(stopped):
         return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
+
+
+def _simulate(task: _Task, stopped: Callable[[], bool]) -> MutantResult | None:
+    cls = _loaded(task.spec)
+    size = evolve(task.sizes[0], constants=_constants(cls, task.texts))
+    return simulate_mutant(
+        cls, every_mutant(cls)[task.number - 1], size, task.properties or None, task.budget, stopped
+    )
 
 
 def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:

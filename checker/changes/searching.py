@@ -11,6 +11,7 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES, skipping_trial
+from checker.checking.simulation import Simulation, can_simulate
 from checker.checking.whole_check import check_with_recheck
 from checker.checking.wide_walks import walk_widely
 from checker.diagnostics import NoteCode, StopReason
@@ -21,6 +22,7 @@ from checker.explore.reference.watchdog import Watchdog, with_watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes
 from checker.lang.errors import Problem, SpecError
+from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
@@ -253,6 +255,19 @@ class Searching:
             stopped=self.request.stopped,
         )
         return None if self.is_over() else try_unbounded(model, options)
+
+    @with_watchdog
+    def check_goal(self, model: Model[Any], name: str, goal: Goal, free: Collection[str]) -> PropertyResult:
+        """Simulate a cluster for one goal, which need not be its own."""
+        options = CheckOptions(
+            properties=(),
+            budget=Budget(timeout_s=self.left()),
+            progress=self.progress(),
+            stopped=self.request.stopped,
+        )
+        simulation = Simulation(model, (), {name: goal}, options, free)
+        result = simulation.run() if can_simulate(model) and not self.is_over() else None
+        return simulation.list_goal_results()[0] if result is None else result.violated[0]
 
     @with_watchdog
     def walk(

@@ -18,6 +18,7 @@ from attrs import evolve, frozen
 from checker.changes.mutant_schema import SavedGuesses, save_guesses, with_guesses
 from checker.changes.mutants import Mutant, applied
 from checker.checking.engines import skipping_trial
+from checker.checking.simulation import Simulation
 from checker.checking.whole_check import check_with_recheck
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -26,10 +27,12 @@ from checker.diagnostics import StopReason
 from checker.explore.budget import Budget
 from checker.explore.options import CheckOptions, Engine
 from checker.explore.reference.watchdog import Watchdog
-from checker.frontend.declarations import declare_lowered
+from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import declare_lowered, declare_written
 from checker.lang.errors import InternalError, QuorateError, SpecError
 from checker.lang.former_names import declared_names
-from checker.lang.model import Model
+from checker.lang.goals import list_applicable_goals
+from checker.lang.model import Model, constants_of
 from checker.result.mutation import Fate, MutantResult
 from checker.result.result import Result
 
@@ -38,6 +41,9 @@ SPARE_STATES = 1_000
 
 SMALL_STATES = 2_000
 """Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
+
+SIMULATED_STEPS = 20_000
+"""The simulator's budget for each mutant of a cluster that survives its search."""
 
 Constants = Mapping[str, Any]
 
@@ -229,6 +235,51 @@ def _check_unlowered(
             if original.stopped is None and not refuted(original):
                 return tried(mutant, "noticed", killers, note=note)
     return tried(mutant, "undecided", note=f"the mutant cannot be lowered: {obstacle.what}")
+
+
+def simulate(
+    model: Model[Any],
+    properties: Sequence[str] | None,
+    budget: MutationLimits,
+    stopped: Callable[[], bool] | None,
+) -> Result | None:
+    """Return a counterexample that the simulator finds, with any constants. Raises SpecError."""
+    goals, watchdog = list_applicable_goals(model), Watchdog(budget.left_s, stopped)
+    names = properties and declared_names(type(model), properties)
+    invariants = names or [prop.name for prop in declare_written(model).properties]
+    options = CheckOptions(properties=invariants, budget=Budget(timeout_s=budget.left_s), stopped=watchdog)
+    goals = {name: goal for name, goal in goals.items() if not names or name in names}
+    simulation = Simulation(model, invariants, goals, options, constants_of(model))
+    with suppress(OutOfBudget):
+        return watchdog.run(lambda: simulation.run(SIMULATED_STEPS))
+    return None
+
+
+def simulate_mutant(
+    cls: type[Any],
+    mutant: Mutant,
+    size: ReferenceRun,
+    properties: Sequence[str] | None,
+    budget: MutationLimits,
+    stopped: Callable[[], bool] | None = None,
+) -> MutantResult | None:
+    """Return the result of a mutant of a cluster, if the simulator kills it."""
+    try:
+        with applied(cls, mutant) as mutant_cls:
+            result = simulate(
+                with_guesses(mutant_cls(**size.constants), size.guesses), properties, budget, stopped
+            )
+    except SpecError as error:
+        killers = (f"error {error.problem.code}",)
+        return (
+            None
+            if error.problem.code == "run/unfinished"
+            else tried(mutant, "noticed", killers, error.problem.what)
+        )
+    if result is None:
+        return None
+    note = f"in a simulated run {_format_constants(dict(result.larger_bounds[-1].constants))}"
+    return tried(mutant, "noticed", refuted(result), note.strip())
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:

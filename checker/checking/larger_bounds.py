@@ -1,21 +1,23 @@
-"""Rechecks a passing model with larger bounds.
+"""The plan of the recheck: which larger instances of a passing model are tried, in which order, and with what budget.
 
-A bound that is too small hides bugs, and a search cannot detect that. So three kinds of check follow a pass:
+A bound that is too small hides bugs, and a search cannot detect that. So these checks follow a pass, cheapest first:
 
-1. For a cluster, searches on an unbounded network: see `network_recheck`.
-2. Exhaustive searches, for the properties that those leave open. The instances that `@tolerates` declares come
-   first. Then each bound is raised by one, then all of them together, then all by more, in proportion to the
-   first search.
+1. For a cluster, the simulator, and then searches on an unbounded network: of the model, of the instances that
+   `@tolerates` declares, and with each bound raised by one.
+2. Exhaustive searches, for the properties that those leave open. The declared instances come first. Then each bound
+   is raised by one, then all of them together, then all by more, in proportion to the first search.
    An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
    large instance stays shallow.
-3. Unless all of those finish, random walks with every bound two above the largest instance that did.
+3. Unless all of those finish, random walks with every bound two above the largest instance that did, for what the
+   simulator does not check.
 
 Budgets count states and steps, not seconds, so the outcome is the same on every machine.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
+from itertools import filterfalse
 from math import inf, log, pow, prod
 from typing import Any
 
@@ -41,12 +43,21 @@ from checker.checking.larger_instances import (
     without_in_flight,
 )
 from checker.checking.one_check import run_check
-from checker.checking.recheck import Recheck, explain_error, format_constants, is_refuted, list_reached
+from checker.checking.recheck import (
+    Allowance,
+    Recheck,
+    explain_error,
+    format_constants,
+    is_refuted,
+    list_reached,
+)
+from checker.checking.simulation import SIMULATED, STEPS, Simulation, can_simulate
 from checker.checking.wide_walks import walk_widely
-from checker.diagnostics import Diagnostic, WarningCode
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.options import CheckOptions
 from checker.explore.system import OutOfBudget
 from checker.lang.errors import CallError, SpecError, counted
+from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.larger import Larger, Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
@@ -56,6 +67,15 @@ MULTIPLE = 4
 
 MIN_STATES = 200_000
 """Minimum state budget of the exhaustive searches."""
+
+CLAIMED_EFFORT = 450_000
+"""The budget for a cluster's own and declared instances on an unbounded network."""
+
+MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
+"""That for raised bounds is in proportion to the first search. The last is its limit if the spec declares instances."""
+
+STEPS_PER_STATE, MIN_STEPS = 20, 10_000
+"""The simulator's budget for a small model."""
 
 MIN_PYTHON_STATES = 2_000
 """The same for a declared instance that cannot be compiled."""
@@ -87,6 +107,7 @@ def with_larger_bounds(
     first: Result,
     options: CheckOptions,
     free: bool | Collection[str],
+    goals: Mapping[str, Goal],
     announce: Callable[[Result], None] | None = None,
 ) -> Result:
     """Recheck a passing model with larger bounds.
@@ -99,19 +120,14 @@ def with_larger_bounds(
     """
     if first.states is None or first.stopped or not all(map(_passes, first.properties)):
         return first
-    recheck = Recheck(model, first, options)
+    recheck = Recheck(model, first, options, goals)
     bounds, declared = bounds_among(model, list_free(model, free)), list_declared(model, free)
-    if not (bounds or declared) or not recheck.properties:
+    if not (goals or ((bounds or declared) and recheck.properties)):
         return first
     if announce is not None:
         announce(first)
-    search = _LargerBoundsSearch(recheck, bounds, declared)
+    search = _Plan(recheck, free, bounds, declared)
     try:
-        if first.cluster is not None and IN_FLIGHT in bounds:
-            from checker.checking.network_recheck import recheck_network
-
-            if (violation := recheck_network(recheck, declared, bounds)) is not None:
-                return violation
         return search.result()
     except OutOfBudget:  # the watchdog has ended the work between two searches
         if not recheck.must_stop():
@@ -125,22 +141,25 @@ def _passes(prop: PropertyResult) -> bool:
 
 
 @define
-class _LargerBoundsSearch:
-    """Runs the searches and walks in which the network, if there is one, is bounded."""
+class _Plan:
+    """Runs the stages. Each returns a result only if that has a violation."""
 
     recheck: Recheck
+    free: bool | Collection[str]
     bounds: dict[str, int]
     declared: list[Larger]
     sizes: dict[Larger, int] = attrs.Factory(dict)
     """The number of states of each instance that finished."""
-    left: int = 0
+    states: Allowance = attrs.Factory(lambda: Allowance(0))
+    simulation: Simulation | None = None
     violation: Result | None = None
     """A violation for which smaller bounds are being tried. An interrupt must not lose it."""
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
-        self.left = max(MULTIPLE * self.recheck.counts.distinct, MIN_STATES)
-        for stage in (self._search_declared, self._search_first_round, self._search_further, self._walk_all):
+        self.states.left = max(MULTIPLE * self.recheck.counts.distinct, MIN_STATES)
+        searches = self._search_network, self._search_declared, self._search_first_round, self._search_further
+        for stage in (self._simulate, *((*searches, self._walk_all) if self.recheck.properties else ())):
             if not self.recheck.must_stop() and (violation := stage()) is not None:
                 return violation
         return self.report_pass()
@@ -154,7 +173,74 @@ class _LargerBoundsSearch:
             for attempt in self.recheck.tried
         )
         unfinished = tuple(larger for larger in self.declared if not self._is_finished(larger))
+        for larger in () if self.recheck.must_stop() else filterfalse(self._is_sampled, unfinished):
+            text = (
+                f"the declared instance {format_constants(larger)} was neither searched to the end nor simulated. "
+                "Check it with -c."
+            )
+            self.recheck.warnings.append(Diagnostic(WarningCode.CLAIM_NOT_CHECKED, text))
         return evolve(self.recheck.report_pass(), larger_bounds=attempts, unfinished_claims=unfinished)
+
+    def _is_sampled(self, larger: Larger) -> bool:
+        """True if simulated runs or random walks have covered an instance."""
+        samples = (
+            attempt.constants for attempt in self.recheck.tried if attempt.sample and attempt.sample.steps
+        )
+        is_simulated = self.simulation is not None and self.simulation.has_covered(larger)
+        return is_simulated or any(self._includes(constants, larger) for constants in samples)
+
+    def _simulate(self) -> Result | None:
+        recheck = self.recheck
+        if not can_simulate(recheck.model):
+            return None
+        names = [prop.name for prop in recheck.properties if prop.kind in SIMULATED]
+        options = evolve(
+            recheck.options_for(names, (), label="simulation"), properties=recheck.options.properties
+        )
+        self.simulation = simulation = Simulation(recheck.model, names, recheck.goals, options, self.free)
+        steps = min(STEPS, max(MIN_STEPS, STEPS_PER_STATE * recheck.counts.distinct))
+        if (names or recheck.goals) and (result := simulation.run(steps)) is not None:
+            return recheck.report_violation(result, result.larger_bounds[-1])
+        recheck.tried += simulation.list_attempts()
+        recheck.sampled += simulation.list_goal_results()
+        for diagnostic in simulation.list_diagnostics():
+            (recheck.notes if isinstance(diagnostic.code, NoteCode) else recheck.warnings).append(diagnostic)
+        return None
+
+    def _search_network(self) -> Result | None:
+        recheck = self.recheck
+        if recheck.first.cluster is None or IN_FLIGHT not in self.bounds:
+            return None
+        from checker.checking.network_recheck import NetworkRecheck
+
+        network, proportional = (
+            NetworkRecheck(recheck),
+            max(MIN_EFFORT, EFFORT_PER_STATE * recheck.counts.distinct),
+        )
+        claimed = list(dict.fromkeys(map(without_in_flight, ((), *self.declared))))
+        efforts = Allowance(CLAIMED_EFFORT if self.declared else min(CLAIMED_EFFORT, 2 * proportional))
+        total = efforts.left
+        if (violation := network.check((), total, efforts, is_claimed=True)) is not None:
+            return violation
+        least = (total - efforts.left) // 2  # a larger instance cannot do with much less than the model's own
+        for larger, effort in efforts.divide(claimed[1:]):
+            if (violation := network.check(larger, effort, efforts, is_claimed=True)) is not None:
+                return violation
+        if self.simulation and (result := self.simulation.with_more_crashes) and network.survives_any_crashes:
+            return recheck.report_violation(result, result.larger_bounds[-1])
+        raised = first_round({name: value for name, value in self.bounds.items() if name != IN_FLIGHT})
+        if (
+            self._is_finished(claimed[-1])
+            and claimed[1:]
+            and self.bounds.keys().isdisjoint(dict(claimed[-1]))
+        ):
+            raised += [(*claimed[-1], *larger) for larger in raised]
+        efforts.left = min(proportional, RAISED_EFFORT if self.declared else CLAIMED_EFFORT // 2)
+        affordable = [larger for larger in raised if larger not in claimed][: efforts.left // max(1, least)]
+        for larger, effort in efforts.divide(affordable):
+            if (violation := network.check(larger, effort, efforts, is_claimed=False)) is not None:
+                return violation
+        return None
 
     def _is_finished(self, larger: Larger) -> bool:
         """True if a search of an instance finished, on either network."""
@@ -174,10 +260,10 @@ class _LargerBoundsSearch:
 
     def _search_declared(self) -> Result | None:
         """Search the declared instances, which are listed cheapest first."""
-        for larger in filter(self._list_open, self.declared):
+        for larger, share in self.states.divide(list(filter(self._list_open, self.declared))):
             if self.recheck.must_stop():
                 break
-            limit = self._allot_states(larger)
+            limit = self._allot_states(larger, share)
             if valid_instance(self.recheck.model, larger) is None:
                 self.recheck.tried.append(
                     WithLarger(larger, "refused", said="the model rejects these constants")
@@ -188,9 +274,9 @@ class _LargerBoundsSearch:
                 return violation
         return None
 
-    def _allot_states(self, larger: Larger) -> int:
+    def _allot_states(self, larger: Larger, limit: int) -> int:
         """Return the state limit of a declared instance, which is smaller the less an unbounded network left open."""
-        limit, remaining = self.left // (1 if larger == self.declared[-1] else 2), self._list_open(larger)
+        remaining = self._list_open(larger)
         if remaining == self.recheck.properties:
             return limit
         only_deadlock = all(prop.kind == "deadlock" for prop in remaining)  # walks find most deadlocks
@@ -218,7 +304,7 @@ class _LargerBoundsSearch:
             growth[IN_FLIGHT] = min(growth[IN_FLIGHT], FIFO_GROWTH)
         for larger in first_round(self.bounds):
             factor = prod(growth[name] for name, _ in larger)
-            if base * factor > self.left:
+            if base * factor > self.states.left:
                 self._skip(larger)
             elif (violation := self._check(larger, estimate=base * factor)) is not None:
                 return violation
@@ -236,7 +322,7 @@ class _LargerBoundsSearch:
             estimates = {
                 all_raised(self.bounds, amount): estimate
                 for amount in range(covered + 1, ROUNDS + 1)
-                if (estimate := size * growth ** (amount - covered)) <= self.left
+                if (estimate := size * growth ** (amount - covered)) <= self.states.left
                 and valid_instance(self.recheck.model, all_raised(self.bounds, amount)) is not None
             }
             instances = [larger for larger, estimate in estimates.items() if estimate <= proportional]
@@ -259,7 +345,7 @@ class _LargerBoundsSearch:
 
     def _check(self, larger: Larger, limit: int | None = None, estimate: float = 0) -> Result | None:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
-        if larger in self.sizes or self.left <= 0 or self.recheck.must_stop():
+        if larger in self.sizes or self.states.left <= 0 or self.recheck.must_stop():
             return None
         model = valid_instance(self.recheck.model, larger)  # this probes the model, which can take seconds
         # Even if nothing is open, the size of this instance decides how much further the bounds are raised.
@@ -269,7 +355,7 @@ class _LargerBoundsSearch:
         base = self.recheck.counts.distinct
         proportional = 0 if larger in self.declared else min(PROPORTION * base, PROPORTIONAL_STATES)
         python_states = max(MULTIPLE * base, proportional, MIN_PYTHON_STATES)
-        options = self.recheck.options_for(names, larger, limit or self.left)
+        options = self.recheck.options_for(names, larger, limit or self.states.left)
         options = evolve(options, budget=evolve(options.budget, python_states=python_states))
         try:
             with skipping_trial(self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2):
@@ -284,7 +370,7 @@ class _LargerBoundsSearch:
         states = result.states.distinct
         if is_refuted(result):
             return self.recheck.report_violation(result, WithLarger(larger, "violated", states))
-        self.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
+        self.states.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
         if not result.stopped:
             self.sizes[larger] = max(1, states)
         outcome: Outcome = "not finished" if result.stopped else "holds"
@@ -322,7 +408,9 @@ class _LargerBoundsSearch:
 
     def _walk(self, start: Larger) -> Result | None:
         """Walk with wide bounds and the other constants of `start`. Return the result only if it has a violation."""
-        names = [prop.name for prop in self.recheck.properties if prop.kind != "temporal"]
+        is_simulated = self.simulation is not None and self.simulation.has_covered(start)
+        covered = ("temporal", *((*SIMULATED, "sometimes", "deadlock") if is_simulated else ()))
+        names = [prop.name for prop in self.recheck.properties if prop.kind not in covered]
         larger = self._widest(start) if names and not self.recheck.must_stop() else None
         if larger is None:
             return None
@@ -372,7 +460,7 @@ class _LargerBoundsSearch:
         done = {
             a.constants: a.outcome
             for a in self.recheck.tried
-            if a.sample or (a.outcome == "refused" and not a.unbounded)
+            if (a.sample and not a.sample.nodes) or (a.outcome == "refused" and not a.unbounded)
         }
         constants = dict(start)
         margin, bounds = self._covered + WALK_MARGIN, self.bounds

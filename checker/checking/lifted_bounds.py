@@ -14,10 +14,11 @@ from checker.checking.larger_instances import bounds_among, list_sorts
 from checker.checking.wide_walks import raise_bounds
 from checker.frontend.constants import constant_types
 from checker.frontend.declarations import declare_written
-from checker.frontend.relaxed import marks_of_constants, relaxed_constants
-from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, NamesRequest, Provided
+from checker.frontend.relaxed import list_provided, relaxed_constants
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT
 from checker.lang.errors import CallError, SpecError
-from checker.lang.hints import field_hints, type_arguments
+from checker.lang.goals import find_id_field
+from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of
 from checker.lang.plain import is_guessed, options_of, python_class
 from checker.lang.protocol import N, NodeProtocol
@@ -37,7 +38,7 @@ class Use(Enum):
 def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]:
     """Return the use of each of the `free` constants that limits a search. Assumptions and node counts do not."""
     cls, node = type(model), type_arguments(type(model), NodeProtocol)[N]
-    fixed = {*relaxed_constants(cls), *(name for _, name, _ in marks_of_constants(cls, Provided))}
+    fixed = {*relaxed_constants(cls), *list_provided(cls)}
     names = [
         name
         for name in free
@@ -45,7 +46,7 @@ def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]
         and name not in (*fixed, SMALLEST_INT, *SAMPLE_CONSTANTS.values())
         and node not in list_sorts(cls, name)
     ]
-    bounds, before, uses = bounds_among(model, names), _count_choices(model), {}
+    bounds, before, uses = bounds_among(model, names), _count_choices(model), dict[str, Use]()
     for name in names:
         value = getattr(model, name)
         is_guard = name.startswith("max_") and value > 0
@@ -77,13 +78,6 @@ def clamp(model: Model[Any], constants: Mapping[str, int]) -> dict[str, int]:
     return {name: n if (high := highest.get(name)) is None else min(n, high) for name, n in constants.items()}
 
 
-def find_id_field(cls: type[Any]) -> str | None:
-    """Return the field that identifies a request or its reply: the one marked `RequestId`, or else `id`."""
-    hints = field_hints(cls)
-    marked = (name for name, hint in hints.items() if NamesRequest() in getattr(hint, "__metadata__", ()))
-    return next(marked, "id" if "id" in hints else None)
-
-
 def _count_choices(model: Model[Any]) -> dict[Use, list[int]]:
     """Return the sizes of the types whose values are listed."""
     declaration = declare_written(model)
@@ -99,6 +93,6 @@ def _count_choices(model: Model[Any]) -> dict[Use, list[int]]:
                     for name, kind in record.fields
                     if name == find_id_field(python_class(record.cls))
                 ]
-            elif parameter.over_type or step in declaration.initial:  # `one_of` may list the whole type
+            elif parameter.over_type or (step in declaration.initial and not parameter.subsets):
                 counts[Use.CHOICE].append(parameter.type.count())
     return counts

@@ -1,19 +1,25 @@
-"""Rechecks the safety of a passing cluster on an unbounded network.
+"""Rechecks the safety of a passing cluster on an unbounded network, one instance at a time.
 
-The instances are the model itself, those that it declares, and the model with raised bounds. They share one budget
-of effort, which counts stored states and computed rows. An instance that does not finish may still show a violation.
+Effort counts stored states and computed rows. An instance that does not finish may still show a violation.
 """
 
 from __future__ import annotations
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 from attrs import define, evolve
 
-from checker.checking.larger_instances import IN_FLIGHT, first_round, valid_instance, without_in_flight
-from checker.checking.recheck import Recheck, explain_error, format_constants, is_refuted, list_reached
+from checker.checking.larger_instances import valid_instance
+from checker.checking.recheck import (
+    Allowance,
+    Recheck,
+    explain_error,
+    format_constants,
+    is_refuted,
+    list_reached,
+)
 from checker.checking.unbounded import check_unbounded
 from checker.checking.wide_walks import Subject
 from checker.diagnostics import Diagnostic, NoteCode
@@ -24,28 +30,14 @@ from checker.network.conditions import Unsupported
 from checker.result.larger import Larger, Outcome, WithLarger
 from checker.result.result import Result
 
-MAX_EFFORT = 300_000
-"""The budget of all searches. Each may use half of what is left, and the last of a stage the rest."""
-
-MIN_EFFORT, EFFORT_PER_STATE = 10_000, 40
-"""The budget for raised bounds is in proportion to the states of the first search."""
-
-RAISED_EFFORT = 60_000
-"""The most for raised bounds in a spec that declares which instances matter."""
-
-
-def recheck_network(recheck: Recheck, declared: Sequence[Larger], bounds: Mapping[str, int]) -> Result | None:
-    """Add attempts and notes to `recheck`. Return the result only if it has a violation.
-
-    Raises SpecError if the spec fails on a real trace with its own or declared constants.
-    """
-    return _NetworkRecheck(recheck).run(declared, bounds)
+MAX_EFFORT = 150_000
+"""The effort that one search may have."""
 
 
 def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
     """Check one instance with the effort of a recheck. Return None if that is not possible, or the spec fails."""
     with suppress(Unsupported, CallError, SpecError):
-        return _UnboundedSearches().check(subject, options, MAX_EFFORT // 2)
+        return _UnboundedSearches().check(subject, options, MAX_EFFORT)
     return None
 
 
@@ -116,48 +108,32 @@ def _combine(uncounted: Result, counted: Result) -> Result:
     return evolve(counted, properties=(*uncounted.properties, *counted.properties))
 
 
-class _NetworkRecheck:
+class NetworkRecheck:
+    """Adds attempts and notes to a recheck. Its first instance must be the model's own."""
+
     def __init__(self, recheck: Recheck) -> None:
         self._recheck, self._searches = recheck, _UnboundedSearches()
         self._names = [prop.name for prop in recheck.properties if prop.kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
-
-    def run(self, declared: Sequence[Larger], bounds: Mapping[str, int]) -> Result | None:
         if obstacle := self._find_obstacle():
             self._refuse((), obstacle)
-        searches = self._searches
-        proportional = max(MIN_EFFORT, EFFORT_PER_STATE * self._recheck.counts.distinct)
-        claimed = [without_in_flight(larger) for larger in declared]
-        effort = MAX_EFFORT // 2 if declared else min(MAX_EFFORT, 2 * proportional)
-        if (violation := self._check((), effort, is_claimed=True)) is not None:
-            return violation
-        own_effort = searches.spent
-        claimed = [larger for larger in dict.fromkeys(claimed) if larger]
-        if (violation := self._check_each(claimed, MAX_EFFORT, 1, is_claimed=True)) is not None:
-            return violation
-        raised = first_round({name: value for name, value in bounds.items() if name != IN_FLIGHT})
-        finished = [attempt.constants for attempt in self._recheck.tried if attempt.outcome == "holds"]
-        if claimed and claimed[-1] in finished and bounds.keys().isdisjoint(dict(claimed[-1])):
-            raised += [(*claimed[-1], *larger) for larger in raised]
-        raised = [larger for larger in raised if larger not in claimed]
-        until = min(MAX_EFFORT, searches.spent + min(proportional, RAISED_EFFORT if claimed else MAX_EFFORT))
-        return self._check_each(raised, until, own_effort // 2, is_claimed=False)
 
-    def _check_each(
-        self, instances: Sequence[Larger], until: int, least: int, *, is_claimed: bool
-    ) -> Result | None:
-        """Check instances until the total effort reaches `until`. None starts with less than `least`."""
-        for larger in instances:
-            left = until - self._searches.spent
-            if left < least:
-                break
-            is_last = larger == instances[-1] or left // 2 < least
-            effort = min(MAX_EFFORT // 2, left if is_last else left // 2)
-            if (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None:
-                return violation
-            if is_claimed:  # a search that overruns its share must not starve the other declared instances
-                until = max(until, self._searches.spent + left - effort)
-        return None
+    def check(self, larger: Larger, effort: int, allowance: Allowance, *, is_claimed: bool) -> Result | None:
+        """Search an instance at the expense of an allowance. Return the result only if it has a violation.
+
+        Raises SpecError if the spec fails on a real trace with constants that it claims.
+        """
+        before = self._searches.spent
+        try:
+            return self._check(larger, min(effort, MAX_EFFORT), is_claimed=is_claimed)
+        finally:
+            allowance.left -= self._searches.spent - before
+
+    @property
+    def survives_any_crashes(self) -> bool:
+        """True if a search has passed with any number of crashes, and none has shown that the number matters."""
+        sizes = (attempt.cluster for attempt in self._recheck.tried if attempt.unbounded and attempt.cluster)
+        return not self._searches.counts_crashes and any(size.crashes is None for size in sizes)
 
     def _find_obstacle(self) -> str | None:
         if sys.platform == "emscripten":

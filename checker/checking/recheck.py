@@ -1,9 +1,9 @@
-"""What the checks after a pass share: their list of attempts, their deadline, and how they become a result."""
+"""What the checks after a pass share: their attempts, their deadline, fair shares of a budget, and how they become a result."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from attrs import Factory, define, evolve
@@ -11,18 +11,35 @@ from attrs import Factory, define, evolve
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import label_progress
 from checker.explore.options import CheckOptions
+from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.larger import Larger, WithLarger
 from checker.result.result import Counts, PropertyResult, Result
 
 
 @define
+class Allowance:
+    """What is `left` of a budget. A stored state costs 1, and so does a row on an unbounded network."""
+
+    left: int
+
+    def divide(self, instances: Sequence[Larger]) -> Iterator[tuple[Larger, int]]:
+        """Yield each instance with an equal share. What one does not spend goes to the later ones."""
+        for index, larger in enumerate(instances):
+            before = self.left
+            yield larger, (share := before // (len(instances) - index))
+            self.left = max(self.left, before - share)  # a search that overruns must not starve the others
+
+
+@define
 class Recheck:
-    """The checks of `model` that follow its passing result, `first`."""
+    """The checks of `model` that follow its passing result, `first`. Only they can check its `goals`."""
 
     model: Model[Any]
     first: Result
     options: CheckOptions
+    goals: Mapping[str, Goal]
+    sampled: list[PropertyResult] = Factory(list)
     tried: list[WithLarger] = Factory(list)
     notes: list[Diagnostic] = Factory(list)
     warnings: list[Diagnostic] = Factory(list)
@@ -40,7 +57,7 @@ class Recheck:
         return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
 
     def options_for(
-        self, names: Sequence[str], larger: Larger, max_states: int | None = None
+        self, names: Sequence[str], larger: Larger, max_states: int | None = None, label: str = ""
     ) -> CheckOptions:
         """Return the options of one attempt, which has the time that is left of the whole check."""
         seconds = self._seconds_left()
@@ -50,7 +67,7 @@ class Recheck:
             whole_levels=max_states is not None,
             timeout_s=None if seconds is None else max(0.001, seconds),
         )
-        label = f"recheck with {format_constants(larger) or 'more messages'}"
+        label = label or f"recheck with {format_constants(larger) or 'more messages'}"
         return evolve(
             self.options,
             properties=names,
@@ -75,7 +92,8 @@ class Recheck:
             self.notes.append(Diagnostic(NoteCode.RECHECK_CUT_SHORT, text))
         notes = (*self.first.notes, *dict.fromkeys(self.notes), *self.warnings)
         warnings = (*self.first.warnings, *self.warnings)
-        return evolve(self.first, notes=notes, warnings=warnings, larger_bounds=tuple(self.tried))
+        attempts, goals = tuple(self.tried), tuple(self.sampled)
+        return evolve(self.first, notes=notes, warnings=warnings, larger_bounds=attempts, goals=goals)
 
     def report_violation(self, result: Result, attempt: WithLarger) -> Result:
         """Turn a violation under larger constants into the result of the whole check.

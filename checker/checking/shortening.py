@@ -8,11 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from typing import Any
 
-import attrs
-
-from checker.explore.behaviour import list_runs
+from checker.explore.behaviour import list_runs, without_numbers
 from checker.explore.bounds import holds_out_of_bounds
 from checker.explore.deadlocks import is_deadlock
 from checker.explore.exploration import Move
@@ -78,8 +75,8 @@ class Shortener:
         """Take a step again, or else one that differs only in numbers: without an election, terms are lower."""
         assert step.action is not None
         self._replayed += 1
-        shape = _without_numbers(step.arguments)
-        for is_wanted in (step.arguments.__eq__, lambda other: _without_numbers(other) == shape):
+        shape = without_numbers(step.arguments)
+        for is_wanted in (step.arguments.__eq__, lambda other: without_numbers(other) == shape):
             for arguments, successor in self._system.transitions(step.action, state, is_wanted):
                 return Move(successor, step.action, arguments)
         return None
@@ -93,16 +90,3 @@ class Shortener:
         if self._deadlock:
             return self._system.inside(state) and is_deadlock(self._system, state)
         return not all(predicate.holds(*states) for predicate, states in calls)
-
-
-def _without_numbers(value: Any) -> object:
-    """Return a key that is equal for values that differ only in their integers."""
-    if type(value) is int:
-        return int
-    if isinstance(value, frozenset):
-        return frozenset(map(_without_numbers, value))
-    if isinstance(value, tuple):
-        return type(value), *map(_without_numbers, value)
-    if attrs.has(type(value)):
-        return type(value), *map(_without_numbers, attrs.astuple(value, recurse=False))
-    return value

@@ -302,6 +302,7 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
         bounds_reached=tuple(bounds.values()),
         stopped=None if is_cut else bounded.stopped,
         larger_bounds=bounded.larger_bounds,
+        goals=bounded.goals,
         unfinished_claims=bounded.unfinished_claims,
         notes=(*first.notes, *cut_short, *warnings),
         warnings=(*first.warnings, *warnings),

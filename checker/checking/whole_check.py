@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from functools import partial
 from typing import Any
+
+from attrs import evolve
 
 from checker.checking.caveats import flag_unexpected_pass
 from checker.checking.larger_bounds import with_larger_bounds
@@ -15,6 +17,7 @@ from checker.explore.options import CheckOptions
 from checker.explore.stopwatch import timed
 from checker.frontend.declarations import Declaration
 from checker.lang.cluster import Cluster
+from checker.lang.goals import Goal, list_applicable_goals, list_goals
 from checker.lang.model import Model
 from checker.result.result import Result
 
@@ -28,7 +31,10 @@ def check_with_recheck(
     """Check a model. `checker.api.check` documents the arguments and the errors."""
     if isinstance(model, Model):
         require_valid_claims(model)
-    check_bounded = partial(_check_bounded, larger_bounds=larger_bounds)
+    goals, options = _select_goals(model, options)
+    if goals and options.properties is not None:
+        larger_bounds = larger_bounds or True  # only the recheck can check a goal that was asked for
+    check_bounded = partial(_check_bounded, larger_bounds=larger_bounds, goals=goals)
     if options.unbounded_network:
         from checker.checking.unbounded import check_with_unbounded_network
 
@@ -36,10 +42,22 @@ def check_with_recheck(
     return flag_unexpected_pass(check_bounded(model, options, before_recheck=before_recheck), model)
 
 
+def _select_goals(
+    model: Model[Any] | Declaration, options: CheckOptions
+) -> tuple[dict[str, Goal], CheckOptions]:
+    """Return the selected goals, and options that select the other properties."""
+    goals, names = list_goals(type(model)), options.properties
+    if names is None:
+        return list_applicable_goals(model) if goals and options.temporal else {}, options
+    others = [name for name in names if name not in goals]
+    return {name: goal for name, goal in goals.items() if name in names}, evolve(options, properties=others)
+
+
 def _check_bounded(
     model: Model[Any] | Declaration,
     options: CheckOptions,
     larger_bounds: bool | Collection[str],
+    goals: Mapping[str, Goal],
     before_recheck: Callable[[Result], None] | None = None,
 ) -> Result:
     if not larger_bounds or not isinstance(model, Model) or options.disk or options.ray:
@@ -50,4 +68,4 @@ def _check_bounded(
         build_engine_ahead()
     result = run_check(model, options)
     with timed("recheck"):
-        return with_larger_bounds(model, result, options, larger_bounds, before_recheck)
+        return with_larger_bounds(model, result, options, larger_bounds, goals, before_recheck)

@@ -114,6 +114,7 @@ def build_sections(declaration: Declaration) -> list[Section]:
     from checker.frontend.declarations import describe
     from checker.frontend.marks import marked_methods
     from checker.lang.claims import find_claims, format_claim
+    from checker.lang.goals import list_goals
     from checker.report.text import Section
 
     view = ProcessView(declaration)
@@ -155,6 +156,9 @@ def build_sections(declaration: Declaration) -> list[Section]:
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
         "sometimes": [(p.name, p.doc) for p in declaration.properties if p.kind == "sometimes"],
         temporal: [(_format_signature(p), p.doc) for p in declaration.temporal],
+        "goals, in simulated runs": [
+            (name, goal.doc) for name, goal in list_goals(type(declaration.model)).items()
+        ],
         "fair behaviours": _list_fairness(declaration),
         "lemmas": [(p.name, p.doc) for p in declaration.lemmas],
         "may end where": [(p.name, p.doc) for p in final],

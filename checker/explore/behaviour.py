@@ -11,10 +11,12 @@ from __future__ import annotations
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from typing import Any
 
 from checker.explore.exploration import Move
 from checker.explore.system import Arguments, Predicate, State, Symmetry, System
 from checker.lang.errors import SpecError
+from checker.lang.plain import record_fields
 
 TraceGoal = Callable[[State, State], bool]
 """A function of a trace's last step (before, after) that is true if the step shows the violation or witness."""
@@ -153,3 +155,16 @@ def list_runs(length: int) -> Iterator[tuple[int, int]]:
         size = 2**power
         for start in reversed(range(1, length - 1, max(1, size // 2))):
             yield start, start + size
+
+
+def without_numbers(value: Any) -> object:
+    """Return a key that is equal for values that differ only in their integers."""
+    if type(value) is int:
+        return int
+    if isinstance(value, frozenset):
+        return frozenset(map(without_numbers, value))
+    if isinstance(value, tuple | list):
+        return type(value), *map(without_numbers, value)
+    if (names := record_fields(type(value))) is not None:
+        return type(value), *(without_numbers(getattr(value, name)) for name in names)
+    return value

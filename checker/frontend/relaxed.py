@@ -8,7 +8,7 @@ from typing import Any, TypeVar, cast
 import attrs
 from attrs import frozen
 
-from checker.lang.bounds import Relaxed
+from checker.lang.bounds import Provided, Relaxed
 from checker.lang.hints import field_hints
 from checker.lang.introspection import own_annotations
 from checker.lang.model import Model
@@ -58,3 +58,12 @@ def relaxed_constants(cls: type[Model[Any]]) -> dict[str, RelaxedConstant]:
         falls = isinstance(default, int) and default > mark.value
         assumptions[name] = RelaxedConstant(mark.value, mark.words, mark.along, falls)
     return assumptions
+
+
+def list_provided(cls: type[Any]) -> dict[str, str]:
+    """Return the `Provided` condition of each constant, also of one that a node protocol declares."""
+    hints = (
+        pair for owner in reversed(cls.__mro__) if attrs.has(owner) for pair in field_hints(owner).items()
+    )
+    marks = ((name, mark) for name, hint in hints for mark in getattr(hint, "__metadata__", ()))
+    return {name: mark.condition for name, mark in marks if isinstance(mark, Provided)}

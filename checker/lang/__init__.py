@@ -29,6 +29,7 @@ from checker.lang.bounds import (
 from checker.lang.claims import tolerates
 from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.collections import majorities, maps, subsets
+from checker.lang.goals import Goal
 from checker.lang.model import (
     LaneEvent,
     Model,
@@ -114,6 +115,7 @@ __all__ = [
     "Durable",
     "Formula",
     "Given",
+    "Goal",
     "LaneEvent",
     "Map",
     "MaxCount",

@@ -24,7 +24,9 @@ The decorators only mark a method: it remains a plain function that tests, helpe
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from importlib import import_module
 from importlib.util import find_spec
 from types import MemberDescriptorType
@@ -328,6 +330,23 @@ def field_of_choice(choice: Choice) -> str | None:
     return domain.__name__ if isinstance(domain, MemberDescriptorType | FieldOfClass) else None
 
 
+class TooManyValues(BaseException):
+    """`every` was asked for more values than `listing_at_most` allows. No handler of a spec may swallow this."""
+
+
+_max_listed: ContextVar[int | None] = ContextVar("max_listed", default=None)
+
+
+@contextmanager
+def listing_at_most(count: int) -> Iterator[None]:
+    """Limit `every` in a block that raises bounds, since a type can grow exponentially with them."""
+    token = _max_listed.set(count)
+    try:
+        yield
+    finally:
+        _max_listed.reset(token)
+
+
 class Universe:
     """The base of models and node protocols: a frozen class whose fields are constants, including the sizes
     of sorts.
@@ -354,6 +373,8 @@ class Universe:
             )
             hint = substitute(evaluate_hint(kind, place), substitutions)
             finite = resolver(self).resolve(hint, place)
+            if (limit := _max_listed.get()) is not None and finite.count() > limit:
+                raise TooManyValues
             values = thaw(SetType(finite), frozenset(finite.members()))
             same_for_all = (isinstance(kind, type) and issubclass(kind, Sort)) or (
                 hint is kind and not extended_types(type(self))

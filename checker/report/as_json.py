@@ -91,6 +91,7 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "compaction": _compaction(result),
         "seconds": round(result.seconds, 3),
         "properties": [_property(prop) for prop in result.properties],
+        "goals": [_property(goal) for goal in result.goals],
         "actions": {a.name: {"taken": a.taken, "added": a.added} for a in result.actions},
         "bounds_reached": [
             {

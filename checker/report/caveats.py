@@ -10,7 +10,7 @@ from checker.report.larger import describe_larger_bounds
 from checker.report.unfinished import outlook
 from checker.result.result import Result
 
-NETWORK_NOTES = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION)
+NETWORK_NOTES = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION, NoteCode.BEYOND_CLAIMS)
 
 
 def list_caveats(result: Result) -> list[tuple[str, str]]:

@@ -197,6 +197,8 @@ def _format_cell(prop: PropertyResult | None) -> Text:
         return Text("not decided", "yellow")
     if prop.kind == "sometimes":
         return Text("reached", "green")
+    if prop.verdict.evidence is Evidence.SAMPLED:
+        return Text("sampled", "green")
     within = prop.verdict.evidence is Evidence.WITHIN_BOUNDS
     return Text("(ok)" if within else "ok", "green")
 

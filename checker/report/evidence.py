@@ -22,6 +22,7 @@ def summarise_evidence(result: Result, exit_code: int) -> str:
         return _describe_violations(result)
     clauses = [_describe_pass(result) if result.holds else _describe_undecided(result)]
     clauses += filter(None, (describe_coverage(result), describe_unfinished_claims(result)))
+    clauses += ["progress is sampled"] * (bool(result.goals) and all(result.goals))
     if _skips_temporal(result):
         is_proof = result.proof is not None
         clauses.append("liveness was not attempted" if is_proof else "temporal properties were not checked")
@@ -44,6 +45,8 @@ def _describe_violations(result: Result) -> str:
     if not result.larger_bounds:
         return text
     constants = " ".join(f"{name}={show(value)}" for name, value in result.larger_bounds[-1].constants)
+    if result.larger_bounds[-1].sample:
+        return f"{text}; found by simulation" + f" with {constants}" * bool(constants)
     return f"{text}; found " + (
         f"with the larger bounds {constants}" if constants else "on an unbounded network"
     )
@@ -60,6 +63,8 @@ def _describe_pass(result: Result) -> str:
     count = len(result.properties)
     holding = f"{counted(count, 'property')} {'holds' if count == 1 else 'hold'}"
     parts = [holding if count else "no property was checked", str(result.verdict)]
+    if result.goals and not count:
+        return f"{counted(len(result.goals), 'goal')} checked"
     if result.proof is not None:
         if result.proof.bounds and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
             parts[-1] += " within bounds"

@@ -11,7 +11,7 @@ from checker.display.show import show
 from checker.lang.errors import counted
 from checker.report.cluster import cluster_data
 from checker.report.limits import stop_code
-from checker.result.larger import WithLarger
+from checker.result.larger import Sample, WithLarger
 from checker.result.result import Result
 
 _WORDS = {
@@ -31,13 +31,36 @@ _UNBOUNDED_WORDS = _WORDS | {
 def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     """Summarise the checks after a pass as (label, text) pairs: on an unbounded network, and with larger bounds."""
     if result.violated:
-        groups = {"larger bounds": list(result.larger_bounds[-1:])}
-    else:
-        groups = {
-            label: [attempt for attempt in result.larger_bounds if attempt.unbounded is unbounded]
-            for label, unbounded in (("unbounded network", True), ("larger bounds", False))
-        }
-    return [(label, text) for label, attempts in groups.items() if (text := _summarise(attempts))]
+        needed = [attempt for attempt in result.larger_bounds[-1:] if attempt.constants or not attempt.sample]
+        return [("larger bounds", _summarise(needed))] if needed else []
+    simulated = [attempt for attempt in result.larger_bounds if attempt.sample and attempt.sample.nodes]
+    searched = [attempt for attempt in result.larger_bounds if attempt not in simulated]
+    texts = {
+        "unbounded network": _summarise([attempt for attempt in searched if attempt.unbounded]),
+        "larger bounds": _summarise([attempt for attempt in searched if not attempt.unbounded]),
+        "simulation": _describe_simulation([attempt.sample for attempt in simulated if attempt.sample]),
+        "progress": _describe_progress(result, is_simulated=bool(simulated)),
+    }
+    return [(label, text) for label, text in texts.items() if text]
+
+
+def _describe_simulation(samples: Sequence[Sample]) -> str:
+    if not samples:
+        return ""
+    *smaller, largest = sorted({sample.nodes or 0 for sample in samples})
+    sizes = f"{', '.join(map(str, smaller))} or " * bool(smaller) + counted(largest, "node")
+    runs, steps = sum(sample.walks for sample in samples), sum(sample.steps for sample in samples)
+    return f"no violation in {counted(runs, 'sampled run')} ({counted(steps, 'step')}) beyond the bounds, with {sizes}"
+
+
+def _describe_progress(result: Result, *, is_simulated: bool) -> str:
+    """A cluster that stands still is safe, so a pass must say whether anything excludes that."""
+    if result.goals:
+        return "; ".join(f"{goal.name} is sampled: {goal.evidence}" for goal in result.goals if goal.holds)
+    has_liveness = any(prop.kind == "temporal" for prop in result.properties)
+    if result.cluster is None or result.mode != "check" or result.of_real_nodes or has_liveness:
+        return ""
+    return "not checked" + ". Declare a goal, such as `serves = Goal.answers()`" * is_simulated
 
 
 def _summarise(attempts: Sequence[WithLarger]) -> str:
@@ -69,7 +92,7 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
 
 def _shown_as(attempt: WithLarger) -> str:
     """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
-    return attempt.outcome if attempt.sample is None else "sampled"
+    return attempt.outcome if attempt.sample is None or attempt.outcome == "violated" else "sampled"
 
 
 def _names(attempt: WithLarger) -> tuple[str, ...]:
@@ -83,7 +106,7 @@ def _constants(attempt: WithLarger) -> str:
     )
     if attempt.outcome == "not finished" and attempt.only:
         constants += f" (only for {', '.join(attempt.only)})"
-    if attempt.sample is not None:
+    if _shown_as(attempt) == "sampled" and attempt.sample is not None:
         sample = attempt.sample
         abandoned = f", {sample.abandoned:,} abandoned" if sample.abandoned else ""
         stopped = f"; {attempt.said}" if attempt.said else ""

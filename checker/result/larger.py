@@ -16,12 +16,16 @@ Larger = tuple[tuple[str, int], ...]
 
 @frozen
 class Sample:
-    """What random walks covered. `abandoned` walks ended early, at a step that generated code could not take."""
+    """What random walks covered. `abandoned` walks ended early, at a step that generated code could not take.
+
+    For runs of the simulator, which have lifted bounds, `nodes` is the size of the cluster.
+    """
 
     seed: int
     walks: int
     steps: int
     abandoned: int
+    nodes: int | None = None
 
 
 @frozen

@@ -204,6 +204,7 @@ class Result(InNotebook):
     - `cluster`: the nodes, crashes and messages that the verdict covers, if the model is a `Cluster`.
     - `phases`: the seconds that `quorate check` spent compiling, searching and rechecking.
     - `packages`: the code that the spec imports, apart from Python's and Quorate's.
+    - `goals`: the sampled evidence for a cluster's goals. A violated goal is among the `properties` instead.
     """
 
     spec: str
@@ -234,6 +235,7 @@ class Result(InNotebook):
     unfinished_claims: tuple[Larger, ...] = ()
     phases: tuple[tuple[str, float], ...] = ()
     packages: tuple[Package, ...] = ()
+    goals: tuple[PropertyResult, ...] = ()
 
     @property
     def holds(self) -> bool:
@@ -273,7 +275,7 @@ class Result(InNotebook):
 
     def __getitem__(self, name: str) -> PropertyResult:
         """Return the result of the named property. Raises KeyError if there is none."""
-        for prop in self.properties:
+        for prop in (*self.properties, *self.goals):
             if name in (prop.title, stable_name(prop.name)):
                 return prop
         raise KeyError(f"no property {name!r}; the result has {', '.join(p.title for p in self.properties)}")

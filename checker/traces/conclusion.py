@@ -18,6 +18,7 @@ from checker.explore.reference.system import ReferenceSystem
 from checker.explore.search import DEADLOCK
 from checker.explore.system import Predicate, State
 from checker.frontend.declarations import Declaration
+from checker.lang.goals import list_goals
 from checker.temporal.recorded_lasso import describe_lasso_verdict
 from checker.temporal.refinement.abstract import abstract_of
 from checker.temporal.refinement.fairness import as_temporal
@@ -53,6 +54,10 @@ def _evaluate_at_end(
     if name == DEADLOCK:
         stuck = _is_stuck(system, last)
         return (f"the last state is {'a deadlock' if stuck else 'not a deadlock in this spec'}",)
+    if name in list_goals(type(declaration.model)):
+        return (
+            f"`{name}` is a goal, which no single trace decides. `quorate check --property {name}` simulates it.",
+        )
     properties = (*declaration.properties, *declaration.lemmas)
     prop = next((prop for prop in properties if prop.name == name), None)
     if prop is None:

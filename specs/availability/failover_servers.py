@@ -43,7 +43,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from quorate import Between, Cluster, Packet, always, evolve, frozen, sometimes, tolerates
+from quorate import Between, Cluster, Goal, Packet, always, evolve, frozen, sometimes, tolerates
 
 from specs.availability.failover_server import (
     Command,
@@ -78,6 +78,9 @@ class FailoverServers(FailoverServersLemmas, Cluster[Node, Local, Message, Timer
     crashes: Annotated[int, Between(0, 9)] = 1
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 1
+
+    serves = Goal.answers()
+    backups_catch_up = Goal.converges(lambda local: local.copy, connected="majority")
 
     def with_message(self, w: State, packet: Packet[Node, Message]) -> State:
         """Add a message to the network, unless it is already in flight or its receiver is down."""

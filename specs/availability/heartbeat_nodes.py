@@ -30,6 +30,7 @@ from quorate import (
     Between,
     Cluster,
     Formula,
+    Goal,
     Packet,
     World,
     all_of,
@@ -62,6 +63,8 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     restarts: bool = False
     requests: Annotated[int, Between(0, 9)] = 0
 
+    suspicions_settle = Goal.reaches(lambda self, w, nodes: self.suspects_only_others(w, nodes), connected=1)
+
     def with_message(self, w: State, packet: Packet[Process, Heartbeat]) -> State:
         """Send a heartbeat, unless one is already in flight on the same link."""
         return w if packet in w.in_flight else super().with_message(w, packet)
@@ -69,6 +72,10 @@ class HeartbeatNodes(HeartbeatNode, Cluster[Process, Local, Heartbeat, Timer]):
     def is_suspected(self, w: State, p: Process, q: Process) -> bool:
         """True if p suspects q."""
         return self.suspects(w.nodes[p], q)
+
+    def suspects_only_others(self, w: State, nodes: frozenset[Process]) -> bool:
+        """True if each of these processes suspects exactly those that are not among them."""
+        return all(self.is_suspected(w, p, q) == (q not in nodes) for p in nodes for q in w.nodes if p != q)
 
     @final
     def a_survivor_suspects_all_others(self, w: State) -> bool:

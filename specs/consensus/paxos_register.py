@@ -20,7 +20,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from quorate import Between, Reply, Size, World, always, frozen, sometimes, tolerates
+from quorate import Between, Goal, Reply, Size, World, always, frozen, sometimes, tolerates
 
 from specs.consensus.consensus import Acceptor, Value
 from specs.consensus.paxos_node import Timer
@@ -50,6 +50,8 @@ class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Time
     values: Size[Value] = 1
     crashes: Annotated[int, Between(0, 9)] = 0
     max_in_flight: Annotated[int, Between(1, 64)] = 2
+
+    serves = Goal.answers(everywhere=True)
 
     @always
     def register_is_write_once(self, w: State) -> bool:

@@ -20,7 +20,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Annotated
 
-from quorate import Between, World, always, frozen, sometimes, tolerates
+from quorate import Between, Goal, World, always, frozen, sometimes, tolerates
 
 from specs.consensus.zab_messages import History, Node, Propose, Value
 from specs.consensus.zab_store_server import (
@@ -41,6 +41,9 @@ State = World[Node, StoreServer, Message, Timer, Answer[Value], StoreCalls[Node,
 @frozen(slots=False)
 class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
     """The properties of any store on Zab, however it serves reads."""
+
+    serves = Goal.answers()
+    followers_catch_up = Goal.converges(lambda server: server.copies, connected="majority")
 
     @abstractmethod
     def boot(self, me: Node, /) -> StoreServer:

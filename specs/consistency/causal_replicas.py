@@ -48,6 +48,7 @@ from quorate import (
     Cluster,
     Formula,
     Given,
+    Goal,
     Map,
     Packet,
     Reply,
@@ -109,6 +110,9 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     crashes: Annotated[int, Between(0, 9)] = 1
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 2
+
+    replicas_converge = Goal.converges(lambda local: local.copies)
+    serves = Goal.answers(everywhere=True, connected=1)
 
     def rankings(self) -> frozenset[Ranking]:
         """The rankings in which no two replicas have the same rank."""

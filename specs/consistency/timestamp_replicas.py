@@ -16,7 +16,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from quorate import Send, World, always, frozen, sometimes, tolerates
+from quorate import Goal, Send, World, always, frozen, sometimes, tolerates
 
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Key, Replica
@@ -31,6 +31,9 @@ State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica
 @frozen
 class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with Lamport clocks that crash and restart on a lossy network."""
+
+    replicas_converge = Goal.converges(lambda local: local.vector)
+    serves = Goal.answers(everywhere=True, connected=1)
 
     def applied(self, local: Local) -> frozenset[Put[Number]]:
         """The writes that a replica has applied."""

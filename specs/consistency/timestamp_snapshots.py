@@ -12,6 +12,7 @@ from typing import Annotated
 
 from quorate import (
     Capacity,
+    Goal,
     Map,
     RecordingCluster,
     Send,
@@ -57,6 +58,9 @@ class TimestampSnapshots(
     RecordingCluster[Replica, Compacted, Message, Timer, Command, Answer[Number], CallsAndUpdates],
 ):
     """Replicas with Lamport clocks that discard superseded writes."""
+
+    replicas_converge = Goal.converges(lambda local: local.copies)
+    serves = Goal.answers(everywhere=True, connected=1)
 
     def begin_history(self) -> CallsAndUpdates:
         return CallsAndUpdates(frozenset(), frozenset())

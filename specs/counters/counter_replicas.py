@@ -14,7 +14,7 @@ Modelling decisions.
 
 from __future__ import annotations
 
-from quorate import Send, World, always, evolve, frozen, lemma, sometimes, tolerates
+from quorate import Goal, Send, World, always, evolve, frozen, lemma, sometimes, tolerates
 
 from specs.consistency.clients import Calls, Clients
 from specs.counters.counter_replica import Add, Answer, Command, CounterReplica, Local, Next, Timer
@@ -28,6 +28,9 @@ State = World[Replica, Local, Counts, Timer, Answer, Calls[Replica, Command, Ans
 @frozen
 class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Command, Answer]):
     """PN-Counter replicas that crash and restart on a lossy network."""
+
+    replicas_converge = Goal.converges(lambda local: local.counts, connected=2)
+    serves = Goal.answers(everywhere=True, connected=1)
 
     @always
     def converges_in_one_gossip_round(self, w: State) -> bool:

@@ -18,6 +18,7 @@ from quorate import (
     CancelTimer,
     Durable,
     NodeProtocol,
+    Provided,
     Reply,
     Send,
     SetTimer,
@@ -106,8 +107,8 @@ class QuorumReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
     replicas: Size[Replica] = 2
     keys: Size[Key] = 1
     values: Size[Data] = 1
-    read_quorum: Annotated[int, Between(1, 9)] = 1
-    write_quorum: Annotated[int, Between(1, 9)] = 2
+    read_quorum: Annotated[int, Between(1, 9), Provided("read_quorum + write_quorum > replicas")] = 1
+    write_quorum: Annotated[int, Between(1, 9), Provided("write_quorum <= replicas")] = 2
     max_id: Annotated[int, Between(1, 9)] = 2
 
     def boot(self, me: Replica) -> Local:

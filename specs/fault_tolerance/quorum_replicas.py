@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from quorate import Between, World, always, frozen, sometimes, tolerates
+from quorate import Between, Goal, World, always, frozen, sometimes, tolerates
 
 from specs.consistency.clients import StoreCalls, StoreClients
 from specs.consistency.histories import Replica
@@ -34,6 +34,12 @@ State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica
 @frozen
 class QuorumReplicas(QuorumReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with read and write quorums that crash and restart on a lossy network."""
+
+    serves = Goal.answers(everywhere=True, connected=lambda self, w, nodes: self.are_quorums(nodes))
+
+    def are_quorums(self, nodes: frozenset[Replica]) -> bool:
+        """True if these replicas are enough to read and to write."""
+        return len(nodes) >= max(self.read_quorum, self.write_quorum)
 
     @always
     def linearizable(self, w: State) -> bool:

@@ -10,7 +10,7 @@ learner. Two things differ from the paper:
 from dataclasses import dataclass
 from typing import Annotated, Literal
 
-from quorate import BaseNode, Between, Durable, MaxLen, NodeId, RequestId, System, SystemState
+from quorate import BaseNode, Between, Durable, Goal, MaxLen, NodeId, RequestId, System, SystemState
 from quorate import always, frozen, on_message, on_request, on_timer, sometimes, tolerates
 
 # Bounds limit a search. Running servers go beyond them.
@@ -180,6 +180,8 @@ class MultiPaxos(System[Server]):
     max_ballot: int = 2
     max_log: int = 2
     strings: int = 2  # how many different values clients write
+
+    serves = Goal.answers()
 
     @always
     def agreement(self, w: State) -> bool:

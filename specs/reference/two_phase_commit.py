@@ -8,7 +8,7 @@ participant has one lock, so it votes no while it is prepared for another transa
 from dataclasses import dataclass
 from typing import Annotated
 
-from quorate import Between, Durable, NodeId, RequestId, Role, System, SystemState
+from quorate import Between, Durable, Goal, NodeId, RequestId, Role, System, SystemState
 from quorate import always, final, frozen, on_message, on_request, on_timer, sometimes
 
 # The bound limits a search. A running coordinator gives each request a new number.
@@ -128,6 +128,9 @@ class ReferenceTwoPhaseCommit(System[Coordinator | Participant]):
     requests: int = 2
     max_in_flight: int = 2
     transactions: int = 2
+
+    unblocks = Goal.reaches(lambda self, w, nodes: self.nobody_is_blocked(w), connected="all")
+    commits = Goal.answers(where=lambda decision: decision.commit, connected="all")
 
     @always
     def agreement(self, w: State) -> bool:

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import Generic, Never, Protocol, TypeVar
 
-from quorate import Cluster, Formula, Map, Packet, World, always, frozen, refines, weakly_fair
+from quorate import Cluster, Formula, Goal, Map, Packet, World, always, frozen, refines, weakly_fair
 
 from specs.transactions.transaction_commit import RM, Outcome, Phase, TransactionCommit, TransactionState
 
@@ -49,6 +49,8 @@ C = TypeVar("C")
 @frozen(slots=False)
 class AtomicCommitment(Cluster[Site, L, M, T, C], Generic[L, M, T, C]):
     """A cluster of sites that all commit or all abort; generic in site state, messages, timers and requests."""
+
+    sites_decide = Goal.reaches(lambda self, w, up: all(self.has_decided(w, n) for n in up), connected="all")
 
     def with_message(
         self, w: World[Site, L, M, T, Never, None], packet: Packet[Site, M]

@@ -491,7 +491,7 @@ def test_a_walk_that_leaves_the_boundary_is_reported(engine):
 def test_a_recheck_without_time_declares_no_instance(monkeypatch):
     first, declared = check(Counters()), []
     monkeypatch.setattr(larger_bounds, "valid_instance", lambda model, larger: declared.append(larger))
-    result = larger_bounds.with_larger_bounds(Counters(), first, CheckOptions(stopped=lambda: True), True)
+    result = larger_bounds.with_larger_bounds(Counters(), first, CheckOptions(stopped=lambda: True), True, {})
     assert result.holds
     assert declared == []
 

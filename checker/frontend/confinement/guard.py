@@ -36,6 +36,7 @@ from checker.frontend.confinement.reach import find_objects_of_threads, locate_u
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import Owner, is_spec_file, is_user_class, owner_of
+from checker.lang.goals import Goal
 from checker.lang.hints import memoize
 from checker.lang.model import ROLE, Universe
 from checker.lang.resolve import Resolver
@@ -308,7 +309,7 @@ def _confine_special_methods(cls: type[Any]) -> None:
 
 
 def _list_entry_points(cls: type[Any]) -> Iterator[str]:
-    """Yield the names by which Quorate may call a class: its marked methods, and whatever it can override."""
+    """Yield the names by which Quorate may call a class: its marked methods and goals, and whatever it can override."""
     for base in cls.__mro__:
         is_users = is_user_class(base)
         for name, item in vars(base).items():
@@ -317,5 +318,5 @@ def _list_entry_points(cls: type[Any]) -> Iterator[str]:
                 and type(inner := strip_wrappers(item)) is FunctionType
                 and (hasattr(inner, ROLE) or hasattr(item, ROLE))
             )
-            if is_marked or not (is_users or name in _DRAWING):
+            if is_marked or isinstance(item, Goal) or not (is_users or name in _DRAWING):
                 yield name

@@ -22,6 +22,7 @@ from quorate import (
     Between,
     Cluster,
     Durable,
+    Goal,
     Map,
     Packet,
     Step,
@@ -37,7 +38,7 @@ from quorate import (
 
 from specs.consensus.raft import Raft
 from specs.consensus.raft.server import Command, Message, Node, RaftServer, Server, Timer
-from specs.consensus.raft.world import History
+from specs.consensus.raft.world import History, count_committed
 
 Disk = Annotated[int, Between(0, 2)]
 """The identity of a server's disk: 1 for the first, 2 for the second, 0 if unknown."""
@@ -67,6 +68,9 @@ class RaftLostDisk(GuardedServer, Raft, Cluster[Node, Guarded, Message, Timer, C
     """A cluster of Raft servers of which one loses its disk, with all properties of `raft`."""
 
     crashes: Annotated[int, Between(0, 9)] = 0
+
+    commits = Goal.grows(count_committed, connected="all")  # a majority must have kept their disks
+    followers_catch_up = None  # type: ignore[assignment]  # the others ignore a new disk
 
     @action(fault=True)
     def disk_is_lost(self, w: State, node: Node) -> State | None:

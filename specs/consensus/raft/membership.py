@@ -27,6 +27,7 @@ from quorate import (
     Capacity,
     Cluster,
     Given,
+    Goal,
     Map,
     NodeProtocol,
     Send,
@@ -59,7 +60,7 @@ from specs.consensus.raft.server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft.world import Committed, Election, Extended, History
+from specs.consensus.raft.world import Committed, Election, Extended, History, count_committed
 
 
 @frozen
@@ -198,6 +199,9 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
     requests: Annotated[int, Between(0, 9)] = 3
     crashes: Annotated[int, Between(0, 9)] = 0
 
+    commits = Goal.grows(count_committed, Command, connected=lambda self, w, nodes: self.can_govern(w, nodes))
+    followers_catch_up = None  # type: ignore[assignment]  # a removed server is left behind
+
     def begin_history(self) -> Changes:
         return Changes(elections=frozenset(), committed=frozenset())
 
@@ -233,6 +237,10 @@ class RaftMembership(MembershipServer, Raft, Cluster[Node, Server, Message, Time
             committed=frozenset({Committed(1, first, 1)}),
         )
         return evolve(w, nodes=nodes.set(leader, leads), history=history)
+
+    def can_govern(self, w: State, nodes: frozenset[Node]) -> bool:
+        """True if some servers are a majority of the voters in the configuration that each server has."""
+        return all(self.is_quorum(w.nodes[n], nodes) for n in w.nodes)
 
     def offers(self, w: State, node: Node) -> frozenset[Change]:
         """The requests that a server may get. Only valid configurations are offered, since most are invalid."""

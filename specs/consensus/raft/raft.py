@@ -32,7 +32,7 @@ from __future__ import annotations
 
 from typing import Annotated, Never
 
-from quorate import Between, Cluster, Size, always, evolve, frozen, sometimes, tolerates
+from quorate import Between, Cluster, Goal, Size, always, evolve, frozen, sometimes, tolerates
 
 from specs.consensus.raft.commit_lemmas import RaftCommitLemmas
 from specs.consensus.raft.server import (
@@ -53,7 +53,7 @@ from specs.consensus.raft.server import (
     Timer,
     VoteReply,
 )
-from specs.consensus.raft.world import Committed, Election, History, State, W
+from specs.consensus.raft.world import Committed, Election, History, State, W, count_committed
 
 __all__ = [
     "AppendEntries", "AppendReply", "Command", "Committed", "Election", "Entry", "History", "Index", "Log",
@@ -73,6 +73,9 @@ class Raft(RaftCommitLemmas, Cluster[Node, Server, Message, Timer, Command, Neve
     crashes: Annotated[int, Between(0, 9)] = 1
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 1
+
+    commits = Goal.grows(count_committed)
+    followers_catch_up = Goal.converges(lambda server: server.commit_index, connected="majority")
 
     def begin_history(self) -> History:
         return History(elections=frozenset(), committed=frozenset())

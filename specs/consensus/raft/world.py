@@ -62,6 +62,11 @@ Extended = World[Node, Any, Any, Any, Any, Any]
 W = TypeVar("W", bound=Extended)
 
 
+def count_committed(w: Extended) -> int:
+    """The length of the committed log."""
+    return max((c.index for c in w.history.committed), default=0)
+
+
 # -- the parts of a state -------------------------------------------------------------------------
 
 

@@ -1,0 +1,300 @@
+"""Turns a trace of the simulator into a result. The reference engine replays it, under the least constants that suffice."""
+
+from __future__ import annotations
+
+from bisect import bisect_left
+from collections import Counter
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import islice
+from typing import Any
+
+from attrs import evolve, frozen
+
+from checker.checking.drawn_trace import trace_of
+from checker.checking.recheck import explain_error
+from checker.checking.verdicts import build_result
+from checker.checking.wide_walks import raise_bounds
+from checker.diagnostics import Diagnostic, NoteCode
+from checker.explore.behaviour import format_steps
+from checker.explore.bounds import bound_text
+from checker.explore.exploration import ActionCount, Exploration, Move, Violation
+from checker.explore.options import CheckOptions
+from checker.explore.reference.system import ReferenceSystem
+from checker.frontend.declarations import Action, Declaration, declare, declare_written, lift_caps
+from checker.lang.errors import CallError, SpecError, counted
+from checker.lang.freezing import Misfit, freeze, thaw
+from checker.lang.guesses import Guesses, restart_if_outgrown
+from checker.lang.model import Model, constants_of, identify
+from checker.lang.types import Fault, FiniteType, Guess
+from checker.result.larger import Larger, Sample, WithLarger
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
+from checker.simulation.cluster import RAISES, Instance, Trace, Violated
+from checker.simulation.ending import FAIR, SCHEDULES
+from checker.simulation.progress import Progress, Stall
+from checker.simulation.shortening import mark_losses, repeat, reproduce, shorten
+
+MAX_SHORTENINGS = 4
+
+HINT = "if these nodes need not make progress on their own, say which must: see `connected=` of `Goal`."
+
+
+class Unconfirmed(Exception):
+    """The reference engine cannot follow a trace. The message says why."""
+
+
+@frozen
+class Reporter:
+    """Reports the findings in an `instance` of a `model`. Its constants need not go below the `least` values,
+    and should keep them unless they are `free`.
+
+    Its methods raise Unconfirmed, and SpecError for a trace on which the spec fails.
+    """
+
+    model: Model[Any]
+    instance: Instance
+    least: Mapping[str, int]
+    free: Collection[str]
+    options: CheckOptions
+
+    def report(self, violation: Violated) -> Result:
+        """Return the result for a violated invariant or step property."""
+        name, instance = violation.name, self.instance
+        checked = [prop for prop, *_ in instance.checks if prop.name == name or name.startswith(RAISES)]
+        focused, confine = Instance(instance.declaration, checked), instance.declaration.guard.call
+        attempt = partial(reproduce, focused, name)
+        trace = confine(attempt, (), violation.trace)
+        if trace is None:
+            raise Unconfirmed("It depends on when a message is lost.")
+        trace = confine(shorten, focused, trace, attempt)
+        trace = confine(attempt, (), mark_losses(focused, trace)) or trace
+        model, trace = fit_constants(
+            focused, trace, self.least, lambda each: reproduce(each, name, (), trace)
+        )
+        return self._build_result(
+            model, trace, lambda system, moves: self._decide(system, moves, name, len(trace))
+        )
+
+    def _decide(self, system: ReferenceSystem, moves: Sequence[Move], name: str, length: int) -> Result:
+        declaration, states = system.declaration, [move.state for move in moves[-2:]]
+        names = [prop.name for prop, *_ in self.instance.checks]
+        properties = [prop for prop in (*declaration.properties, *declaration.lemmas) if prop.name in names]
+        violations = [
+            Violation(prop.name, tuple(moves))
+            for prop, predicate in zip(
+                properties, system.predicates([x.name for x in properties]), strict=True
+            )
+            if len(moves) == length and (prop.name == name or name.startswith(RAISES))
+            if not predicate.holds(*(states if prop.kind == "step" else states[-1:]))
+        ]
+        if not violations:
+            raise Unconfirmed("The reference engine does not take the same steps.")
+        return self._summarise(declaration, moves, properties, violations)
+
+    def report_stall(self, progress: Progress, start: Trace) -> Result:
+        """Return the result for a goal that is not reached after a trace."""
+        instance, name, schedules = Instance(self.instance.declaration, ()), progress.unmet, [FAIR]
+
+        def attempt(prefix: Trace, steps: Trace) -> Trace | None:
+            with suppress(Violated):
+                trace = repeat(instance, prefix, steps)
+                return (
+                    trace if progress.check(instance, trace, schedules) and progress.unmet == name else None
+                )
+            return None
+
+        def find() -> Stall | None:
+            """Trying every schedule for each candidate is too slow. One is added when it rescues a shortened trace."""
+            with suppress(Violated):
+                for _ in range(MAX_SHORTENINGS):
+                    if stall := progress.check(
+                        instance, shorten(instance, attempt((), start) or start, attempt)
+                    ):
+                        return stall
+                    schedules.append(progress.schedule)
+                return progress.check(instance, start)
+            return None
+
+        def follow(other: Instance, steps: Trace) -> Trace | None:
+            with suppress(Violated):
+                return trace if len(trace := repeat(other, (), steps)) == len(steps) else None
+            return None
+
+        stall = instance.declaration.guard.call(find)
+        if stall is None:
+            raise Unconfirmed("It depends on when a message is lost.")
+        confined = partial(instance.declaration.guard.call, follow, instance)
+        steps = (
+            confined(mark_losses(instance, stall.trace))
+            or confined(stall.trace)
+            or stall.trace[: stall.healed]
+        )
+        # The ending has no bounds, and its first steps say enough.
+        fixed = tuple((name, value) for name, value in self.least.items() if name not in self.free)
+        bounded = declare_written(
+            raise_bounds(instance.declaration.model, fixed) or self.model, _observe(steps)
+        )
+        beyond = (
+            end for end in range(stall.healed, len(steps)) if _find_fault(bounded, steps[end : end + 1])
+        )
+        steps = steps[: next(beyond, None)]
+        model, steps = fit_constants(instance, steps, self.least, lambda other: follow(other, steps))
+
+        def decide(system: ReferenceSystem, moves: Sequence[Move]) -> Result:
+            if len(moves) < stall.healed:
+                raise Unconfirmed("The reference engine does not take the same steps.")
+            (goal, reason), loop = stall.loop.last.unmet, stall.loop.start
+            start = f"after step {stall.healed - 1}" if stall.healed > 1 else "from the start"
+            why = [
+                f"there are no faults {start}, and {', '.join(map(str, stall.connected))} stay connected, but {reason}",
+                f"none of {len(SCHEDULES)} schedules of timers reaches the goal, however far the bounds are raised",
+            ]
+            if loop is not None and loop < len(stall.trace) == len(moves):
+                why.append(
+                    f"the steps from {loop} on repeat{'' if stall.loop.is_exact else ', with other numbers'}"
+                )
+            trace = trace_of(system.declaration, moves, "counterexample")
+            hints = (HINT,) * (len(stall.connected) < len(moves[0].state.nodes))
+            evidence = f"stuck after {counted(stall.healed - 1, 'step')}"
+            doc = progress.goals[goal].doc
+            violated = PropertyResult(
+                goal, "temporal", doc, Verdict(Evidence.VIOLATED), evidence, tuple(why), trace, hints
+            )
+            result = self._summarise(system.declaration, moves, (), ())
+            return evolve(result, verdict=violated.verdict, properties=(violated,))
+
+        return self._build_result(model, steps, decide)
+
+    def _build_result(
+        self, model: Model[Any], trace: Trace, decide: Callable[[ReferenceSystem, Sequence[Move]], Result]
+    ) -> Result:
+        own = constants_of(self.model)
+        larger: Larger = tuple(
+            (name, value) for name, value in constants_of(model).items() if value != own[name]
+        )
+
+        @restart_if_outgrown
+        def attempt() -> Result:
+            system, moves = ReferenceSystem(lift_caps(declare(model))), list[Move]()
+            try:
+                replay(system, trace, moves)
+                return decide(system, moves)
+            except SpecError as error:
+                error.add(format_steps(system, moves))
+                error.add(explain_error(larger))
+                raise
+
+        sample = Sample(self.options.seed or 0, 1, len(trace) - 1, 0, len(trace[0].world.nodes))
+        return evolve(attempt(), larger_bounds=(WithLarger(larger, "violated", sample=sample),))
+
+    def _summarise(
+        self,
+        declaration: Declaration,
+        moves: Sequence[Move],
+        selected: Sequence[Any],
+        violations: Sequence[Violation],
+    ) -> Result:
+        """Return the result of a check that has visited just the states of a trace."""
+        taken, states = Counter(move.action for move in moves), len(moves)
+        actions = {each.name: ActionCount(taken[i], taken[i]) for i, each in enumerate(declaration.actions)}
+        text = (
+            f"the simulator found this (seed {self.options.seed or 0}). The trace was shortened and replayed, but may not "
+            "be a shortest one. The counts of states are those of the trace."
+        )
+        result = build_result(
+            declaration,
+            selected,
+            Exploration(states, states, states, 0, tuple(violations), (), actions, (), None, False),
+            spec=self.options.name or identify(type(self.model)),
+            engine="python",
+            mode="check",
+            deadlock=False,
+        )
+        return evolve(result, notes=(Diagnostic(NoteCode.SHORTENED_WALK, text),), warnings=())
+
+
+def fit_constants(
+    instance: Instance, trace: Trace, least: Mapping[str, int], attempt: Callable[[Instance], Trace | None]
+) -> tuple[Model[Any], Trace]:
+    """Lower constants towards `least` while `attempt` still gives a trace within the types. Raises Unconfirmed."""
+    guesses = _observe(trace)
+    model, properties = instance.declaration.model, [prop for prop, *_ in instance.checks]
+
+    def replay_with(name: str, value: int) -> Trace | None:
+        try:
+            lowered = raise_bounds(model, ((name, value),))
+            declaration = lowered and declare_written(lowered, guesses)
+        except (CallError, SpecError):
+            return None
+        steps = declaration and declaration.guard.call(attempt, Instance(declaration, properties))
+        return steps if declaration and steps and not _find_fault(declaration, steps) else None
+
+    if (fault := _find_fault(declare_written(model, guesses), trace)) is not None and fault.bound:
+        raise Unconfirmed(
+            f"It exceeds a bound that cannot be raised ({bound_text(fault)}). Make that a constant."
+        )
+    for name, low in least.items():
+        if (value := _find_least(range(low, getattr(model, name)), partial(replay_with, name))) is not None:
+            trace, model = replay_with(name, value) or trace, evolve(model, **{name: value})  # type: ignore[misc]
+    return model, trace
+
+
+def _observe(trace: Trace) -> Guesses:
+    guesses = Guesses()
+    for step in trace:
+        for value in (step.world, *step.arguments):
+            guesses.observe(value, guesses.unnamed, given=True)
+    return guesses
+
+
+def _find_least(values: range, succeeds: Callable[[int], object]) -> int | None:
+    """Most constants need little or no raising, so the first values come before a binary search."""
+    if near := [*islice(filter(succeeds, values[:3]), 1)]:
+        return near[0]
+    index = bisect_left(values[3:], True, key=lambda value: bool(succeeds(value)))
+    return next(iter(values[3 + index :]), None)
+
+
+def _find_fault(declaration: Declaration, trace: Trace) -> Fault | None:
+    """Return a reason why a state or an argument is outside its type. A guessed bound will be widened."""
+    actions = {action.name: action for action in (*declaration.initial, *declaration.actions)}
+    for step in trace:
+        if step.action not in actions:
+            return Fault("", step.action, "an action of the model")
+        parameters = zip(actions[step.action].parameters, step.arguments, strict=True)
+        values: list[tuple[FiniteType, Any]] = [
+            (each.type, value) for each, value in parameters if each.over_type
+        ]
+        for kind, value in values + [(declaration.state, step.world)] * (step.world is not None):
+            try:
+                fault = kind.fault(freeze(kind, value) if declaration.plain else value)
+            except Misfit as misfit:
+                fault = misfit.fault
+            if fault is not None and fault.guess is Guess.NONE:
+                return fault
+    return None
+
+
+def replay(system: ReferenceSystem, trace: Trace, moves: list[Move]) -> None:
+    """Add the steps of a trace to `moves`, as far as the reference engine takes them. Raises SpecError."""
+    declaration = system.declaration
+    source = next(action for action in declaration.initial if action.name == trace[0].action)
+    pairs = zip(source.parameters, trace[0].arguments, strict=True)
+    state = system.build_initial(source, tuple(freeze(parameter.type, value) for parameter, value in pairs))
+    moves += [] if state is None or system.fault(state, None) else [Move(state)]
+    for step in trace[1:] if moves else ():
+        index, before = system.action_names.index(step.action), moves[-1].state
+        is_meant = partial(_are_equal, declaration.actions[index], step.arguments)
+        arguments, state = next(system.transitions(index, before, is_meant), ((), None))
+        if state is None or not system.inside(before):
+            break
+        if fault := system.fault(state, before):
+            if fault.bound is None:
+                raise system.not_in_type(fault, state, before, index, arguments)
+            break
+        moves.append(Move(state, index, arguments))
+
+
+def _are_equal(action: Action, values: Sequence[Any], frozen: Sequence[Any]) -> bool:
+    return all(thaw(each.type, a) == b for each, a, b in zip(action.parameters, frozen, values, strict=True))

@@ -1,0 +1,131 @@
+"""`Goal`: what a cluster must achieve once faults stop. The simulator checks it on samples, and no search does."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Literal, Never
+
+from attrs import frozen
+
+from checker.lang import source
+from checker.lang.bounds import NamesRequest
+from checker.lang.cluster import Cluster
+from checker.lang.errors import SpecError
+from checker.lang.hints import field_hints, memoize, type_arguments
+from checker.lang.introspection import signature
+from checker.lang.plain import record_fields
+from checker.lang.protocol import C
+
+Connected = Literal["majority", "all"] | int | Callable[..., bool]
+"""The groups of nodes that must reach a goal: by name, by their least size, or by a function of `(w, nodes)`."""
+
+
+@frozen
+class Goal:
+    """A goal of a cluster. Assign it in the body of the model: `commits = Goal.grows(lambda w: len(w.replies))`.
+
+    Goals are pursued in the order of their definition. A subclass inherits them, and `name = None` removes one.
+    A function whose first parameter is `self` also gets the model.
+    """
+
+    kind: Literal["answers", "grows", "converges", "reaches"]
+    function: Callable[..., Any] | None
+    connected: Connected
+    requests: tuple[Any, ...] = ()
+    everywhere: bool = False
+
+    @staticmethod
+    def answers(
+        *requests: type[Any],
+        where: Callable[..., bool] | None = None,
+        everywhere: bool = False,
+        connected: Connected = "majority",
+    ) -> Goal:
+        """A new request of each type gets a reply that satisfies `where`: at some node, or else `everywhere`."""
+        return Goal("answers", where and _require(where, "reply"), connected, requests, everywhere)
+
+    @staticmethod
+    def grows(number: Callable[..., Any], *requests: type[Any], connected: Connected = "majority") -> Goal:
+        """A number, which is a function of the state, grows while clients make requests of these types, or of any."""
+        return Goal("grows", _require(number, "w"), connected, requests)
+
+    @staticmethod
+    def converges(value: Callable[..., Any], *, connected: Connected = "all") -> Goal:
+        """A value, which is a function of one node's state, becomes equal on the nodes without further requests."""
+        return Goal("converges", _require(value, "node"), connected)
+
+    @staticmethod
+    def reaches(condition: Callable[..., bool], *, connected: Connected = "majority") -> Goal:
+        """A function of the state and the set of connected nodes becomes true without further requests."""
+        return Goal("reaches", _require(condition, "w", "nodes"), connected)
+
+    def __attrs_post_init__(self) -> None:
+        if callable(self.connected):
+            _require(self.connected, "w", "nodes")
+        elif self.connected not in ("majority", "all") and not (
+            type(self.connected) is int and self.connected > 0
+        ):
+            instead = 'Write "majority", "all", a number of nodes, or lambda w, nodes: ...'
+            raise SpecError("model/goal", f"a goal has connected={self.connected!r}", instead=instead)
+        for cls in (cls for cls in self.requests if not isinstance(cls, type)):
+            instead = "Name classes of requests, as in Goal.answers(Put, Get). A condition on the reply is `where=`."
+            raise SpecError("model/goal", f"a goal lists {cls!r}, which is not a class", instead=instead)
+
+    @property
+    def doc(self) -> str:
+        """A description for reports."""
+        subject = {
+            "answers": f"a new request is answered{' at each node' * self.everywhere}",
+            "grows": "the number grows",
+            "converges": "the nodes converge",
+            "reaches": "the condition becomes true",
+        }
+        names: dict[object, str] = {"majority": "a majority is", "all": "all nodes are"}
+        group = f"{self.connected} or more nodes are" if type(self.connected) is int else "a quorum is"
+        return f"Once faults stop and {names.get(self.connected, group)} connected, {subject[self.kind]}."
+
+
+def list_goals(cls: type[Any]) -> dict[str, Goal]:
+    """Return the goals of a model's class by name, in the order of their first definition."""
+    members = {name: value for owner in reversed(cls.__mro__) for name, value in vars(owner).items()}
+    return {name: value for name, value in members.items() if isinstance(value, Goal)}
+
+
+def list_applicable_goals(model: Any) -> dict[str, Goal]:
+    """Return the goals of a cluster, without those that need requests if its constants allow none."""
+    goals = list_goals(type(model))
+    if goals and not isinstance(model, Cluster):
+        what = f"`{next(iter(goals))}` is a goal, and `{type(model).__name__}` is not a cluster of nodes"
+        raise SpecError(
+            "model/goal", what, instead="Write a @temporal property.", at=source.at_class(type(model))
+        )
+    is_idle = goals and not model.requests and type_arguments(type(model), Cluster)[C] is not Never
+    return {name: goal for name, goal in goals.items() if not (is_idle and goal.kind in ("answers", "grows"))}
+
+
+@memoize
+def find_id_field(cls: type[Any]) -> str | None:
+    """Return the field that identifies a request or its reply: the one marked `RequestId`, or else `id`."""
+    hints = field_hints(cls) if record_fields(cls) else {}
+    marked = (name for name, hint in hints.items() if NamesRequest() in getattr(hint, "__metadata__", ()))
+    return next(marked, "id" if "id" in hints else None)
+
+
+@memoize
+def takes_model(function: Callable[..., Any]) -> bool:
+    """True if the first parameter of a goal's function is the model."""
+    return next(iter(signature(function).parameters), "") == "self"
+
+
+def _require(function: Any, *parameters: str) -> Callable[..., Any]:
+    try:
+        signature(function).bind(*["self"] * takes_model(function), *parameters)
+    except (TypeError, ValueError):
+        raise SpecError(
+            "model/goal",
+            f"a goal is given `{getattr(function, '__name__', function)}`, which is not a function of "
+            f"({', '.join(parameters)})",
+            instead=f"Write lambda {', '.join(parameters)}: ..., with `self` first if it needs the model.",
+        ) from None
+    checked: Callable[..., Any] = function
+    return checked
