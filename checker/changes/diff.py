@@ -20,6 +20,7 @@ import attrs
 from checker.changes import lost_work
 from checker.changes.changed import changed_methods, changed_records, list_changed_goals
 from checker.changes.compared_constants import (
+    differing_constants,
     given_to_one,
     list_dropped_claims,
     narrowed_constants,
@@ -67,6 +68,7 @@ from checker.lang.model import Model, constants_of, identify
 from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import NodeProtocol, S
 from checker.library.constants import instantiate, unassigned_constants
+from checker.result.cluster import measure_cluster
 from checker.result.difference import (
     LOSSES,
     ChangedMethod,
@@ -266,7 +268,7 @@ class _Comparison:
                 found, new = self._with_larger_bounds(found, new)
         gaps = (note for note in new.notes if note.code in RECHECK_GAPS)
         found = attrs.evolve(found, warnings=(*found.warnings, *gaps))
-        for larger in new.larger_bounds:
+        for larger in self._list_rechecks(new):
             if not found.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
                 with self.searching.phase("old definitions with larger bounds"):
                     found = self._with_old_definitions_at(larger, found, new)
@@ -306,6 +308,17 @@ class _Comparison:
             not_native=self.searching.not_native,
             seconds=time.monotonic() - self.searching.began,
         )
+
+    def _list_rechecks(self, new: Result) -> Iterator[WithLarger]:
+        """Yield the instances of the new version's recheck. A simulated one has raised bounds, and a declared size."""
+        sizes = [measure_cluster(each) for each in (self.declared[1], *(pair.new for pair in self.larger))]
+        for larger in sorted(new.larger_bounds, key=lambda larger: larger.sample is not None):
+            if larger.sample is None or larger.sample.nodes is None:
+                yield larger
+            elif any(size and size.nodes == larger.sample.nodes for size in sizes):
+                model = attrs.evolve(self.new_model, **dict(larger.constants))  # type: ignore[misc]
+                raised = differing_constants(self.new_model, [model, *larger_models(model, self.free)][-1])
+                yield attrs.evolve(larger, constants=tuple(raised.items()))
 
     def _search_new(self, same: bool) -> Result:
         """Check the new version as `quorate check` does, announce the result, and set the budget of later searches."""

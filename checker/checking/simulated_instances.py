@@ -63,8 +63,8 @@ def _scale(
 ) -> Iterator[Setting]:
     """Add nodes to the largest setting, with the smallest quorums that `Provided` allows.
 
-    A quorum of a fixed size is wrong in a larger cluster, through no mistake. So the spec must show that it has none:
-    by declaring two sizes with the same parameters, or by computing a majority.
+    A quorum of a fixed size is wrong in a larger cluster, through no mistake. So the spec must compute its quorums. If it
+    also compares a count with a parameter, it must declare two sizes with the same value of that.
     """
     cls, own, size, largest = type(model), constants_of(model), find_size_constant(model), settings[-1]
     conditions = list_provided(cls)
@@ -74,9 +74,9 @@ def _scale(
         name for name, value in own.items() if type(value) is int and value > 1 and name not in explained
     }
     varied = {name for setting in settings for name, _ in setting.constants}
-    is_meant = (largest.nodes > settings[0].nodes and parameters.isdisjoint(varied)) or (
-        parameters.isdisjoint(list_thresholds(cls)) and (bool(quorums) or computes_majority(cls))
-    )
+    has_two_sizes = largest.nodes > settings[0].nodes and parameters.isdisjoint(varied)
+    has_no_threshold = has_two_sizes or parameters.isdisjoint(list_thresholds(cls))
+    is_meant = has_no_threshold and (bool(quorums) or computes_majority(cls))
     place = Place("a `Provided` condition", lambda: None)
     for nodes in range(largest.nodes + 1, MAX_NODES + 1):
         choices = sorted(

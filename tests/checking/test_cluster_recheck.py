@@ -55,6 +55,12 @@ def walk_without_compiling(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(wide_walks.MIN_STEPS, "python", 400)
 
 
+@pytest.fixture
+def no_simulation(monkeypatch: pytest.MonkeyPatch) -> None:
+    """For the later stages, which the simulator would forestall."""
+    monkeypatch.setattr(larger_bounds, "can_simulate", lambda _: False)
+
+
 def recheck(model: Any, **options: Any) -> Result:
     return check(model, **{"larger_bounds": True, "deadlock": False, **options})
 
@@ -103,11 +109,13 @@ def test_misplaced_decorator_is_an_error() -> None:
         tolerates(nodes=3)(Voter)  # type: ignore[type-var]
 
 
-@pytest.mark.parametrize("engine", ["auto", "python"])
+@pytest.mark.parametrize("engine", ["auto", "python", "simulator"])
 @pytest.mark.parametrize("cls", [VotesTwice, ForgetsVote, VotesWhileStanding])
-def test_hidden_mistake_is_found_with_reproducing_constants(cls: Any, engine: str) -> None:
+def test_hidden_mistake_is_found_with_reproducing_constants(cls: Any, engine: str, request: Any) -> None:
     assert check(cls()).holds
-    result = recheck(cls(), engine=engine)
+    if engine != "simulator":
+        request.getfixturevalue("no_simulation")
+    result = recheck(cls(), engine=engine.replace("simulator", "auto"))
     assert result.larger_bounds[-1].unbounded == (engine == "auto")
     assert result.violated
     assert check(cls(**dict(result.larger_bounds[-1].constants)), engine="python").violated
@@ -121,7 +129,8 @@ def test_reports_give_the_coverage() -> None:
     )
     data = json.loads(as_json.render(result))
     assert data["cluster"] == {"nodes": 2, "crashes": 0, "in_flight": 1, "fifo": False, "bounded": []}
-    assert data["larger_bounds"][1]["cluster"]["bounded"] == ["deadlock_freedom"]
+    unbounded = [attempt for attempt in data["larger_bounds"] if attempt["unbounded_network"]]
+    assert unbounded[1]["cluster"]["bounded"] == ["deadlock_freedom"]
 
 
 def test_first_search_covers_its_own_constants_if_it_finishes() -> None:
@@ -129,6 +138,7 @@ def test_first_search_covers_its_own_constants_if_it_finishes() -> None:
     assert describe_coverage(check(Election(), max_states=2)).startswith("not finished for 2 nodes")
 
 
+@pytest.mark.usefixtures("no_simulation")
 def test_unfinished_search_covers_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(network_recheck, "MAX_EFFORT", 2)
     result = recheck(Election(nodes=3, crashes=1))
@@ -166,7 +176,7 @@ class Raises(Election):
 
 @pytest.mark.parametrize("engine", ["auto", "python"])
 def test_exception_in_a_declared_instance_is_raised(engine: str) -> None:
-    with pytest.raises(SpecError, match="-c nodes=3 -c crashes=1"):
+    with pytest.raises(SpecError, match="-c crashes=1 -c nodes=3"):
         recheck(Raises(), engine=engine)
 
 
@@ -280,14 +290,24 @@ def test_verdict_names_an_unfinished_declared_instance() -> None:
     assert "not finished for the declared nodes=3 crashes=1" in verdict
 
 
+@pytest.mark.usefixtures("no_search_budget", "no_simulation")
+def test_a_declared_instance_that_nothing_has_covered_is_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert WarningCode.CLAIM_NOT_CHECKED not in [
+        each.code for each in recheck(Election(), engine="python").warnings
+    ]
+    monkeypatch.setattr(larger_bounds._Plan, "_walk_all", lambda _: None)
+    assert recheck(Election(), engine="python").warnings[-1].code is WarningCode.CLAIM_NOT_CHECKED
+
+
 def test_unfinished_search_names_the_properties_that_were_open(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(larger_bounds, "MAX_TRIAL_STATES", 2)
-    monkeypatch.setattr(larger_bounds._LargerBoundsSearch, "_estimate_states", lambda *_: 1)
+    monkeypatch.setattr(larger_bounds._Plan, "_estimate_states", lambda *_: 1)
     lines = dict(describe_larger_bounds(recheck(Election(), deadlock=True)))
     assert "nodes=3 crashes=1 (only for deadlock_freedom)" in lines["larger bounds"]
 
 
 @pytest.mark.usefixtures("no_search_budget")
+@pytest.mark.usefixtures("no_simulation")
 def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     def abandon(model: Any, larger: Any, options: Any, *rest: Any) -> Any:
         if options.engine == "python":
@@ -310,6 +330,7 @@ def test_abandoned_walks_give_the_error_or_a_warning(monkeypatch: pytest.MonkeyP
             recheck(AssertsTwoNodes(), larger_bounds=free, engine=engine)
 
 
+@pytest.mark.usefixtures("no_simulation")
 def test_exception_beyond_the_bounds_of_a_declared_instance_is_a_warning() -> None:
     @frozen
     class AssertsFewMessages(Election):
@@ -328,6 +349,7 @@ class VotesTwiceWithoutCrash(VotesTwice):
         return w.crashes > 0 or self.one_winner(w)
 
 
+@pytest.mark.usefixtures("no_simulation")
 def test_a_violation_that_needs_the_crash_counter_is_kept() -> None:
     name = "only_a_crash_makes_two_leaders"
     result = recheck(VotesTwiceWithoutCrash(), properties=[name])
