@@ -39,7 +39,10 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
     "--command", "program", metavar="COMMAND", help="Test a program that speaks the adapter protocol."
 )
 @click.option(
-    "--nodes", type=options.POSITIVE, metavar="N", help="The cluster size. [default: the adapter's]"
+    "--nodes",
+    type=options.POSITIVE,
+    metavar="N",
+    help="The cluster size. [default: the adapter's, and up to its max_nodes]",
 )
 @click.option(
     "-o",
@@ -86,10 +89,15 @@ def _parse_options(ctx: click.Context, parameter: click.Parameter, texts: tuple[
     multiple=True,
     callback=_parse_options,
     metavar="NAME=N",
-    help="Set timeouts, requests, changes, retries, restarts, in_flight, or the steps of a walk. May be repeated.",
+    help="Set timeouts, requests, changes, retries, restarts, in_flight, or the steps of a simulated run. May be repeated.",
 )
 @click.option(
-    "--seed", type=int, default=0, show_default=True, metavar="N", help="The seed of walks and audit."
+    "--seed",
+    type=int,
+    default=0,
+    show_default=True,
+    metavar="N",
+    help="The seed of the simulator and the audit.",
 )
 @click.option(
     "--conforms",
@@ -145,7 +153,7 @@ def command(
     ADAPTER is path/to/file.py[:ClassName], a subclass of `quorate.Adapter`. For other languages, use --command.
 
     The exit code is 1 for a violation, which is always replayed on fresh nodes first, and 0 if there is none within
-    the bounds that the report lists. It is 2 for a faulty adapter, and 3 if the run was stopped, if nothing happened
+    the bounds and the samples that the report lists. It is 2 for a faulty adapter, and 3 if the run was stopped, if nothing happened
     that could violate a property, or if a replayed trace no longer applies.
 
     With --conforms, it is 0 if the port matches the spec, 1 if it differs, and 3 if the comparison was incomplete.

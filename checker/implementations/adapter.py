@@ -7,7 +7,9 @@ import threading
 import time
 import traceback
 import weakref
+from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from copy import deepcopy
 from typing import Any, ClassVar, TypeVar
 
@@ -25,7 +27,9 @@ from checker.implementations.adapter_values import (
     parse_send,
     parse_string,
 )
+from checker.implementations.faults import agree
 from checker.implementations.interface import (
+    NO_FINGERPRINT,
     Applied,
     Event,
     Manifest,
@@ -41,6 +45,7 @@ from checker.implementations.interface import (
     Write,
     thaw,
 )
+from checker.implementations.labels import name_message
 from checker.lang import source
 from checker.lang.errors import MANUAL, CallError, Location, suggestion
 from checker.lang.introspection import signature
@@ -49,6 +54,9 @@ T = TypeVar("T")
 
 CALL_S = 10.0
 """Time limit for one call of an adapter's method."""
+
+TRIALS = 20
+"""For each type of event, how many steps of a node that is kept alive are compared with a run from boot."""
 
 _SHOWN_FRAMES = 6
 _CHECKER = os.path.dirname(os.path.dirname(__file__)) + os.sep
@@ -66,6 +74,7 @@ class Adapter:
     fakes: ClassVar[Sequence[str]] = ()
     family: ClassVar[str | None] = None
     nodes: int = 3
+    max_nodes: ClassVar[int | None] = None
     restarts: ClassVar[bool] = True
     retries: ClassVar[Sequence[str]] = ()
     object: ClassVar[str | type | None] = None
@@ -118,8 +127,8 @@ class Adapter:
         raise _MissingMethod("request")
 
     def fingerprint(self) -> Hashable:
-        """Return everything that can influence later steps, including the disk."""
-        raise _MissingMethod("fingerprint")
+        """Return everything that can influence later steps, including the disk. Only the searches need it."""
+        return NO_FINGERPRINT
 
     def view(self) -> Any:
         """Return what properties and reports see of the node, as JSON data."""
@@ -201,15 +210,36 @@ class InProcess:
         self.adapter, self._options = cls, dict(options)
         self._takes_files = "files" in signature(cls.restart).parameters
         self._restored: dict[int, Adapter] = {}
+        self._held: dict[int, tuple[Adapter, Sequence[Event]]] = {}  # each node's last run
+        self._trials, self._can_alternate = Counter[object](), True
         self._timers: dict[int, CallTimer] = {}
         weakref.finalize(self, _stop_timers, self._timers)
 
     def run(self, me: int, events: Sequence[Event]) -> Transition:
-        """Boot a fresh node, give it the events, and return its last transition."""
-        node = self._call(self._boot, me)
-        for event in events:
-            self._call(self._step, node, event)
-        return self._call(self._describe, node)
+        """Boot a fresh node, give it the events, and return its last transition.
+
+        If the last run had all events but one, its node only gets that one. An adapter that installs a global fake
+        only in `boot` cannot run its nodes in turn like this, which the first trials show.
+        """
+        held, done = self._held.pop(me, (None, None))
+        held = held if self._can_alternate and events and done == events[:-1] else None
+        if held is not None and self._trials[_name_handler(events[-1])] >= TRIALS:
+            node, held = held, None
+            self._call(self._step, node, events[-1])
+        else:
+            node = self._call(self._boot, me)
+            for event in events:
+                self._call(self._step, node, event)
+        transition = self._call(self._describe, node)
+        if held is not None:
+            self._trials[_name_handler(events[-1])] += 1
+            self._can_alternate = False
+            with suppress(CallError):
+                self._call(self._step, held, events[-1])
+                self._can_alternate = agree(self._call(self._describe, held), transition)
+        if transition.snapshot is None and transition.raised is None:
+            self._held[me] = node, events[:]
+        return transition
 
     def resume(self, me: int, snapshot: Any, event: Event) -> Transition:
         """Give one event to a node that is restored from a snapshot."""
@@ -223,6 +253,7 @@ class InProcess:
     def close(self) -> None:
         """Drop the nodes."""
         self._restored.clear()
+        self._held.clear()
         _stop_timers(self._timers)
 
     def _read_manifest(self, cls: type[Adapter]) -> Manifest:
@@ -312,6 +343,16 @@ class InProcess:
             node.save(),
             parse_flag("the result of `may_restart`", node.may_restart(), default=False),
         )
+
+
+def _name_handler(event: Event) -> object:
+    return (
+        name_message(event.message)
+        if isinstance(event, Receive)
+        else event
+        if isinstance(event, Timeout)
+        else type(event)
+    )
 
 
 def _stop_timers(timers: dict[int, CallTimer]) -> None:

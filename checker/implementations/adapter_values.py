@@ -37,6 +37,7 @@ def parse_manifest(fields: Mapping[str, Any]) -> Manifest:
         fakes=parse_names("`fakes`", given.get("fakes")),
         family=family,
         nodes=parse_positive("`nodes`", given.get("nodes", 3)),
+        max_nodes=parse_positive("`max_nodes`", given["max_nodes"]) if "max_nodes" in given else None,
         restarts=parse_flag("`restarts`", given.get("restarts"), default=True),
         retries=parse_names("`retries`", given.get("retries")),
         object=object if object is None or isinstance(object, type) else parse_string("`object`", object),

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +18,7 @@ from checker.implementations.adapter import InProcess
 from checker.implementations.audit import Auditor
 from checker.implementations.interface import Implementation
 from checker.implementations.loading import open_implementation
-from checker.implementations.plan import build_plan
+from checker.implementations.plan import LARGER_CLUSTER, build_plan
 from checker.implementations.player import Player
 from checker.implementations.properties import list_own_properties
 from checker.implementations.results import build_plan_result, build_replay_result, build_violation_result
@@ -128,16 +129,19 @@ def run_test(
     saved = None if settings.replay is None else read_saved_trace(os.fspath(settings.replay))
     nodes = settings.nodes or (saved.nodes if saved else None)
     options = {**(saved.options if saved else {}), **settings.options}
-    with closing(open_implementation(settings.adapter, settings.command, nodes, options)) as implementation:
-        # A replay merges no states, unless it has to find out whether they repeat.
-        system = _build_system(implementation, settings, merging=saved is None or bool(saved.connected))
-        runner = Runner(system, meter, settings.seed)
+    with ExitStack() as stack:
+
+        def open_runner(size: int | None) -> Runner:
+            implementation = open_implementation(settings.adapter, settings.command, size, options)
+            stack.enter_context(closing(implementation))
+            # A replay merges no states, unless it has to find out whether they repeat.
+            system = _build_system(implementation, settings, merging=saved is None or bool(saved.connected))
+            return Runner(system, meter, settings.seed)
+
+        runner = open_runner(nodes)
+        implementation = runner.system.table.implementation
         if saved is None:
-            plan = build_plan(
-                system, restarts=settings.restarts, effort=settings.effort, bounds=settings.bounds
-            )
-            player = runner.run(plan, on_stage)
-            result = build_plan_result(runner, player, meter.seconds)
+            player, result = _search(runner, open_runner, settings, meter, on_stage)
         else:
             player, result = _replay(runner, saved, meter)
         if isinstance(implementation, InProcess):
@@ -145,13 +149,40 @@ def run_test(
         if player is None or not player.violations:
             yield Outcome(result)
             return
-        manifest, stall = system.manifest, player.stall
+        system, stall = player.system, player.stall
+        manifest = system.manifest
         steps = tuple(list_steps(player.system, player.taken[: stall.healed] if stall else player.taken))
         connected = tuple(sorted(stall.connected if stall else ()))
         trace = SavedTrace(
             manifest.name, player.violations[0], system.nodes, manifest.network, options, steps, connected
         )
         yield Outcome(result, player, trace)
+
+
+def _search(
+    runner: Runner,
+    open_runner: Callable[[int], Runner],
+    settings: Settings,
+    meter: Meter,
+    on_stage: Callable[[StageResult], None] | None,
+) -> tuple[Player | None, Result]:
+    """Run the plan. After its first simulation, simulate the two largest clusters that the adapter allows."""
+    build = partial(build_plan, restarts=settings.restarts, effort=settings.effort, bounds=settings.bounds)
+    plan, nodes, larger = build(runner.system), runner.system.nodes, list[Runner]()
+    early = 1 + next(index for index, stage in enumerate(plan) if stage.run_length)
+    largest = min(MAX_NODES, runner.system.manifest.max_nodes or nodes)
+    player = runner.run(plan[:early], on_stage)
+    for size in range(largest, max(nodes, largest - 2), -1) if settings.nodes is None else ():
+        if player is None and runner.stop is None:
+            larger.append(other := open_runner(size))
+            stage = evolve(LARGER_CLUSTER, name=f"simulation of {size} nodes")
+            if player := other.run(build(other.system, stages=[stage]), on_stage):
+                return player, build_plan_result(other, player, meter.seconds)
+            runner.stop = other.stop
+    player = player or runner.run(plan[early:], on_stage)
+    if player is None:
+        runner.finish()
+    return player, build_plan_result(runner, player, meter.seconds, larger)
 
 
 def _build_system(implementation: Implementation, settings: Settings, *, merging: bool) -> System:

@@ -22,6 +22,7 @@ from checker.implementations.adapter_values import (
 )
 from checker.implementations.child_process import ChildFailure, ChildProcess, Exited, Silent, Surplus
 from checker.implementations.interface import (
+    NO_FINGERPRINT,
     Applied,
     Event,
     Manifest,
@@ -108,7 +109,7 @@ class Child:
             raise self._explain(process, failure, [], failure.output) from None
 
     def _select_process(self, me: int) -> int:
-        """A walk alternates between nodes, and each needs no replay in a process of its own. Version 1 promised one."""
+        """A run alternates between nodes, and each needs no replay in a process of its own. Version 1 promised one."""
         return me if self._version > 1 else 0
 
     def _build_command(self) -> str:
@@ -236,7 +237,7 @@ def parse_answer(line: bytes, nodes: int) -> Transition:
             None, parse_data("`view`", fields.get("view")), (), (), tuple(sends), tuple(outputs)
         )
     return Transition(
-        parse_string("`fingerprint`", fields.get("fingerprint")),
+        parse_string("`fingerprint`", fields["fingerprint"]) if "fingerprint" in fields else NO_FINGERPRINT,
         parse_data("`view`", fields.get("view")),
         parse_names("`timers`", fields.get("timers")),
         parse_names("`operations`", fields.get("operations")),

@@ -241,7 +241,15 @@ class _Tester:
     def _execute(self, history: History) -> Transition:
         encoder = self._encoder
         port = self._get_port(encoder.encode_options(history[0]))
-        return port.run(encoder.encode_node(history[0].target.me), encoder.encode_events(history))
+        result = port.run(encoder.encode_node(history[0].target.me), encoder.encode_events(history))
+        if result.fingerprint is interface.NO_FINGERPRINT:
+            raise CallError(
+                "adapter/invalid",
+                f"`{port.manifest.name}` has no `fingerprint`",
+                why="The comparison with a spec needs it to find state that the spec lacks.",
+                instead="Return a value that covers the node's whole state.",
+            )
+        return result
 
     def _get_port(self, options: Mapping[str, Any]) -> Implementation:
         key = freeze(options.get("initial"))

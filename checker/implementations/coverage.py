@@ -66,6 +66,8 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
         ignored := {name_type(x) for x in operations if not monitor.checker.has_operation(x)}
     ):
         lines.append(f"`{LINEARIZABLE}` ignores what a {monitor.checker.name} lacks: {_list_names(ignored)}")
+    if manifest.max_nodes is None and system.nodes < 5:
+        lines.append(f"no cluster of more than {counted(system.nodes, 'node')} was tested (see `max_nodes`)")
     if monitor.may_fire is not None:
         lines.append("timers fired only where `may_fire` allows it")
     return [line for line in lines if line]

@@ -136,6 +136,7 @@ class Manifest:
     fakes: tuple[str, ...]  # what the adapter replaces, such as "transport" or "clock"
     family: Family | None = None
     nodes: int = 3  # the default cluster size
+    max_nodes: int | None = None  # the largest size that the adapter is written for, if it is not `nodes`
     restarts: bool = True  # False if the implementation does not claim to survive a restart
     retries: tuple[str, ...] = ()  # the operations that a client may send again with the same id
     object: Any = None  # what replies must be linearizable as: a name such as "register", or a class
@@ -230,6 +231,10 @@ class Sync:
 
 
 Output = Applied | Reply | Raised | Write | Sync
+
+
+NO_FINGERPRINT = Object({})
+"""Stands for the fingerprint of a node that has none. Its states are never merged."""
 
 
 @frozen

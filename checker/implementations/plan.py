@@ -1,7 +1,7 @@
 """The plan of `quorate test`: which searches run, in which order, and with which budgets.
 
-Small breadth-first searches come first, since they are quick and give shortest traces. Long walks then go far beyond
-their bounds, and warm starts and schedules search deep states exhaustively. All stages share one table.
+Small breadth-first searches come first, since they are quick and give shortest traces. The simulator then goes far
+beyond their bounds, and warm starts search deep states exhaustively. All stages of one cluster size share one table.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ from checker.explore.options import require_integer
 from checker.implementations.bounds import READ, Bounds, Offer, Stimulus, build_request
 from checker.implementations.interface import Family, Network, Timeout
 from checker.implementations.player import Player
-from checker.implementations.schedules import load_scenarios
 from checker.implementations.system import System
 from checker.implementations.table import Start
 from checker.lang.errors import CallError, suggestion
@@ -28,7 +27,7 @@ LIMITS: Mapping[str, tuple[int, int]] = {
     "in_flight": (1, MAX_IN_FLIGHT),
     "steps": (1, 5000),
 }
-"""The bounds that a user may set, with their ranges. `steps` is the length of a walk."""
+"""The bounds that a user may set, with their ranges. `steps` is the length of a simulated run."""
 
 MAX_WARM_UP = 400
 """Maximum number of steps in which the network must become quiet for a warm start."""
@@ -51,7 +50,7 @@ _WARM_UPS = {
 
 @frozen
 class Stage:
-    """One search. Its budget is `states`, or steps of walks, and `real_steps` new rows of the table.
+    """A search, or a simulation if it has a `run_length`. Its budget is `states`, or simulated steps, and `real_steps` new rows of the table.
 
     For each unit of that work, it may spend `endings` on checking progress. A stage that `is_wide` takes the user's
     bounds even if they are larger than its own. One that `is_unbounded` ignores the bound on messages.
@@ -62,20 +61,37 @@ class Stage:
     origin: Origin = Origin.BOOT
     states: int = 500_000
     real_steps: int = 10_000
-    walk_length: int = 0
+    run_length: int = 0
     endings: float = 0.2
     is_wide: bool = False
     is_unbounded: bool = False
 
 
+SIMULATION = Stage(
+    "simulation",
+    Bounds(MAX_IN_FLIGHT, timeouts=40, requests=24, retries=4, restarts=20, changes=6),
+    states=150_000,
+    real_steps=20_000,
+    run_length=1000,
+    endings=0.5,
+    is_wide=True,
+)
+LARGER_CLUSTER = evolve(SIMULATION, real_steps=10_000, endings=0.2)
+
+
 def build_plan(
-    system: System, *, restarts: bool, effort: float, bounds: Mapping[str, int] | None = None
+    system: System,
+    *,
+    restarts: bool,
+    effort: float,
+    bounds: Mapping[str, int] | None = None,
+    stages: Iterable[Stage] | None = None,
 ) -> list[Stage]:
-    """Return the stages for a system. Raises CallError unless the user's `bounds` are among `LIMITS`."""
+    """Return the `stages` for a system, by default all. Raises CallError unless the user's `bounds` are among `LIMITS`."""
     given = {**validate_bounds(bounds or {}), **({} if restarts else {"restarts": 0})}
     stages = (
         evolve(stage, bounds=evolve(stage.bounds, changes=stage.bounds.changes or stage.bounds.requests))
-        for stage in _list_stages(system, effort)
+        for stage in stages or _list_stages(system, effort)
     )
     return fit_stages(system, stages, effort, given)
 
@@ -104,6 +120,8 @@ def fit_stages(
     for stage in stages:
         if any(node >= system.nodes for _, node in stage.bounds.schedule):
             continue
+        if not stage.run_length and not system.table.has_fingerprints:
+            continue
         if stage.is_unbounded and (manifest.network is not Network.UNORDERED or system.nodes > MAX_NODES):
             continue
         # A node must be able to reach the rest of a majority at once.
@@ -117,22 +135,24 @@ def fit_stages(
             bounds = evolve(
                 bounds, schedule=tuple(x for x in bounds.schedule if x[0] is not Stimulus.RESTART)
             )
-        if any(count > given.get(name, count) for name, count in _count_fixed(stage.origin, bounds).items()):
+        if any(count > given.get(name, count) for name, count in count_fixed(stage.origin, bounds).items()):
             continue
-        # A walk must be long enough to use its bounds, and a round of messages grows with the cluster.
-        length = max(
-            stage.walk_length, 4 * (bounds.requests + bounds.changes + bounds.restarts), 2 * bounds.timeouts
-        )
-        length = stage.walk_length and given.get("steps", length * max(3, system.nodes) // 3)
+        longest = max(stage.run_length, 10 * (bounds.timeouts + bounds.requests + bounds.changes))
+        length = stage.run_length and given.get("steps", longest)
         states, real_steps = (max(1, round(budget * effort)) for budget in (stage.states, stage.real_steps))
         plan.setdefault(
-            (bounds, stage.origin, length, stage.is_unbounded),
-            evolve(stage, bounds=bounds, states=states, real_steps=real_steps, walk_length=length),
+            (
+                bounds,
+                stage.origin,
+                length and len(plan) + 1,
+                stage.is_unbounded,
+            ),  # each simulation has its own seed
+            evolve(stage, bounds=bounds, states=states, real_steps=real_steps, run_length=length),
         )
     return list(plan.values())
 
 
-def _count_fixed(origin: Origin, bounds: Bounds) -> Counter[str]:
+def count_fixed(origin: Origin, bounds: Bounds) -> Counter[str]:
     """Count the events of a warm-up and a schedule by the name of their bound."""
     stimuli = [*_WARM_UPS[origin], *(stimulus for stimulus, _ in bounds.schedule)]
     return Counter("requests" if each in (Stimulus.READ, Stimulus.WRITE) else f"{each}s" for each in stimuli)
@@ -143,49 +163,33 @@ def _list_stages(system: System, effort: float) -> Iterator[Stage]:
         "breadth first", Bounds(1, timeouts=1, requests=1), states=50_000, real_steps=2_000, endings=1
     )
     yield Stage("breadth first", Bounds(1, timeouts=2, requests=1, restarts=1))
+    yield SIMULATION
     yield Stage("breadth first", Bounds(2, timeouts=2, requests=1))
-    walks = Stage("random walks", Bounds(4, 4, 2, 1, 1), states=2_000_000, real_steps=20_000, walk_length=60)
-    long_walks = evolve(
-        walks, bounds=Bounds(16, 12, 10, 2, 3, changes=3), walk_length=120, endings=1, is_wide=True
-    )
-    yield long_walks
     yield Stage("unbounded network", Bounds(1, timeouts=2, requests=2), real_steps=5_000, is_unbounded=True)
     yield Stage("warm start", Bounds(2, requests=2, retries=1, restarts=1), Origin.SETTLED)
     yield Stage("warm start", Bounds(2, timeouts=1, requests=1, retries=1), Origin.WRITTEN)
-    # An ending may add one more change, and elects a leader of an old configuration.
-    schedule = (Stimulus.CHANGE, 0), (Stimulus.CHANGE, 0)
-    yield Stage(
-        "overlapping changes", Bounds(1, requests=1, changes=1, schedule=schedule), Origin.SETTLED, endings=2
-    )
-    yield walks
     if _has_elections(system):
         # This stage is small enough to be exhaustive with five nodes.
         yield Stage(
             "one leader", Bounds(1, schedule=((Stimulus.TIMEOUT, 0), (Stimulus.WRITE, 0))), states=2_000_000
         )
-        for scenario in load_scenarios():
-            origin = Origin.SETTLED if scenario.warm else Origin.BOOT
-            bounds = Bounds(2, retries=1, schedule=scenario.schedule)
-            yield Stage(f"schedule of {scenario.variant}", bounds, origin, states=1_500_000, endings=0.1)
+        # A deposed leader must get an old acknowledgement at one moment. The simulator seldom hits that.
+        reads = (Stimulus.READ, 0), (Stimulus.TIMEOUT, 1), (Stimulus.WRITE, 1), (Stimulus.READ, 0)
+        yield Stage(
+            "stale read", Bounds(2, retries=1, schedule=reads), Origin.WRITTEN, states=1_500_000, endings=0.1
+        )
         # Without competing leaders, a search can afford more messages in flight.
         yield Stage("one leader", Bounds(4, requests=2, schedule=((Stimulus.TIMEOUT, 0),)), states=4_000_000)
     else:
         yield Stage("breadth first", Bounds(4, 3, 2, 1, 1), states=3_000_000, real_steps=20_000)
         yield Stage("breadth first", Bounds(8, 4, 3, 1, 2), states=3_000_000, real_steps=20_000, is_wide=True)
-    yield evolve(
-        long_walks,
-        bounds=Bounds(16, 6, 6, 2, 2, changes=3),
-        origin=Origin.SETTLED,
-        walk_length=80,
-        real_steps=15_000,
-    )
-    yield evolve(long_walks, bounds=Bounds(24, 24, 16, 2, 6, changes=6), walk_length=240, real_steps=10_000)
-    # Each doubling of the effort adds a search and walks with larger bounds.
+    yield evolve(SIMULATION, states=300_000, real_steps=50_000)
+    # Each doubling of the effort adds a search and a simulation with larger bounds.
     for level in range(1, 1 + min(10, math.floor(math.log2(max(1, effort))))):
         bounds = Bounds(2 + level // 2, 2 + level, 1 + level, 1, level)
         yield Stage("breadth first", bounds, states=1_500_000 >> level, real_steps=20_000 >> level)
-        bounds = Bounds(24 + 8 * level, 24 << level // 2, 16 << (level + 1) // 2, 2 + level, 6 + 2 * level)
-        yield evolve(long_walks, bounds=bounds, walk_length=240 + 120 * level, real_steps=20_000 >> level)
+        bounds = Bounds(MAX_IN_FLIGHT, 40 + 20 * level, 24 + 12 * level, 4 + level, 20 + 10 * level)
+        yield evolve(SIMULATION, bounds=bounds, real_steps=20_000 >> level)
 
 
 def _has_elections(system: System) -> bool:
@@ -202,8 +206,6 @@ def prepare_start(system: System, stage: Stage) -> Player | str:
         obstacle = _warm_up(player, _WARM_UPS[stage.origin])
         if obstacle is not None:
             return player if player.violations else obstacle
-    if Stimulus.CHANGE in dict(stage.bounds.schedule) and not _list_offers(player, Stimulus.CHANGE):
-        return "no node offers a change"
     needs_reads = any(name is Stimulus.READ for name, _ in stage.bounds.schedule)
     if needs_reads and not any(READ in state.transition.operations for state in system.table.states):
         return "no node accepts a read"

@@ -76,7 +76,7 @@ class Player:
         self.system, self.locals = system, list(system.table.initial)
         self.taken: list[Move | Reset] = []
         self.in_flight: list[Sent] = []  # oldest first
-        self.history = 0
+        self.history = self.observation = 0  # the monitor's numbers, the latter for the last step
         self.issued: tuple[str, ...] = ()  # the operation of each request
         self.stopped: Collection[int] = ()
         self.stall: Stall | None = None
@@ -152,6 +152,11 @@ class Player:
         self.taken.append(Reset(node, peer))
         return True
 
+    def lose(self, sent: Sent) -> None:
+        """Lose a message that is in flight. With TCP, that resets its connection."""
+        if not self.reset(sent.sender, sent.to):
+            self._lose([sent])
+
     def lose_in_flight(self, keep: int = 0) -> None:
         """Lose the messages that have not arrived, except for the oldest few."""
         while self._network is Network.TCP and len(self.in_flight) > keep:
@@ -177,11 +182,21 @@ class Player:
         return any(self.give(node, each, move.lost) for each in similar)
 
     def play(self, moves: Iterable[Move | Reset]) -> Player:
-        """Repeat those steps that are possible, until a property is violated."""
+        """Repeat those steps that are possible, until a property is violated.
+
+        If a step now sends another message, the step that received the old one receives that.
+        """
+        renamed: dict[tuple[int, Event | Start], Receive] = {}
         for move in moves:
             if self.violations:
                 break
-            self.repeat(move)
+            event = renamed.get((move.node, move.event)) if isinstance(move, Move) and renamed else None
+            is_taken = self.repeat(move._replace(event=event) if isinstance(move, Move) and event else move)
+            last = self.taken[-1] if is_taken else None
+            if isinstance(move, Move) and isinstance(last, Move) and (renamed or last.row is not move.row):
+                for (to, old), (receiver, new) in zip(move.row.sends, last.row.sends, strict=False):
+                    if to == receiver:
+                        renamed[to, Receive(move.node, old)] = Receive(move.node, new)
         return self
 
     def _is_offered(self, node: int, event: Event | Start) -> bool:
@@ -223,7 +238,7 @@ class Player:
         is_retry = isinstance(event, Request) and event.id <= len(self.issued)
         if isinstance(event, Request) and not is_retry:
             self.issued += (event.operation,)
-        self.locals[node], self.history = effect.row.target, history
+        self.locals[node], self.history, self.observation = effect.row.target, history, effect.observation
         self.taken.append(Move(node, event, source, effect.row, frozenset(dropped), is_retry, copy))
         return True
 
@@ -272,8 +287,27 @@ def find_stimulus(system: System, move: Move) -> Stimulus | None:
     return Stimulus.START if isinstance(move.event, Start) else None
 
 
+def _prune(player: Player) -> list[Move | Reset]:
+    """Drop the steps that change no node and send nothing that is received later. The others need no new rows."""
+    kept: list[Move | Reset] = []
+    received: set[tuple[int, Event | Start]] = set()
+    for move in reversed(player.taken):
+        if isinstance(move, Move):
+            row = move.row
+            is_idle = row.target == move.source and not row.outputs and not isinstance(move.event, Request)
+            if is_idle and not any(
+                (to, Receive(move.node, message)) in received for to, message in row.sends
+            ):
+                continue
+            received.add((move.node, move.event))
+        kept.append(move)
+    return kept[::-1]
+
+
 def shorten(player: Player, fails: Callable[[Player], bool], is_spent: Callable[[], bool]) -> Player:
     """Drop runs of steps, from long runs to single steps, for as long as the trace still `fails`."""
+    pruned = Player(player.system).play(_prune(player))
+    player = pruned if fails(pruned) else player
     length = len(player.taken) + 1
     while len(player.taken) < length:
         length = len(player.taken)

@@ -43,10 +43,10 @@ class Progress:
         """List the groups to try after a trace, or with `changes` also after a last change such as a failover."""
         system, starts = self.system, [player]
         for node, local in enumerate(player.locals if changes else ()):
-            for offer in system.list_offers(local):
-                if offer.stimulus is Stimulus.CHANGE:
+            for operation in system.table.states[local].transition.operations:
+                if system.classify_request(local, operation) is Stimulus.CHANGE:
                     starts.append(player.fork())
-                    starts[-1].give(node, build_request(len(player.issued) + 1, offer.name))
+                    starts[-1].give(node, build_request(len(player.issued) + 1, operation))
         for start in starts:
             # A majority of one configuration alone need not make progress, but it must do no harm.
             electorates = sorted(self._list_electorates(start.locals), key=sorted)
@@ -322,6 +322,8 @@ class _Ending(Ending):
     def _is_election(self, node: int, timer: str) -> bool:
         if timer in CONVENTIONAL_TIMERS:
             return CONVENTIONAL_TIMERS[timer] is Stimulus.TIMEOUT
+        if not isinstance(self._monitor.family, RaftViews):
+            return False
         table, local = self._system.table, self.player.locals[node]
         views = table.view(local), table.view(table.step(local, Timeout(timer)).target)
         return self._monitor.family.is_election(*map(self._monitor.parse, views))

@@ -96,6 +96,8 @@ class RaftViews(Views):
         voting = frozenset(node for node, server in enumerate(servers) if server.title not in _NON_VOTERS)
         self._voters = next((server.electorates[0] for server in servers if server.electorates), voting)
         self._boots_alike = all(server.electorates in ((), (self._voters,)) for server in servers)
+        self._entries: dict[Any, Entry] = {}  # logs are compared much faster if equal entries are identical
+        self._winners: tuple[Projection | None, Collection[Node]] = None, ()  # of the latest state
         could_win = self._could_win
 
         class Observed(Raft):
@@ -122,7 +124,7 @@ class RaftViews(Views):
         ):
             raise view_error(view, '"log" is not a list of [term, command] pairs', _FORM)
         compacted = _read_compacted(view)
-        entries = (*compacted, *(Entry(*entry) for entry in log))
+        entries = (*compacted, *(self._entries.get(x) or self._entries.setdefault(x, Entry(*x)) for x in log))
         voters, old_voters, learners = (
             self._read_nodes(view, key) for key in ("voters", "old_voters", "learners")
         )
@@ -164,10 +166,11 @@ class RaftViews(Views):
 
     def _could_win(self, w: Projection, n: Node) -> bool:
         """Once the voters have changed, logs no longer tell: that depends on when a library adopts a configuration."""
-        if w.history.is_reconfigured or number_of(n) - 1 not in self._voters:
-            return False
-        freshness = self.spec.freshness
-        return 2 * sum(freshness(w, Node(v + 1)) <= freshness(w, n) for v in self._voters) > len(self._voters)
+        if self._winners[0] is not w:
+            nodes = [] if w.history.is_reconfigured else [Node(v + 1) for v in self._voters]
+            ends = {node: self.spec.freshness(w, node) for node in nodes}
+            self._winners = w, [x for x in ends if 2 * sum(y <= ends[x] for y in ends.values()) > len(ends)]
+        return n in self._winners[1]
 
     def explain_vacuity(self, name: str, views: Iterable[Any], histories: Sequence[Any]) -> Vacuity | None:
         """Election safety needs a leader, and the properties of logs need a committed entry."""

@@ -20,8 +20,13 @@ from checker.lang.errors import counted
 from checker.result.result import Counts, Evidence, PropertyKind, PropertyResult, Result, Verdict
 
 
-def build_plan_result(runner: Runner, violation: Player | None, seconds: float) -> Result:
-    """Return the result of a plan. `violation` has reached one on fresh nodes, if any was found."""
+def build_plan_result(
+    runner: Runner, violation: Player | None, seconds: float, larger: Sequence[Runner] = ()
+) -> Result:
+    """Return the result of a plan. `violation` has reached one on fresh nodes, if any was found.
+
+    The `larger` clusters were simulated without a violation. They are listed, but no verdict depends on them.
+    """
     system, stages = runner.system, runner.results
     counts = Counts(
         sum(stage.states for stage in stages),
@@ -43,11 +48,17 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
         f"the views of {counted(len(system.table.merges), 'merge')}, and repeated a sample of "
         f"{counted(runner.auditor.runs + runner.auditor.resumes, 'step')}"
     )
+    if not system.table.has_fingerprints:
+        audit = (
+            "the adapter has no fingerprint, so only the simulator ran. The result assumes deterministic nodes; "
+            f"the audit repeated {runner.auditor.runs:,} of {counted(system.table.size, 'real step')}"
+        )
     notes = [
         *(
             describe_stage(stage) + ("" if reason is None else f", but no evidence: {reason}")
             for stage, reason in zip(stages, idle, strict=True)
         ),
+        *(_describe_larger(other) for other in larger if other.results),
         *_describe_skipped(runner.skipped),
         audit,
         *describe_omissions(runner, applicable),
@@ -55,6 +66,12 @@ def build_plan_result(runner: Runner, violation: Player | None, seconds: float) 
     ]
     result = _build_result(system, properties, seconds, notes)
     return evolve(result, states=counts, stopped=runner.stop)
+
+
+def _describe_larger(runner: Runner) -> str:
+    (stage,) = runner.results
+    reason = _explain_idleness(runner.system, stage, runner.system.monitor.list_applicable())
+    return describe_stage(stage) + ("" if reason is None else f", but no evidence: {reason}")
 
 
 def _explain_idleness(system: System, stage: StageResult, properties: Sequence[Property]) -> str | None:
@@ -85,9 +102,12 @@ def _decide(runner: Runner, prop: Property, stages: Sequence[StageResult]) -> Pr
     grounds = f"no violation in {counted(len(stages), 'stage')}, {len(exhaustive)} of them exhaustive within their bounds"
     if prop.is_goal:
         grounds = f"progress in {counted(progress.recoveries, 'fault-free ending')}"
+    elif not stages:
+        return evolve(
+            _build_property(prop, Evidence.SAMPLED, grounds), hints=("raise --effort or a --bound",)
+        )
     elif not exhaustive:
-        advice = "raise --effort, or lower --nodes or a --bound, until some stage is exhaustive"
-        return evolve(_build_property(prop, Evidence.SAMPLED, grounds), hints=(advice,))
+        grounds = f"sampled: no violation in {counted(len(stages), 'stage')}, none of them exhaustive"
     elif not all(monitor.explain_vacuity(prop, stage.activity) for stage in exhaustive):
         return _build_property(prop, Evidence.WITHIN_BOUNDS, grounds)
     else:
@@ -165,10 +185,8 @@ def describe_stage(result: StageResult) -> str:
     """Return one line with the bounds of a stage and what it has covered."""
     stage = result.stage
     origin = "" if stage.origin is Origin.BOOT else f"after {stage.origin}; "
-    if stage.walk_length:
-        covered = (
-            f"{counted(result.walks, 'walk')} of up to {stage.walk_length} steps, {result.generated:,} in all"
-        )
+    if stage.run_length:
+        covered = f"{counted(result.runs, 'run')}, {counted(result.generated, 'step')}"
     else:
         extent = "exhaustive" if result.is_exhaustive else f"stopped at depth {result.depth}"
         covered = f"{counted(result.states, 'state')}, {extent}"

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Hashable, Sequence
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from contextlib import suppress
 from enum import Enum, auto
 
@@ -13,18 +14,19 @@ from checker.diagnostics import Diagnostic, StopReason
 from checker.explore.budget import Meter
 from checker.implementations.audit import Auditor
 from checker.implementations.bounds import Bounds, Stimulus
-from checker.implementations.plan import Origin, Stage, prepare_start
+from checker.implementations.plan import Origin, Stage, count_fixed, prepare_start
 from checker.implementations.player import Move, Player, find_stimulus, shorten
 from checker.implementations.progress import Progress
 from checker.implementations.properties import Activity
 from checker.implementations.search import BoundedTables, Endless, UnboundedTables
+from checker.implementations.simulation import simulate
 from checker.implementations.system import System
 from checker.implementations.table import Table
 from checker.lang.errors import CallError, InternalError
 from checker.native.compiler import require_compiler
 from checker.native.remedies import format_install_hint
 from checker.simulation.ending import FAIR, QUICK
-from checker.tables.engine import Candidate, Counters, Engine, Walks
+from checker.tables.engine import Candidate, Counters, Engine
 from checker.tables.system import MAX_IN_FLIGHT
 
 SLICE_STATES, SLICE_ROWS = 20_000, 200
@@ -35,6 +37,12 @@ COST_PER_REAL_STEP = 3
 
 PLAYED_PER_ROW, SEARCHED_PER_ROW = 20, 500
 """How many known steps of a player, and of the engine, cost about as much as one row."""
+
+STEPS_PER_RUN = 10
+"""How many simulated steps cost about as much as beginning a run."""
+
+MAX_IDLE_RUNS = 1000
+"""A simulation ends after this many runs in a row without a new step of a node, or a new state for the properties."""
 
 SHIFTS = (0, 1, 4)
 """How often the partition of an ending may shift. Shifts reach deep states, but leave less time for other samples."""
@@ -71,90 +79,73 @@ class StageResult:
     states: int
     generated: int
     depth: int
-    walks: int
+    runs: int
     real_steps: int
     activity: Activity = field(eq=False, repr=False)
 
     @property
     def is_exhaustive(self) -> bool:
         """True if the stage has visited every state within its bounds."""
-        return self.status is Status.FINISHED and not self.stage.walk_length
+        return self.status is Status.FINISHED and not self.stage.run_length
 
 
 class _Stop(BaseException):
     """Ends a search from one of its callbacks."""
 
 
-class _Search:
-    """The search of one stage, which ends at its first violation or at its budget. It is the engine's `Sampler`."""
+class _Attempt(ABC):
+    """One stage, which ends at its first violation or at its budget. Its endings have a budget of their own."""
 
-    def __init__(self, runner: Runner, stage: Stage, start: Player, seed: int) -> None:
-        self._runner, self._stage, self._start, self._system = runner, stage, start, start.system
-        self._tables = (UnboundedTables if stage.is_unbounded else BoundedTables)(
-            start, stage.bounds, self._count_row
-        )
-        self._engine = Engine(self._tables, self._tables, self._keep_candidate, self._poll)
-        self._random = random.Random(seed)
-        self._candidate: Candidate | None = None
-        self._violation: Player | None = None  # of an ending
+    def __init__(
+        self, runner: Runner, stage: Stage, seed: int, counters: Counters, activity: Activity
+    ) -> None:
+        self._runner, self._stage, self._system = runner, stage, runner.system
+        self._random, self._counters, self._activity = random.Random(seed), counters, activity
+        self._violation: Player | None = None
         self._rows_before, self._cost_before = self._system.table.size, self._system.cost
-        self._rows_left = self._slice_end = self._ending_cost = 0
+        self._runs = self._ending_cost = 0
+
+    @abstractmethod
+    def _explore(self) -> Status:
+        """Run until the stage has ended, or raise `_Stop`."""
 
     def run(self) -> tuple[StageResult, Player | None]:
-        counters = self._engine.counters
         try:
-            self._begin_slice()
-            status = Status.FINISHED if self._search() else Status.PAUSED
+            status = self._explore()
         except (_Stop, Endless):
             status = Status.PAUSED
         except MemoryError:
             status = Status.OUT_OF_MEMORY
-        violation = self._violation if self._candidate is None else self._tables.follow(self._candidate)
-        if violation is not None:
+        if self._violation is not None:
             status = Status.VIOLATED
-            if not violation.violations:
-                if self._system.manifest.duplicating or not self._stage.is_unbounded:
-                    raise InternalError("the native search found a violation that the player does not have")
-                status, violation = Status.NEEDS_DUPLICATES, None
-        counts = counters.states, counters.generated, counters.depth, counters.walks
+        counts = self._counters.states, self._counters.generated, self._counters.depth, self._runs
         rows = self._system.table.size - self._rows_before
         bounds = evolve(self._stage.bounds, changes=self._stage.bounds.changes * self._system.has_changes)
         return StageResult(
-            evolve(self._stage, bounds=bounds), status, *counts, rows, self._tables.activity
-        ), violation
+            evolve(self._stage, bounds=bounds), status, *counts, rows, self._activity
+        ), self._violation
 
-    def _search(self) -> bool:
-        stage, tables = self._stage, self._tables
-        if isinstance(tables, UnboundedTables):
-            return self._engine.search_unbounded(max_states=stage.states)
-        walks = Walks(
-            stage.walk_length, self._random.getrandbits(64), checks_initial=bool(self._start.violations)
-        )
-        return self._engine.search_bounded(
-            tables.network,
-            walks=walks if walks.length else None,
-            admit=tables.admit,
-            sampler=self if self._system.monitor.goals and stage.endings else None,
-        )
+    def _is_spent(self, states: int) -> bool:
+        cost = (self._system.cost - self._cost_before) // COST_PER_REAL_STEP
+        rows = max(self._system.table.size - self._rows_before, cost)
+        return states >= self._stage.states or rows >= self._stage.real_steps
 
     def wants_sample(self) -> bool:
         """True while endings have had less than their share of the work. They may run a tenth of the budget ahead."""
-        work: int = (
-            self._system.cost - self._cost_before + self._engine.counters.generated // SEARCHED_PER_ROW
+        steps: int = self._counters.generated // (
+            PLAYED_PER_ROW if self._stage.run_length else SEARCHED_PER_ROW
         )
+        work = self._system.cost - self._cost_before + steps
         return self._ending_cost <= self._stage.endings * (work + self._stage.real_steps // 10)
 
-    def take_sample(self, trace: Candidate) -> None:
-        """Check progress from the end of a trace."""
+    def _try_endings(self, start: Player) -> None:
+        """Check progress from the end of a trace. Raises `_Stop` at a violation."""
         system, progress, probed = self._system, self._runner.progress, self._runner.probed
-        assert isinstance(self._tables, BoundedTables)
         rows, cost, steps = system.table.size, system.cost, progress.steps
         try:
             endings = [
                 x
-                for x in progress.list_endings(
-                    self._tables.follow(trace), changes=self._stage.bounds.changes > 0
-                )
+                for x in progress.list_endings(start, changes=self._stage.bounds.changes > 0)
                 if (*x[0].locals, x[1]) not in probed
             ]
             for player, group in self._random.sample(endings, min(ENDINGS_PER_SAMPLE, len(endings))):
@@ -169,33 +160,90 @@ class _Search:
             self._rows_before += system.table.size - rows
             self._cost_before += system.cost - cost
             self._ending_cost += (
-                system.cost - cost + 1 + (len(trace.steps) + progress.steps - steps) // PLAYED_PER_ROW
+                system.cost - cost + 1 + (len(start.taken) + progress.steps - steps) // PLAYED_PER_ROW
             )
 
-    def _count_states(self) -> int:
-        counters = self._engine.counters
-        count: int = counters.generated if self._stage.walk_length else counters.states
-        return count
+    def _poll(self) -> None:
+        self._runner.counters = self._counters
+        self._runner.poll()
+
+
+class _Simulation(_Attempt):
+    """Seeded runs with faults, and endings from their last states."""
+
+    def __init__(self, runner: Runner, stage: Stage, seed: int) -> None:
+        super().__init__(runner, stage, seed, Counters(), Activity())
+
+    def _explore(self) -> Status:
+        stage, counters, system = self._stage, self._counters, self._system
+        known, last_run = 0, MAX_IDLE_RUNS
+        # A run without a step must use up some of the budget too.
+        while self._runs < last_run and not self._is_spent(counters.generated + STEPS_PER_RUN * self._runs):
+            self._runs += 1
+            player = simulate(
+                self._system, stage.bounds, stage.run_length, self._random, self._activity, self._poll
+            )
+            if known < system.table.size + system.monitor.size:
+                known, last_run = system.table.size + system.monitor.size, self._runs + MAX_IDLE_RUNS
+            counters.generated += len(player.taken)
+            counters.depth = max(counters.depth, len(player.taken) + 1)
+            if player.violations:
+                player.lose_in_flight()
+                self._violation = Player(self._system).play(player.taken)
+                break
+            if self._system.monitor.goals and stage.endings and self.wants_sample():
+                self._try_endings(player)
+        return Status.PAUSED
+
+
+class _Search(_Attempt):
+    """An exhaustive search. It is the engine's `Sampler`."""
+
+    def __init__(self, runner: Runner, stage: Stage, start: Player, seed: int) -> None:
+        _require_compiler()
+        self._tables = (UnboundedTables if stage.is_unbounded else BoundedTables)(
+            start, stage.bounds, self._count_row
+        )
+        self._engine = Engine(self._tables, self._tables, self._keep_candidate, self._poll)
+        super().__init__(runner, stage, seed, self._engine.counters, self._tables.activity)
+        self._candidate: Candidate | None = None
+        self._rows_left = self._slice_end = 0
+
+    def _explore(self) -> Status:
+        stage, tables = self._stage, self._tables
+        with suppress(_Stop):
+            self._begin_slice()
+            if isinstance(tables, UnboundedTables):
+                is_finished = self._engine.search_unbounded(max_states=stage.states)
+            else:
+                sampler = self if self._system.monitor.goals and stage.endings else None
+                is_finished = self._engine.search_bounded(tables.network, admit=tables.admit, sampler=sampler)
+            return Status.FINISHED if is_finished else Status.PAUSED
+        if self._candidate is not None:
+            violation = tables.follow(self._candidate)
+            if not violation.violations:
+                if self._system.manifest.duplicating or not stage.is_unbounded:
+                    raise InternalError("the native search found a violation that the player does not have")
+                return Status.NEEDS_DUPLICATES
+            self._violation = violation
+        return Status.PAUSED
+
+    def take_sample(self, trace: Candidate) -> None:
+        """Check progress from the end of a trace."""
+        assert isinstance(self._tables, BoundedTables)
+        self._try_endings(self._tables.follow(trace))
 
     def _count_row(self) -> None:
         self._rows_left -= 1
-        if not self._rows_left or self._count_states() >= self._slice_end:
+        if not self._rows_left or self._counters.states >= self._slice_end:
             self._begin_slice()
 
     def _begin_slice(self) -> None:
-        stage, states = self._stage, self._count_states()
-        cost = (self._system.cost - self._cost_before) // COST_PER_REAL_STEP
-        if (
-            states >= stage.states
-            or max(self._system.table.size - self._rows_before, cost) >= stage.real_steps
-        ):
+        states = self._counters.states
+        if self._is_spent(states):
             raise _Stop
-        self._rows_left, self._slice_end = SLICE_ROWS, min(stage.states, states + SLICE_STATES)
+        self._rows_left, self._slice_end = SLICE_ROWS, min(self._stage.states, states + SLICE_STATES)
         self._engine.set_alarm(self._slice_end, self._begin_slice)
-
-    def _poll(self) -> None:
-        self._runner.counters = self._engine.counters
-        self._runner.poll()
 
     def _keep_candidate(self, candidate: Candidate) -> None:
         self._candidate = candidate
@@ -238,20 +286,24 @@ class Runner:
                 on_stage(result)
             if violation is not None:
                 is_breadth_first = stage.origin is Origin.BOOT and not (
-                    stage.walk_length or stage.is_unbounded
+                    stage.run_length or stage.is_unbounded
                 )
                 is_shortest = is_breadth_first and len(violation.taken) < result.depth and not violation.stall
                 return self.confirm(violation if is_shortest else self._shorten(violation))
             self._audit(max(MIN_AUDIT_STEPS, result.real_steps // ROWS_PER_AUDIT_STEP))
+        return None
+
+    def finish(self) -> None:
+        """Audit the table at the length that a pass needs."""
         rows = sum(result.real_steps for result in self.results)
         self._audit(max(FINAL_AUDIT_STEPS, rows // ROWS_PER_FINAL_AUDIT_STEP))
-        return None
 
     def search(self, stage: Stage, start: Player) -> tuple[StageResult, Player | None]:
         """Run one stage from a player's state. Return its counts, and a player at the violation if it finds one."""
-        _require_compiler()
         seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)
-        result, violation = _Search(self, stage, start, seed).run()
+        result, violation = (
+            _Simulation(self, stage, seed) if stage.run_length else _Search(self, stage, start, seed)
+        ).run()
         self.counters = Counters()
         if result.status is Status.OUT_OF_MEMORY:
             self.stop = Diagnostic(StopReason.OUT_OF_MEMORY, "memory ran out")
@@ -263,6 +315,20 @@ class Runner:
             violation = self.progress.check(player, group)
             return violation and self.confirm(violation)
         return None
+
+    def transfer(self, violation: Player, limits: Mapping[str, int]) -> Player | None:
+        """Repeat the violation of a similar system, if it applies to this one and stays within the named bounds."""
+        system, stall, names = self.system, violation.stall, violation.system.names
+        if [*names] != [*system.names][: None if stall else len(names)]:
+            return None
+        player = Player(system).play(violation.taken[: stall.healed if stall else None])
+        used = count_fixed(Origin.BOOT, _measure_bounds(player))
+        if any(count > limits.get(name, count) for name, count in used.items()):
+            return None
+        if player.violations:
+            return self.confirm(player)
+        is_required = stall and self.progress.must_recover(stall.connected, player.locals)
+        return self.check_progress(player, stall.connected) if stall and is_required else None
 
     def _audit(self, steps: int) -> None:
         """Compare about this many steps with the table, or fewer after long histories, unless the run is stopped."""
@@ -289,7 +355,7 @@ class Runner:
     def _shorten(self, violation: Player) -> Player:
         """Drop the needless steps of a trace. Unless it stalls, then search breadth first along its schedule."""
         system, name, stall = self.system, violation.violations[0], violation.stall
-        end = system.cost + self._shortening
+        end, prefixes = system.cost + self._shortening, list[Player]()
 
         def is_spent() -> bool:
             self.poll()
@@ -301,14 +367,19 @@ class Runner:
             longer = (
                 is_required and not player.violations and self.progress.check(player, stall.connected, QUICK)
             )
-            return bool(longer and longer.violations == (name,))
+            if longer and longer.violations == (name,):
+                prefixes.append(player)
+            return player in prefixes[-1:]
 
         with suppress(_Stop):  # the violation stands, even if this is cut short
             if stall is not None:
-                prefix = shorten(Player(system).play(violation.taken[: stall.healed]), stalls, is_spent)
-                violation = self.progress.check(prefix, stall.connected) or violation
+                shorten(Player(system).play(violation.taken[: stall.healed]), stalls, is_spent)
+                # A slower schedule may recover from the shortest ones.
+                checked = (self.progress.check(prefix, stall.connected) for prefix in reversed(prefixes))
+                violation = next(filter(None, checked), violation)
             else:
                 violation = shorten(violation, lambda player: name in player.violations, is_spent)
+            if stall is None and system.table.has_fingerprints:
                 stage = Stage(
                     "shortening", _measure_bounds(violation), real_steps=self._shortening, endings=0
                 )

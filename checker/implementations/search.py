@@ -6,7 +6,7 @@ from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 
 from checker.implementations.bounds import Bounds, Offer, Stimulus, Usage, build_request
 from checker.implementations.interface import Event, Receive, Timeout
-from checker.implementations.labels import name_message, name_type
+from checker.implementations.labels import name_message
 from checker.implementations.player import Player
 from checker.implementations.properties import Activity
 from checker.implementations.table import Start
@@ -17,7 +17,6 @@ from checker.tables.engine import Candidate
 from checker.tables.system import (
     EMPTIES_INBOX,
     GUARDED,
-    OFFER_TYPES,
     RESET,
     Network,
     Numbering,
@@ -106,20 +105,16 @@ class BoundedTables(_Tables):
         manifest = start.system.manifest
         self.network = Network(Transport[manifest.network.name], bounds.in_flight, manifest.duplicating)
         self._offers: Numbering[Offer] = Numbering()
-        self._types: Numbering[tuple[bool, str]] = Numbering()
 
     def list_events(self, local: int) -> Sequence[int]:
         """Return offers, which `admit` turns into events."""
         offers = self._system.list_offers(local)
         self._on_row()
-        types = (self._types.number((x.stimulus is Stimulus.RESTART, name_type(x.name))) for x in offers)
-        return [
-            self._offers.number(x) * OFFER_TYPES + n % OFFER_TYPES for x, n in zip(offers, types, strict=True)
-        ]
+        return [*map(self._offers.number, offers)]
 
     def admit(self, usage: int, number: int) -> Sequence[tuple[int, int]]:
         """See `Admission`."""
-        system, offer = self._system, self._offers.values[number // OFFER_TYPES]
+        system, offer = self._system, self._offers.values[number]
         return [
             (encode_event(system.events.number(event), offer.node, offer.node), self._usages.number(after))
             for event, after in self._bounds.admit(self._usages.values[usage], offer, system.manifest)

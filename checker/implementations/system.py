@@ -63,7 +63,6 @@ class System:
                 Offer(state.node, Stimulus.RESTART, "", each) for each in self.table.list_restarts(local)
             ]
             self._offers[local] = tuple(offers)
-            self.has_changes |= any(offer.stimulus is Stimulus.CHANGE for offer in offers)
         return self._offers[local]
 
     def admit(self, bounds: Bounds, usage: int, offer: Offer) -> list[tuple[int, int]]:
@@ -109,6 +108,8 @@ class System:
         """Classify a timer by its effect, unless it has a conventional name."""
         if timer in CONVENTIONAL_TIMERS:
             return CONVENTIONAL_TIMERS[timer]
+        if not self.table.has_fingerprints and self.manifest.family is not Family.RAFT:
+            return Stimulus.TIMEOUT  # every step leads to a new state, and a trial would cost a replay
         row = self.table.step(local, Timeout(timer))
         before, after = (self.monitor.parse(self.table.view(each)) for each in (local, row.target))
         is_new = row.target != local and self.monitor.family.starts_something(
@@ -121,9 +122,12 @@ class System:
         if operation in (READ, "write"):
             return Stimulus(operation)
         if self.monitor.checker is not None:
-            return Stimulus.WRITE if self.monitor.checker.has_operation(operation) else Stimulus.CHANGE
-        has_write = "write" in self.table.states[local].transition.operations
-        return Stimulus.CHANGE if has_write and self.manifest.family is Family.RAFT else Stimulus.WRITE
+            is_change = not self.monitor.checker.has_operation(operation)
+        else:
+            has_write = "write" in self.table.states[local].transition.operations
+            is_change = has_write and self.manifest.family is Family.RAFT
+        self.has_changes |= is_change
+        return Stimulus.CHANGE if is_change else Stimulus.WRITE
 
     def _compute_effect(self, local: int, event: Event | Start) -> Effect | None:
         state = self.table.states[local]

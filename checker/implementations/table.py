@@ -19,6 +19,7 @@ from attrs import define, evolve, field, frozen
 from checker.implementations.disks import Disk, list_crash_points
 from checker.implementations.faults import diagnose_merge
 from checker.implementations.interface import (
+    NO_FINGERPRINT,
     Event,
     Implementation,
     Network,
@@ -100,6 +101,9 @@ class Table:
             self._add(node, implementation.run(node, []), None) for node in range(implementation.nodes)
         ]
         self.initial = [self._defer_output(local) for local in self.booted]
+        self.has_fingerprints = all(
+            self.states[local].transition.fingerprint is not NO_FINGERPRINT for local in self.booted
+        )
 
     def step(self, local: int, event: Event | Start) -> Row:
         """Return the row for an event, running the real node if it is new."""
@@ -190,7 +194,7 @@ class Table:
         disk = disk.record(transition.outputs)
         if not self._merging:
             transition = evolve(transition, snapshot=None)
-        elif transition.fingerprint is not None:
+        elif transition.fingerprint is not None and transition.fingerprint is not NO_FINGERPRINT:
             local = self._numbers.setdefault((node, transition.fingerprint, disk), local)
         if local == len(self.states):
             self.states.append(LocalState(node, transition, origin, disk))

@@ -9,7 +9,7 @@ typedef struct {
     Links links;
     VECTOR(List) initial;
     Lists worlds;
-    VECTOR(Origin) origins; /* of each stored world, or of each world of the current walk */
+    VECTOR(Origin) origins; /* of each stored world */
     Word parent;            /* the index of the world whose steps are being taken */
     bool checks_steps, takes_samples;
     uint64_t limit, depth, generated;
@@ -80,10 +80,10 @@ static void offer_sample(Bounded *b, Origin last) {
 }
 
 /* Checks a world, which counts as covered only after its properties have been evaluated. */
-static void check_world(Bounded *b, List world, Origin origin, uint64_t *counter) {
+static void check_world(Bounded *b, List world, Origin origin) {
     Counters *counters = &b->tables.host->counters;
     Word property = find_violation(b, FAILURES, ACTIVE, world, world);
-    if (counter) ++*counter;
+    counters->states++;
     if (counters->depth < b->depth) counters->depth = b->depth;
     for (; property != NONE; property = find_violation(b, property, ACTIVE, world, world)) report_trace(b, property, origin);
 }
@@ -115,7 +115,7 @@ static void visit_losses(Bounded *b, Successor *next, Word open, Word lost, Word
     if (intern(&t->pool, &b->worlds, world, length_of(world)) < b->origins.length) return;
     APPEND(&t->pool, b->origins, origin_of(b, next, lost));
     t->host->counters.stored++;
-    check_world(b, world, origin_of(b, next, lost), &t->host->counters.states);
+    check_world(b, world, origin_of(b, next, lost));
     if (length_of(world) == t->nodes + 2) offer_sample(b, origin_of(b, next, lost));
 }
 
@@ -148,4 +148,25 @@ static void search_breadth_first(Bounded *b) {
         }
         counters->generated = b->generated;
     }
+}
+
+/* -- the interface -- */
+
+static enum Status try_bounded(Bounded *b, Host *host) {
+    Tables *t = &b->tables;
+    RETURN_ON_EXIT(t);
+    open_tables(t, host);
+    t->permutations = 1; /* a row that is derived by symmetry loses the order of its messages */
+    open_trees(&b->trees, t);
+    b->checks_steps = has_property(t, ACTIVE | ON_STEPS);
+    for (List state; length_of(state = initial_state(t, b->initial.length));) APPEND(&t->pool, b->initial, state);
+    search_breadth_first(b);
+    return FINISHED;
+}
+
+int quorate_search_bounded(Host *host, const Network *network, uint64_t limit, Word takes_samples) {
+    Bounded b = {.links = {.t = &b.tables, .network = *network}, .limit = limit, .takes_samples = takes_samples};
+    enum Status status = try_bounded(&b, host);
+    release_all(&b.tables.pool);
+    return status;
 }

@@ -36,7 +36,7 @@ from checker.tables.system import (
 SOURCES = (
     *("containers", "rows", "properties"),
     *("futures", "views", "sets", "boxes", "box_traces", "unbounded"),
-    *("links", "bounded", "walks"),
+    *("links", "bounded"),
 )
 """The C files. They form one translation unit, in which each uses only earlier ones."""
 
@@ -68,12 +68,12 @@ class Counters(ctypes.Structure):
     """`states`, `expanded`, `generated` and `depth` are those of the current pass, and the others are totals.
 
     `images` counts the permuted states on which the properties were checked too. On a bounded network,
-    `generated` counts only steps, and walks have no `states`.
+    `generated` counts only steps.
     """
 
     _fields_ = tuple(
         (name, c_uint64)
-        for name in ("states", "stored", "expanded", "generated", "depth", "passes", "rows", "evaluations", "views", "images", "walks")
+        for name in ("states", "stored", "expanded", "generated", "depth", "passes", "rows", "evaluations", "views", "images")
     )  # fmt: skip
 
 
@@ -87,19 +87,6 @@ class _Host(ctypes.Structure):
     )
 
 
-class _Walks(ctypes.Structure):
-    _fields_ = (("seed", c_uint64), ("length", c_uint32), ("checks_initial", c_uint32))
-
-
-@frozen
-class Walks:
-    """Random walks of at most `length` steps. Clear `checks_initial` if the initial states are known to be correct."""
-
-    length: int
-    seed: int = 0
-    checks_initial: bool = True
-
-
 @frozen
 class Candidate:
     """A trace that ends where a property fails. It starts in the image of an initial state under `permutations`.
@@ -107,8 +94,7 @@ class Candidate:
     On an unbounded network it omits the steps that only send, and may deliver a message any number of times.
 
     On a bounded network it is complete, and a step that changes only the network may have an empty outcome. `losses`
-    has the indices of the lost messages, for the initial state and then for each step. Duplicates are not marked: on
-    an unordered network that duplicates, a walk may deliver any message that was ever sent, even one marked as lost.
+    has the indices of the lost messages, for the initial state and then for each step. Duplicates are not marked.
     """
 
     property: int
@@ -119,10 +105,7 @@ class Candidate:
 
 
 class Sampler(Protocol):
-    """Takes traces from a bounded search: those to the states that have no message in flight.
-
-    Walks offer theirs at the end, and whenever the shared state changes.
-    """
+    """Takes traces from a bounded search: those to the states that have no message in flight."""
 
     def wants_sample(self) -> bool:
         """True if `take_sample` should get the next trace."""
@@ -197,13 +180,12 @@ class Engine:
         network: Network,
         limit: int | None = None,
         *,
-        walks: Walks | None = None,
         admit: Admission | None = None,
         sampler: Sampler | None = None,
     ) -> bool:
-        """Search on a bounded network, without symmetry: breadth first, or by walks until they find no step to take.
+        """Search on a bounded network, breadth first and without symmetry.
 
-        Return False on reaching `limit` states, or steps of walks. Raises ValueError for too many messages.
+        Return False on reaching `limit` states. Raises ValueError for too many messages.
         """
         if not 0 <= network.in_flight <= MAX_IN_FLIGHT:
             raise ValueError(f"a network holds 0 to {MAX_IN_FLIGHT} messages, not {network.in_flight}")
@@ -211,7 +193,6 @@ class Engine:
         return self._run(
             load_library().quorate_search_bounded,
             _pack([*network, admit is not None]),
-            walks and ctypes.byref(_Walks(walks.seed, walks.length, walks.checks_initial)),
             c_uint64(min(limit or _NEVER, _NEVER)),
             c_uint32(sampler is not None),
         )

@@ -9,8 +9,8 @@ enum Transport { TCP, FIFO, UNORDERED };
 /* Mirrored in `engine.py`. */
 typedef struct { Word transport, in_flight, is_duplicating, has_admission; } Network;
 
-/* The types of choices. A COPY is a delivery after which the message stays in flight. Offers have the types from OFFERED on. */
-enum { DELIVERY, COPY, RESET, OFFERED, OFFER_TYPES = 16, CHOICE_TYPES = OFFERED + OFFER_TYPES };
+/* The types of choices. A COPY is a delivery after which the message stays in flight. */
+enum { DELIVERY, COPY, RESET, OFFERED };
 
 typedef struct { Word event, usage, type; } Choice;
 
@@ -63,7 +63,7 @@ static void list_choices(Links *l, List world) {
             continue;
         }
         List pairs = admit(t, usage, event);
-        for (Word i = 0; i < length_of(pairs); i += 2) add_choice(l, pairs[i], pairs[i + 1], OFFERED + event % OFFER_TYPES);
+        for (Word i = 0; i < length_of(pairs); i += 2) add_choice(l, pairs[i], pairs[i + 1], OFFERED);
     }
 }
 

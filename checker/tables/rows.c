@@ -8,7 +8,7 @@ enum Place { INSIDE, BEYOND, FAILED, DISABLED };
 enum { TARGET, OUTCOME_EFFECT, SENDS };  /* the words of an outcome */
 enum { GUARDED = 1, EMPTIES_INBOX = 2 }; /* the flags of an effect */
 
-typedef struct { uint64_t states, stored, expanded, generated, depth, passes, rows, evaluations, views, images, walks; } Counters;
+typedef struct { uint64_t states, stored, expanded, generated, depth, passes, rows, evaluations, views, images; } Counters;
 
 /* Mirrored in `engine.py`. */
 typedef struct {

@@ -49,9 +49,6 @@ With an admission, `list_events` returns offers, which are any numbers. Unlike a
 before its row is computed, and can make the event depend on earlier ones, as the id of a request does.
 """
 
-OFFER_TYPES = 16
-"""A walk treats offers that are equal modulo this number as one type of event, which has one rate."""
-
 
 class Transport(IntEnum):
     """TCP is FIFO, but a loss resets the connection, which empties both directions. It may also reset between steps."""

@@ -33,9 +33,9 @@ class LogReplication(Lab):
     """The annotated attributes are the keys of a check."""
 
     servers: Annotated[int, Between(2, 7)]
-    timeouts: Annotated[int, Between(1, 20)]
-    writes: Annotated[int, Between(1, 20)]
-    crashes: Annotated[int, Between(0, 9)] = 0
+    timeouts: Annotated[int, Between(1, 99)]
+    writes: Annotated[int, Between(1, 99)]
+    crashes: Annotated[int, Between(0, 99)] = 0
 
     family = "raft"
     fired_timers = ("election", "heartbeat")

@@ -127,7 +127,7 @@ def test_removing_nodes_one_at_a_time_is_no_violation():
 
 
 def test_two_overlapping_changes_are_found():
-    (violated,) = check_implementation(OverlapsChanges, effort=0.2).violated[:1]
+    (violated,) = check_implementation(OverlapsChanges).violated[:1]
     assert sum("remove" in step.event.label for step in violated.trace.steps[1:]) >= 2
 
 

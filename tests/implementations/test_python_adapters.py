@@ -61,7 +61,6 @@ def send_quietly(self: Adapter, sender: int, message: Any) -> None:
         ({"nodes": 0}, "invalid", "`nodes` must be an integer"),
         ({"boot": Adapter.boot}, "invalid", "does not define `boot`"),
         ({"receive": Adapter.receive}, "invalid", "does not define `receive`"),
-        ({"fingerprint": Adapter.fingerprint}, "invalid", "does not define `fingerprint`"),
         ({"receive": lambda self, *_: self.send(3, "m")}, "invalid", "from 0 to 2, but is 3"),
         ({"receive": lambda self, *_: self.send(True, "m")}, "invalid", "but is True"),
         ({"receive": lambda self, *_: self.send(1, True)}, "invalid", "put the value in a list"),

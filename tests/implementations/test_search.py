@@ -24,14 +24,12 @@ from checker.implementations.counterexamples import build_trace
 from checker.implementations.exploration import open_explorer
 from checker.implementations.interface import Timeout
 from checker.implementations.model import build_model
-from checker.implementations.plan import Stage, build_plan
+from checker.implementations.plan import Stage
 from checker.implementations.player import Player
 from checker.implementations.properties import ANSWERED
 from checker.implementations.runner import Runner
-from checker.implementations.schedules import derive_scenario, list_variants, load_scenarios
 from checker.lang import always, sometimes
 from checker.lang.errors import CallError
-from checker.lang.model import identify
 from checker.report.lanes import step_label
 from tests.implementations import toys
 from tests.implementations.toys import build_system
@@ -118,20 +116,12 @@ def test_applied_commands_are_compared_without_a_view() -> None:
     assert "at index 1" in violated.why[0]
 
 
-def test_a_schedule_of_the_library_finds_figure_8() -> None:
-    system = build_system(toys.CommitsEarlierTerms)
-    plan = [stage for stage in build_plan(system, restarts=True, effort=1) if "earlier-terms" in stage.name]
-    player = Runner(system, Meter(Budget())).run(plan)
-    assert player is not None
-    assert player.violations == ("committed_entries_are_safe",)
-
-
-def test_a_walk_is_shortened() -> None:
+def test_a_simulated_run_is_shortened() -> None:
     result = check_implementation(toys.Counter, effort=QUICK)
     trace = result["stays_small"].trace
     assert trace is not None
     assert len(trace.steps) == 9
-    assert any("random walks" in note for note in result.notes)
+    assert any("found by simulation" in note for note in result.notes)
 
 
 def test_faults_and_properties_can_be_left_out() -> None:
@@ -170,10 +160,10 @@ def test_skipping_exceptions_leaves_out_the_steps_that_raise() -> None:
 def test_a_failure_counts_the_exceptions_of_the_whole_search() -> None:
     result = check_implementation(toys.RaisesAndDisagrees, skip_properties=["no_exception"])
     assert result.violated
-    assert result.notes[-1].startswith("3 real steps raised an exception")
+    assert re.match("[1-9] real steps raised an exception", result.notes[-1])
 
 
-def test_walks_that_cannot_take_a_step_end() -> None:
+def test_runs_that_cannot_take_a_step_end() -> None:
     assert check_implementation(toys.AlwaysRaises, skip_properties=["no_exception"]).exit_code == 3
 
 
@@ -405,15 +395,6 @@ def test_a_damaged_trace_is_an_error(tmp_path: Path, change: dict[str, Any]) -> 
     with pytest.raises(CallError) as caught:
         check_implementation(toys.Register, replay=file)
     assert caught.value.problem.code == "test/trace-file"
-
-
-def test_every_broken_variant_has_a_stored_schedule() -> None:
-    assert [scenario.variant for scenario in load_scenarios()] == list(map(identify, list_variants()))
-
-
-@pytest.mark.parametrize("variant", list_variants(), ids=identify)
-def test_a_stored_schedule_is_that_of_the_counterexample(variant: Any) -> None:
-    assert derive_scenario(variant) in load_scenarios()
 
 
 @pytest.mark.parametrize("is_complete", [True, False])

@@ -103,10 +103,6 @@ class ForgetsVote(ToyRaft):
     spec = raft.RaftForgetsVote
 
 
-class CommitsEarlierTerms(ToyRaft):
-    spec = raft.RaftCommitsEarlierTerms
-
-
 class OmitsVote(ToyRaft):
     def fingerprint(self) -> Hashable:
         state: Hashable = evolve(self.state, voted_for=None)
@@ -395,7 +391,7 @@ class CopiesAreEqual(Silent):
 
 
 class Counter(Toy):
-    """Counts restarts and timeouts. Only the walks have bounds that reach a count of 8."""
+    """Counts restarts and timeouts. Only the simulator has bounds that reach a count of 8."""
 
     nodes = 1
 

@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from checker.tables.engine import Engine, Reductions, Walks
+from checker.tables.engine import Engine, Reductions
 from checker.tables.system import (
     FAILURES,
     MAX_IN_FLIGHT,
@@ -41,10 +41,8 @@ NETWORK = Network(Transport.UNORDERED, 1)
 SEARCHES = {
     "unbounded": lambda engine, limit=None: engine.search_unbounded(max_states=limit),
     "bounded": lambda engine, limit=None: engine.search_bounded(NETWORK, limit),
-    "walks": lambda engine, limit=50_000: engine.search_bounded(NETWORK, limit, walks=Walks(20)),
 }
 every_search = pytest.mark.parametrize("search", SEARCHES)
-exhaustive_searches = pytest.mark.parametrize("search", ["unbounded", "bounded"])
 every_transport = pytest.mark.parametrize("transport", Transport, ids=lambda transport: transport.name)
 
 
@@ -93,22 +91,6 @@ def test_duplicating_search_matches_brute_force(seed, transport):
     assert (engine.counters.states, engine.counters.generated) == (len(oracle.worlds), oracle.generated)
 
 
-@every_transport
-@pytest.mark.parametrize("seed", [0, 4])  # some other systems have steps that take millions of attempts
-def test_walks_cover_a_small_system(seed, transport):
-    system, network = build_random(seed), Network(transport, 1)
-    oracle = Oracle(system, BoundedNetwork(*network))
-    index, _, after = violation = max(oracle.distances, key=oracle.distances.get)
-    recorder = Recorder(violation)
-    engine, candidates = build_engine(system, recorder)
-    assert not engine.search_bounded(network, 100_000, walks=Walks(30, seed))
-    assert engine.counters.generated == 100_000
-    assert engine.counters.depth == 31
-    assert all(recorder.seen[other] == oracle.seen[other] for other in oracle.seen if other != index)
-    assert oracle.follow(candidates[index])[2] == after
-    assert (FAILURES in candidates) == oracle.fails
-
-
 @pytest.mark.parametrize("seed", range(12))
 def test_unbounded_search_matches_brute_force(seed):
     system = build_random(seed)
@@ -128,7 +110,7 @@ def test_unbounded_search_matches_brute_force(seed):
         assert state == after
 
 
-@exhaustive_searches
+@every_search
 @pytest.mark.parametrize("count", [63, 64, 65, 200])
 def test_many_message_classes_at_one_node(search, count):
     def step(local, event):  # the sender forgets its choice, so only the inboxes differ
@@ -142,7 +124,7 @@ def test_many_message_classes_at_one_node(search, count):
     assert len(list_locals(recorder)) == count + 2
 
 
-@exhaustive_searches
+@every_search
 def test_long_chain_of_local_states(search):
     length = 5_000
     last = State((length,), ())
@@ -204,7 +186,7 @@ def test_no_initial_state(search):
 def test_state_limit(search):
     engine, _ = build_engine(build_counter(), Recorder())
     assert not SEARCHES[search](engine, 100)
-    assert (engine.counters.generated if search == "walks" else engine.counters.states) in (100, 101)
+    assert engine.counters.states in (100, 101)
 
 
 def test_alarm_fires_once():
@@ -258,12 +240,14 @@ def test_signal_interrupts_a_search_that_needs_no_rows():
     def start_timer():
         signal.setitimer(signal.ITIMER_VIRTUAL, 0.01)
 
-    engine, _ = build_engine(build_chain(1), Recorder())
-    engine.set_alarm(1_000, start_timer)
+    engine, _ = build_engine(Toy(MAX_NODES, lambda local, event: [((local + 1) % 6, 0)]), Recorder())
+    for index in (Recorder.STATES, Recorder.STEPS, Recorder.BEYOND):
+        engine.retire(index)
+    engine.set_alarm(10_000, start_timer)
     previous = signal.signal(signal.SIGVTALRM, interrupt)
     try:
         with pytest.raises(Interruption):
-            SEARCHES["walks"](engine, 10**9)
+            engine.search_bounded(NETWORK)
     finally:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
         signal.signal(signal.SIGVTALRM, previous)

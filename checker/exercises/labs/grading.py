@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 from math import inf
 from pathlib import Path
@@ -20,7 +20,8 @@ from checker.explore.budget import Budget, Meter
 from checker.implementations.audit import Auditor
 from checker.implementations.bounds import Bounds, Stimulus
 from checker.implementations.counterexamples import build_trace, explain
-from checker.implementations.plan import Origin, Stage, fit_stages
+from checker.implementations.interface import Family
+from checker.implementations.plan import SIMULATION, Stage, fit_stages
 from checker.implementations.player import Player
 from checker.implementations.runner import Runner
 from checker.implementations.system import System, build_system
@@ -31,8 +32,11 @@ from checker.tables.engine import load_library
 AUDIT_RUNS = 100
 """How many steps of each search are repeated on fresh nodes, to expose randomness and hidden state."""
 
-STEPS_PER_ROW, SHORTENING_ROWS = 5, 1000
-"""How much of a check's `steps` buys one real step, and the real steps for shortening a trace."""
+STEPS_PER_ROW, SHORTENING_ROWS = 5, 8000
+"""How much of a check's `steps` buys one real step, and the real steps for shortening a trace that students see."""
+
+MIN_SIMULATED = 20_000
+"""How many steps a simulation may take beyond a check's `steps`. Those that need no real step are cheap."""
 
 _STUDENTS_FAULTS = (
     "exercise/broken-program",
@@ -54,31 +58,41 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
     with closing(Program(submission, limits, scenarios[0].lab)) as program:
         load_library()  # before any node starts, so that the compiler has their memory
         checks: list[Check] = []
-        shown: tuple[Check, Player, Scenario] | None = None
-        try:
-            for scenario in scenarios:
-                check, player = _run_check(program, scenario)
-                checks.append(check)
-                # A violation of safety is shown in preference to a stall.
-                if (
-                    player
-                    and not scenario.hidden
-                    and (shown is None or (shown[1].stall and not player.stall))
-                ):
-                    shown = check, player, scenario
-        except CallError as error:
-            yield _refuse(exercise, scenarios, scenarios[len(checks)], _blame(error)), None
-            return
+        failures: dict[int, Player] = {}
+        # The second pass only shows a check the traces that were found after it.
+        order = [*range(len(scenarios))] * 2
+        for turn, index in enumerate(order):
+            scenario, is_first = scenarios[index], turn < len(scenarios)
+            # No visible check depends on a hidden one, which students cannot run.
+            known = [
+                player
+                for other, player in failures.items()
+                if (is_first or other > index) and scenario.hidden >= scenarios[other].hidden
+            ]
+            if not is_first and (index in failures or not known):
+                continue
+            try:
+                check, player = _run_check(program, scenario, known, searches=is_first)
+            except CallError as error:
+                yield _refuse(exercise, scenarios, scenario, _blame(error)), None
+                return
+            if is_first or player:
+                checks[index : index + 1] = [check]
+            if player:
+                failures[index] = player
         success = "No check has found a violation of safety, or a failure to make progress. That is a sample, and no proof."
         if not any(scenario.hidden for scenario in scenarios):
             success += " Your lecturer may run more checks."
         grade = combine_checks(checks, exercise.points, success)
-        if shown is None:
+        visible = [index for index in sorted(failures) if not scenarios[index].hidden]
+        if not visible:
             yield grade, None
             return
+        # A violation of safety is shown in preference to a stall.
+        shown = min(visible, key=lambda index: failures[index].stall is not None)
         program.deadline = inf  # a person may explore the trace for any time
-        _configure(program, shown[2])
-        yield evolve(grade, feedback=shown[0].feedback, run=shown[0].trace), shown[1]
+        _configure(program, scenarios[shown])
+        yield evolve(grade, feedback=checks[shown].feedback, run=checks[shown].trace), failures[shown]
 
 
 def grade_lab(exercise: Exercise, submission: Path, limits: Limits) -> Grade:
@@ -92,27 +106,33 @@ def _configure(program: Program, scenario: Scenario) -> None:
     program.configure(len(nodes), [node.options() for node in nodes if isinstance(node, SolutionNode)])
 
 
-def _run_check(program: Program, scenario: Scenario) -> tuple[Check, Player | None]:
-    """Return a check, and a player at its violation."""
+def _run_check(
+    program: Program, scenario: Scenario, known: Sequence[Player], *, searches: bool
+) -> tuple[Check, Player | None]:
+    """Return a check, and a player at its violation. The `known` violations of other checks are tried first."""
     _configure(program, scenario)
     solution = Table(program)
     with closing(LabNodes(scenario.lab, solution)) as nodes:
         system = build_system(Table(nodes), [scenario.lab])
-        runner = Runner(system, Meter(Budget()), shortening=SHORTENING_ROWS, audits=False)
+        runner = Runner(
+            system, Meter(Budget()), shortening=SHORTENING_ROWS // (8 if scenario.hidden else 1), audits=False
+        )
         bounds = {
             **dict.fromkeys(("timeouts", "requests", "changes", "restarts"), 0),
             **scenario.lab.bounds(),
         }
-        player = runner.run(fit_stages(system, _list_stages(scenario, system, program.nodes), 1, bounds))
+        player = next(filter(None, (runner.transfer(each, bounds) for each in known)), None)
+        if player is None and searches:
+            player = runner.run(fit_stages(system, _list_stages(scenario, system, program.nodes), 1, bounds))
         Auditor(solution).sample(AUDIT_RUNS)
     if runner.stop is not None:
         raise environment_error(f"the search has stopped: {runner.stop}")
     if player is None:
-        walks = sum(result.walks for result in runner.results)
-        if not any(result.generated for result in runner.results):
+        runs = sum(result.runs for result in runner.results)
+        if searches and not any(result.generated for result in runner.results):
             raise CallError("exercise/malformed", f"no node takes a step in the check “{scenario.name}”")
         summary = "Safe, and makes progress, in the sampled schedules."
-        text = f"Safe in {counted(walks, 'random walk')}, and makes progress in {counted(runner.progress.recoveries, 'fault-free ending')}."
+        text = f"Safe in {counted(runs, 'simulated run')}, and makes progress in {counted(runner.progress.recoveries, 'fault-free ending')}."
         if any(result.stage.is_unbounded and not result.is_exhaustive for result in runner.results):
             text += " An exhaustive search has not finished, because the nodes have too many states."
     else:
@@ -133,23 +153,26 @@ def _run_check(program: Program, scenario: Scenario) -> tuple[Check, Player | No
 def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[Stage]:
     """The lab's own bounds cap those of the exhaustive searches, and replace those of the others."""
     rows = scenario.steps // STEPS_PER_ROW
+    is_raft = system.manifest.family is Family.RAFT  # its views show a lost entry without an ending
     yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
+    yield evolve(
+        SIMULATION,
+        states=scenario.steps + MIN_SIMULATED,
+        real_steps=rows * 2 // 3,
+        endings=0.15 if is_raft else 0.4,
+    )
     # Nodes have far fewer states if one client repeats one operation, and most bugs need no more.
     offers = (offer for local in system.table.booted for offer in system.list_offers(local))
     only = next((offer.name for offer in offers if offer.stimulus is Stimulus.WRITE), None)
     if students <= 3:
         small = Bounds(1, timeouts=2, requests=3, restarts=1, changes=2, only=only)
         yield Stage("unbounded network", evolve(small, requests=0), real_steps=rows // 8, is_unbounded=True)
-        yield Stage(
-            "unbounded network", small, real_steps=max(rows * 3 // 4, scenario.states), is_unbounded=True
-        )
+        if scenario.states or not is_raft:  # logs have too many states
+            budget = max(rows * 3 // 4, scenario.states)
+            yield Stage("unbounded network", small, real_steps=budget, is_unbounded=True)
     if scenario.states:
         large = Bounds(1, timeouts=3, requests=3, restarts=2, changes=3, only=only)
         yield Stage("unbounded network", large, real_steps=scenario.states, is_unbounded=True)
-    for length in (40, 100):
-        yield Stage(
-            "random walks", Bounds(12), Origin.BOOT, 100 * rows, rows // 3, length, endings=1, is_wide=True
-        )
 
 
 def _blame(error: CallError) -> str:

@@ -23,7 +23,7 @@ from checker.exercises.roster import list_children
 from checker.implementations.adapter_values import Malformed
 from checker.implementations.child import Child
 from checker.implementations.child_process import ChildFailure, ChildProcess
-from checker.implementations.interface import Event, Manifest, Network, Transition
+from checker.implementations.interface import NO_FINGERPRINT, Event, Manifest, Network, Transition
 from checker.installation.processes import module_command
 from checker.lang.errors import CallError
 
@@ -138,6 +138,12 @@ class Program:
 
     def _normalise(self, me: int, transition: Transition) -> Transition:
         """Drop the claims that a lab does not read. A view may show more than the fingerprint, so the first stands."""
+        if transition.fingerprint is NO_FINGERPRINT:
+            raise CallError(
+                "exercise/broken-program",
+                f"an answer of `{self._file.name}` has no `fingerprint`",
+                instead="Give a string that covers the node's whole state. The grader's searches need it.",
+            )
         self.steps = self._get_processes().steps
         view = self._views.setdefault((me, transition.fingerprint), transition.view)
         return evolve(transition, view=view, timers=(), operations=(), may_restart=True)

@@ -141,8 +141,8 @@ class RaftElection(Lab):
     """Every node is a server of the solution, with a log that never changes."""
 
     servers: Annotated[int, Between(2, 7)]
-    timeouts: Annotated[int, Between(1, 20)]
-    server_crashes: Annotated[int, Between(0, 9)] = 0
+    timeouts: Annotated[int, Between(1, 99)]
+    server_crashes: Annotated[int, Between(0, 99)] = 0
     logs: Sequence[Sequence[int]] | None = None
 
     progress_with = "majority"

@@ -36,6 +36,7 @@ class ComposablePaxos(Adapter):
 
     name = f"composable-paxos {version('composable-paxos')}"
     network = "unordered"
+    max_nodes = 5
     fakes = ("transport", "disk", "Python 2's ordering of None")
 
     def boot(self):

@@ -74,6 +74,7 @@ class PySyncObj(Adapter):
 
     name = f"PySyncObj {version.VERSION}"
     network = "tcp"
+    max_nodes = 5
     family = "raft"
     fakes = ("transport", "journal files", "clock", "randomness", "batch size (15 bytes unless set)")
 

@@ -55,6 +55,7 @@ class Raftos(Adapter):
 
     name = f"raftos {version('raftos')}"
     network = "unordered"  # UDP
+    max_nodes = 5
     family = "raft"
     fakes = ("transport", "files", "timers", "event loop")
 

@@ -105,6 +105,7 @@ class VsrTrio(Adapter):
 
     name = f"vsr-trio {version('vsr-trio')}"
     network = "unordered"  # each message has its own TCP connection
+    max_nodes = 5
     object = "register"
     fakes = ("transport", "files", "clock", "event loop", "batch delay (0)")
 

@@ -279,5 +279,24 @@ MISTAKES = [
         ("every Append truncates", 0, "committed", "        for index, entry in", "        del self.log[before:]\n        for index, entry in"),
         ("old terms are committed by counting", 1, "committed", " and self.term_at(index) == self.term", ""),
     ),
+    *patches(
+        "log_replication_pipeline.py",
+        ("the term of the last entry decides a commit", 1, "committed", "self.position(agreed)[0]", "self.position(len(self.log))[0]"),
+        ("a replaced entry is not saved", 2, WRONG, '        self.log = self.disk["log"] = log',
+         '        if len(log) > len(self.log):\n            self.disk["log"] = log\n        self.log = log'),
+    ),
+    *patches(
+        "primary_backup_chain.py",
+        ("a backup takes the state of the view before", 2, WRONG, 'version[0] == self.config["view"]', 'version[0] >= self.config["view"] - (self.config["backup"] == self.me)'),
+    ),
+    *patches(
+        "raft_election_roles.py",
+        ("only a new term is saved", 1, "one_vote_per_term", "        self.disk.update(", '        if self.term != self.disk.get("term"):\n            self.disk.update('),
+    ),
+    *patches(
+        "exactly_once_counter.py",
+        ("the number is saved with the reply", 3, FAILS, 'self.disk["seq"] = self.disk.get(', 'self.seq = self.disk.get(', '"seq": self.disk["seq"]', '"seq": self.seq',
+         '== self.disk["seq"]:', '== self.seq:\n            self.disk["seq"] = self.seq'),
+    ),
 ]
 # fmt: on

@@ -46,6 +46,35 @@ def test_a_mistake_fails_a_visible_check_with_its_reason(mistake, tmp_path):
     assert mistake.reason in result.feedback
 
 
+def grade_checks(source, folder, visible, hidden=()):
+    exercise = find_exercise("log-replication")
+    lab = {"protocol": exercise.lab["protocol"], "checks": visible, "hidden": {"checks": list(hidden)}}
+    (folder / "mine.py").write_text(source)
+    return [
+        check.passed for check in grade_path(evolve(exercise, lab=lab), folder / "mine.py", Limits()).checks
+    ]
+
+
+def test_an_old_reply_fails_with_five_servers(tmp_path):
+    source = (SOLUTIONS / "log_replication_pipeline.py").read_text()
+    source = source.replace(
+        'if message["term"] == self.term:', 'if message["term"] == self.term or message["type"] == "have":'
+    )
+    assert grade_checks(source, tmp_path, find_exercise("log-replication").lab["hidden"]["checks"][-1:]) == [
+        False
+    ]
+
+
+@pytest.mark.parametrize("is_hidden", [False, True])
+def test_a_trace_fails_each_check_whose_bounds_allow_it(is_hidden, tmp_path):
+    source = next(x for x in MISTAKES if x.name == "the term of the last entry decides a commit").source
+    one_leader, leaders_change, _ = find_exercise("log-replication").lab["checks"]
+    one_leader, too_short = one_leader | {"steps": 1000}, leaders_change | {"steps": 1000}
+    checks = [one_leader, too_short, leaders_change, too_short]
+    passed = grade_checks(source, tmp_path, checks[: 2 if is_hidden else 4], checks[2:] * is_hidden)
+    assert passed == [True, is_hidden, False, False]
+
+
 @pytest.mark.parametrize("lab", ["exactly-once", "primary-backup", "raft-election", "log-replication"])
 def test_the_starter_runs_and_earns_nothing(lab, tmp_path):
     result = grade(lab, find_exercise(lab).start, tmp_path)

@@ -136,7 +136,7 @@ func (s *server) describe() object {
 func main() {
 	input, output, s := json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout), &server{}
 	_ = output.Encode(object{
-		"protocol": 2, "name": "etcd raft " + raftVersion(), "network": "fifo", "family": "raft",
+		"protocol": 2, "name": "etcd raft " + raftVersion(), "network": "fifo", "family": "raft", "max_nodes": 5,
 		"fakes": []string{"transport", "storage", "clock"}, "object": "register", "retries": []string{"read"},
 	})
 	for e := (event{}); input.Decode(&e) == nil; e = (event{}) {

@@ -398,7 +398,7 @@ fn decode(fields: &Value) -> Message {
 fn main() {
     let manifest = json!({
         "protocol": 2, "name": "raft-rs 0.3", "network": "fifo", "family": "raft",
-        "object": "register", "fakes": ["transport", "storage", "clock"],
+        "object": "register", "max_nodes": 5, "fakes": ["transport", "storage", "clock"],
     });
     println!("{manifest}");
     let mut current = None;
