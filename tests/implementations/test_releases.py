@@ -207,8 +207,8 @@ def test_a_deep_bug_is_found_before_the_large_searches(tmp_path: Path) -> None:
         tmp_path / "trace.json",
         tmp_path / "report.json",
     )
-    # Otherwise a reply to the wrong client is found first.
-    options = ["--skip-property", "linearizable", "--save", trace, "--report", f"json={report}"]
+    # Otherwise a stall or a reply to the wrong client is found first.
+    options = ["--property", "applied_commands_agree", "--save", trace, "--report", f"json={report}"]
     release.run(*options, expected=(FAIL,))
     release.run("--replay", trace, expected=(FAIL,))
     assert json.loads(trace.read_text())["property"] == "applied_commands_agree"
