@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import sys
 from enum import Enum
+from inspect import getattr_static
+from itertools import takewhile
 from types import FunctionType
 from typing import Any, Literal, TypeGuard
 
 from checker.changes.counterparts import pair_classes, pair_node_classes
 from checker.changes.written import is_plain, python_classes, written_class
 from checker.frontend.bytecode import names_in
-from checker.frontend.classes import declared_attributes, functions_in, user_classes
+from checker.frontend.classes import declared_attributes, functions_in, unwrap, user_classes
 from checker.frontend.declarations import Declaration
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import (
@@ -21,15 +23,17 @@ from checker.frontend.methods import (
     methods_reached,
     steps_of,
 )
+from checker.frontend.owners import is_user_function
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.same_code import SameCode
 from checker.lang import source
 from checker.lang.goals import list_goals
-from checker.lang.hints import all_type_arguments, field_hints, function_hints
+from checker.lang.hints import all_type_arguments, field_hints, function_hints, members, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Universe, constants_of
 from checker.lang.node_class import BaseNode
 from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.protocol import NodeProtocol, S
 from checker.result.difference import ChangedMethod
 
 
@@ -56,17 +60,29 @@ def list_changed_goals(old: type[Any], new: type[Any], same: SameCode) -> list[s
     """Return the goals of one version that the other lacks, or defines with other code."""
 
     def describe(cls: type[Any], name: str) -> list[Any]:
-        goal = list_goals(cls).get(name)
-        functions = (
-            [each for each in (goal.function, goal.connected) if isinstance(each, FunctionType)]
-            if goal
-            else []
-        )
-        names = sorted({name for function in functions for name in names_in(function.__code__)})
-        return [
-            goal,
-            *(method.function for method in methods_reached(cls, names) if not method.is_of_language),
+        goals = list_goals(cls)
+        if (goal := goals.get(name)) is None:
+            return []
+        # An earlier request can hide that replicas do not converge on their own.
+        earlier = [
+            key
+            for key in takewhile(name.__ne__, goals)
+            if goals[key].makes_requests and not goal.makes_requests
         ]
+        owners = cls, *members(type_arguments(cls, NodeProtocol)[S])
+        functions = [each for each in (goal.function, goal.connected) if isinstance(each, FunctionType)]
+        for function in functions:
+            called = (
+                unwrap(getattr_static(owner, key, None))
+                for key in names_in(function.__code__)
+                for owner in owners
+            )
+            functions += [
+                each
+                for each in dict.fromkeys(called)
+                if each and each not in functions and is_user_function(each)
+            ]
+        return [goal, earlier, functions]
 
     return [name for name in list_goals(old) if not same.values(describe(old, name), describe(new, name))]
 

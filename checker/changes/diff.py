@@ -695,9 +695,7 @@ class _Comparison:
         Walks and the unbounded network go deeper than a bounded search can follow. If a limited search does not decide,
         the old version gets the same check as the new one did, with its own walks.
         """
-        for name in (
-            results.keys() & list_goals(self.new.cls).keys()
-        ):  # a stall is the only violation of its result
+        if (name := next(filter(results.__contains__, list_goals(self.new.cls)), None)) is not None:
             goal = list_goals(self.old.cls).get(name)
             return (
                 {}

@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES, skipping_trial
-from checker.checking.simulation import Simulation, can_simulate
+from checker.checking.simulation import Simulation
 from checker.checking.whole_check import check_with_recheck
 from checker.checking.wide_walks import walk_widely
 from checker.diagnostics import NoteCode, StopReason
@@ -20,6 +20,7 @@ from checker.explore.budget import Budget, ProgressSink, label_progress
 from checker.explore.options import CheckOptions, Engine
 from checker.explore.reference.watchdog import Watchdog, with_watchdog
 from checker.explore.search import DEADLOCK
+from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes
 from checker.lang.errors import Problem, SpecError
 from checker.lang.goals import Goal
@@ -266,7 +267,9 @@ class Searching:
             stopped=self.request.stopped,
         )
         simulation = Simulation(model, (), {name: goal}, options, free)
-        result = simulation.run() if can_simulate(model) and not self.is_over() else None
+        result = None
+        with suppress(OutOfBudget):
+            result = simulation.run()
         return simulation.list_goal_results()[0] if result is None else result.violated[0]
 
     @with_watchdog

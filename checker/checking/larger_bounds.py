@@ -191,7 +191,7 @@ class _Plan:
 
     def _simulate(self) -> Result | None:
         recheck = self.recheck
-        if not can_simulate(recheck.model):
+        if not (can_simulate(recheck.model) or recheck.goals):
             return None
         names = [prop.name for prop in recheck.properties if prop.kind in SIMULATED]
         options = evolve(

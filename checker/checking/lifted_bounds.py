@@ -32,7 +32,9 @@ class Use(Enum):
     REQUESTS = auto()  # the number of requests, or their ids
     DATA = auto()  # another part of a request
     CHOICE = auto()  # a parameter of an initial state, or of an action of the spec's own
-    GUARD = auto()  # its name begins with `max_`, and only code reads it. So it may be part of the protocol.
+    GUARD = (
+        auto()
+    )  # its name has `max` or `limit`, and only code reads it. So it may be part of the protocol.
 
 
 def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]:
@@ -49,7 +51,7 @@ def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]
     bounds, before, uses = bounds_among(model, names), _count_choices(model), dict[str, Use]()
     for name in names:
         value = getattr(model, name)
-        is_guard = name.startswith("max_") and value > 0
+        is_guard = not {"max", "limit"}.isdisjoint(name.split("_")) and value > 0
         if name == "requests":
             uses |= {name: Use.REQUESTS} if value else {}
         elif (name in bounds or is_guard or list_sorts(cls, name)) and (

@@ -8,13 +8,13 @@ from typing import Any
 
 from attrs import Factory, define, evolve
 
-from checker.diagnostics import Diagnostic, NoteCode
+from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.budget import label_progress
 from checker.explore.options import CheckOptions
 from checker.lang.goals import Goal
 from checker.lang.model import Model
 from checker.result.larger import Larger, WithLarger
-from checker.result.result import Counts, PropertyResult, Result
+from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict
 
 
 @define
@@ -56,6 +56,15 @@ class Recheck:
         """The properties to recheck. A `sometimes` that has its witness needs no other."""
         return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
 
+    @property
+    def _caveats(self) -> Result:
+        """The first result, without the warning that it has checked no property if a goal is one."""
+        notes, warnings = (
+            [each for each in texts if not (self.goals and each.code is WarningCode.NO_PROPERTIES)]
+            for texts in (self.first.notes, self.first.warnings)
+        )
+        return evolve(self.first, notes=notes, warnings=warnings)
+
     def options_for(
         self, names: Sequence[str], larger: Larger, max_states: int | None = None, label: str = ""
     ) -> CheckOptions:
@@ -90,10 +99,18 @@ class Recheck:
             is_interrupted = self.options.stopped is not None and self.options.stopped()
             text = f"the recheck was cut short: {'interrupted' if is_interrupted else 'time ran out'}."
             self.notes.append(Diagnostic(NoteCode.RECHECK_CUT_SHORT, text))
-        notes = (*self.first.notes, *dict.fromkeys(self.notes), *self.warnings)
-        warnings = (*self.first.warnings, *self.warnings)
+        notes = (*self._caveats.notes, *dict.fromkeys(self.notes), *self.warnings)
+        warnings = (*self._caveats.warnings, *self.warnings)
         attempts, goals = tuple(self.tried), tuple(self.sampled)
-        return evolve(self.first, notes=notes, warnings=warnings, larger_bounds=attempts, goals=goals)
+        result = evolve(self.first, notes=notes, warnings=warnings, larger_bounds=attempts, goals=goals)
+        if self.options.properties is None or (len(goals) == len(self.goals) and all(goals)):
+            return result
+        unknown = Verdict(Evidence.UNKNOWN)  # a goal that was asked for must not pass unchecked
+        asked = (
+            PropertyResult(name, "temporal", goal.doc, unknown, "not checked")
+            for name, goal in self.goals.items()
+        )
+        return evolve(result, verdict=unknown, properties=(*result.properties, *asked), goals=())
 
     def report_violation(self, result: Result, attempt: WithLarger) -> Result:
         """Turn a violation under larger constants into the result of the whole check.
@@ -107,8 +124,8 @@ class Recheck:
         ]
         return evolve(
             result,
-            notes=(*notes, *self.first.warnings),
-            warnings=self.first.warnings,
+            notes=(*notes, *self._caveats.warnings),
+            warnings=self._caveats.warnings,
             larger_bounds=(*self.tried, attempt),
         )
 

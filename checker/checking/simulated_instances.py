@@ -38,7 +38,9 @@ def list_settings(
     stripped = list(dict.fromkeys(drop_bounds(larger, uses) for larger in ((), *declared)))
     settings = sorted(
         (
-            Setting(larger, dict(larger).get(size, own[size]))
+            Setting(
+                larger, dict(larger).get(size, len(model.every(type_arguments(type(model), NodeProtocol)[N])))
+            )
             for larger in stripped
             if not any(other != larger and covers(model, other, larger) for other in stripped)
         ),
@@ -53,9 +55,9 @@ def drop_bounds(larger: Larger, uses: Collection[str]) -> Larger:
 
 
 def find_size_constant(model: Model[Any]) -> str:
-    """Return the name of the constant that is the number of nodes."""
+    """Return the name of the constant that is the number of nodes; empty if their type is an Enum."""
     node = type_arguments(type(model), NodeProtocol)[N]
-    return next(name for name in constants_of(model) if node in list_sorts(type(model), name))
+    return next((name for name in constants_of(model) if node in list_sorts(type(model), name)), "")
 
 
 def _scale(

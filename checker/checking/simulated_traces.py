@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import islice
-from typing import Any
+from typing import Any, NamedTuple
 
 from attrs import evolve, frozen
 
@@ -37,11 +37,21 @@ from checker.simulation.shortening import mark_losses, repeat, reproduce, shorte
 
 MAX_SHORTENINGS = 4
 
-HINT = "if these nodes need not make progress on their own, say which must: see `connected=` of `Goal`."
+GROUP_HINT = "if these nodes need not make progress on their own, say which must: see `connected=` of `Goal`."
+GUARD_HINT = (
+    "if a guard only keeps the search finite, take its limit from a constant whose name begins with `max_`."
+)
 
 
 class Unconfirmed(Exception):
     """The reference engine cannot follow a trace. The message says why."""
+
+
+class Finding(NamedTuple):
+    """The constants that differ from the model's, and the result with them, or the spec's error."""
+
+    constants: Larger
+    outcome: Result | SpecError
 
 
 @frozen
@@ -49,7 +59,7 @@ class Reporter:
     """Reports the findings in an `instance` of a `model`. Its constants need not go below the `least` values,
     and should keep them unless they are `free`.
 
-    Its methods raise Unconfirmed, and SpecError for a trace on which the spec fails.
+    Its methods raise Unconfirmed.
     """
 
     model: Model[Any]
@@ -58,11 +68,10 @@ class Reporter:
     free: Collection[str]
     options: CheckOptions
 
-    def report(self, violation: Violated) -> Result:
+    def report(self, violation: Violated) -> Finding:
         """Return the result for a violated invariant or step property."""
         name, instance = violation.name, self.instance
-        checked = [prop for prop, *_ in instance.checks if prop.name == name or name.startswith(RAISES)]
-        focused, confine = Instance(instance.declaration, checked), instance.declaration.guard.call
+        focused, confine = instance.focus(name, instance.properties), instance.declaration.guard.call
         attempt = partial(reproduce, focused, name)
         trace = confine(attempt, (), violation.trace)
         if trace is None:
@@ -78,7 +87,7 @@ class Reporter:
 
     def _decide(self, system: ReferenceSystem, moves: Sequence[Move], name: str, length: int) -> Result:
         declaration, states = system.declaration, [move.state for move in moves[-2:]]
-        names = [prop.name for prop, *_ in self.instance.checks]
+        names = [prop.name for prop in self.instance.properties]
         properties = [prop for prop in (*declaration.properties, *declaration.lemmas) if prop.name in names]
         violations = [
             Violation(prop.name, tuple(moves))
@@ -92,9 +101,9 @@ class Reporter:
             raise Unconfirmed("The reference engine does not take the same steps.")
         return self._summarise(declaration, moves, properties, violations)
 
-    def report_stall(self, progress: Progress, start: Trace) -> Result:
+    def report_stall(self, progress: Progress, start: Trace) -> Finding:
         """Return the result for a goal that is not reached after a trace."""
-        instance, name, schedules = Instance(self.instance.declaration, ()), progress.unmet, [FAIR]
+        instance, name, schedules = self.instance.focus(RAISES, ()), progress.unmet, [FAIR]
 
         def attempt(prefix: Trace, steps: Trace) -> Trace | None:
             with suppress(Violated):
@@ -148,14 +157,14 @@ class Reporter:
             start = f"after step {stall.healed - 1}" if stall.healed > 1 else "from the start"
             why = [
                 f"there are no faults {start}, and {', '.join(map(str, stall.connected))} stay connected, but {reason}",
-                f"none of {len(SCHEDULES)} schedules of timers reaches the goal, however far the bounds are raised",
+                f"none of {len(SCHEDULES)} schedules of timers reaches the goal, also with ten times the bounds",
             ]
             if loop is not None and loop < len(stall.trace) == len(moves):
                 why.append(
                     f"the steps from {loop} on repeat{'' if stall.loop.is_exact else ', with other numbers'}"
                 )
             trace = trace_of(system.declaration, moves, "counterexample")
-            hints = (HINT,) * (len(stall.connected) < len(moves[0].state.nodes))
+            hints = (*[GROUP_HINT] * (len(stall.connected) < len(moves[0].state.nodes)), GUARD_HINT)
             evidence = f"stuck after {counted(stall.healed - 1, 'step')}"
             doc = progress.goals[goal].doc
             violated = PropertyResult(
@@ -168,25 +177,28 @@ class Reporter:
 
     def _build_result(
         self, model: Model[Any], trace: Trace, decide: Callable[[ReferenceSystem, Sequence[Move]], Result]
-    ) -> Result:
+    ) -> Finding:
         own = constants_of(self.model)
         larger: Larger = tuple(
             (name, value) for name, value in constants_of(model).items() if value != own[name]
         )
 
+        sample = Sample(self.options.seed or 0, 1, len(trace) - 1, 0, len(trace[0].world.nodes))
+
         @restart_if_outgrown
-        def attempt() -> Result:
+        def attempt() -> Result | SpecError:
             system, moves = ReferenceSystem(lift_caps(declare(model))), list[Move]()
             try:
                 replay(system, trace, moves)
-                return decide(system, moves)
+                return evolve(
+                    decide(system, moves), larger_bounds=(WithLarger(larger, "violated", sample=sample),)
+                )
             except SpecError as error:
                 error.add(format_steps(system, moves))
                 error.add(explain_error(larger))
-                raise
+                return error
 
-        sample = Sample(self.options.seed or 0, 1, len(trace) - 1, 0, len(trace[0].world.nodes))
-        return evolve(attempt(), larger_bounds=(WithLarger(larger, "violated", sample=sample),))
+        return Finding(larger, attempt())
 
     def _summarise(
         self,
@@ -219,7 +231,7 @@ def fit_constants(
 ) -> tuple[Model[Any], Trace]:
     """Lower constants towards `least` while `attempt` still gives a trace within the types. Raises Unconfirmed."""
     guesses = _observe(trace)
-    model, properties = instance.declaration.model, [prop for prop, *_ in instance.checks]
+    model, properties = instance.declaration.model, instance.properties
 
     def replay_with(name: str, value: int) -> Trace | None:
         try:

@@ -1,9 +1,6 @@
 """The simulation stage of a check: runs a cluster beyond its bounds, and checks its invariants, lemmas and goals.
 
 A pass is only a sample. A counterexample is not: it is shortened, and replayed by the reference engine.
-Half of the runs may duplicate messages although the spec does not allow it. Any message can then arrive very late,
-without the run having to hold back just that one. Such a counterexample counts if it needs no second delivery.
-
 The budget counts steps, and the runs are seeded, so the outcome is the same on every machine.
 """
 
@@ -13,7 +10,8 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from copy import deepcopy
-from random import Random
+from functools import partial
+from itertools import filterfalse, pairwise
 from typing import Any
 
 from attrs import define, evolve, field
@@ -25,8 +23,11 @@ from checker.checking.simulated_instances import Setting, drop_bounds, find_size
 from checker.checking.simulated_traces import Reporter, Unconfirmed
 from checker.checking.wide_walks import raise_bounds
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.explore.budget import INTERRUPTED
 from checker.explore.options import CheckOptions
+from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Property, declare_written, has_processes
+from checker.lang.bounds import SAMPLE_CONSTANTS
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.goals import Goal
@@ -36,18 +37,9 @@ from checker.lang.model import Model, TooManyValues, constants_of, listing_at_mo
 from checker.lang.wrappers import as_written
 from checker.result.larger import Larger, Sample, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
-from checker.simulation.cluster import (
-    MAX_VALUES,
-    RAISES,
-    ClusterNodes,
-    Instance,
-    OutOfBounds,
-    Trace,
-    Violated,
-)
-from checker.simulation.progress import Progress, choose_group, count_usable_requests
-from checker.simulation.scheduler import TURNS, Run
-from checker.simulation.shortening import drop_duplicates, repeat
+from checker.simulation.cluster import MAX_VALUES, RAISES, Instance, Trace, Violated, list_sends
+from checker.simulation.runs import Runs, Stalled
+from checker.simulation.shortening import repeat
 
 STEPS, SUSPICION = 40_000, 5
 """The budget of the stage. It is multiplied once a lemma is broken or the spec raises, since a bug is then likely."""
@@ -61,11 +53,7 @@ WEIGHTS = {3: 4, 5: 4}
 LIMITS = ((24, 9), (6, 4), (0, 0))
 """How far bounds and requests are raised. The later pairs are for a spec that rejects the earlier ones."""
 
-MAX_CRASHES, MAX_SETBACKS = 9, 4
-"""Maximum number of crashes in a run, and of exceptions, or counterexamples that need a duplicate, that are followed up."""
-
-LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
-"""In how many states of a run lemmas are checked, and how many short runs start where one is false or a step raises."""
+MAX_CRASHES, MAX_SAMPLE = 9, 20
 
 
 def can_simulate(model: object) -> bool:
@@ -76,15 +64,13 @@ def can_simulate(model: object) -> bool:
 
 @define
 class _Subject:
-    """A setting with its lifted instance, its share of the budget, and what has been run in it."""
+    """A setting, its share of the budget, and its runs with lifted bounds. It gets no more once it `is_done`."""
 
     setting: Setting
     share: float
     limits: Sequence[tuple[int, int]] = LIMITS
-    instance: Instance = field(init=False)
-    duplicating: Instance = field(init=False)
-    runs: int = 0
-    steps: int = 0
+    is_done: bool = False
+    runs: Runs = field(init=False)
 
 
 class Simulation:
@@ -111,65 +97,58 @@ class Simulation:
             if name in self._free or use is Use.STATE
         }
         settings = list_settings(model, list_declared(model, free), self._uses, self._free)
+        settings *= can_simulate(model)
         sizes = Counter(setting.nodes for setting in settings)
         self._subjects = [_Subject(each, WEIGHTS.get(each.nodes, 1) / sizes[each.nodes]) for each in settings]
-        self._endings: Counter[str] = Counter()
-        self._broken: tuple[_Subject, Property, Trace] | None = None
-        self._duplicates = self._errors = 0
-        self._error: tuple[_Subject, Violated] | None = None
+        self._has_any_crashes = "crashes" in self._free
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
         self.with_more_crashes: Result | None = None
 
     def run(self, steps: int = STEPS) -> Result | None:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
-        for subject in self._subjects:
-            self._prepare(subject)
-        while active := [each for each in self._subjects if each.share]:
-            spent = sum(each.steps for each in self._subjects)
-            if spent >= steps * (SUSPICION if self._broken or self._error else 1) or (
-                self._meter.due() and self._meter.look(0, spent, 0, 0)
-            ):
+        self._subjects = list(filter(self._prepare, self._subjects))
+        while active := [each for each in self._subjects if not each.is_done]:
+            is_suspect = any(each.runs.broken or each.runs.error for each in active if each.setting.is_meant)
+            spent = sum(each.runs.steps for each in active)  # the others get what a dropped setting has cost
+            raising = next((each for each in active if each.runs.error), None)
+            if self._meter.due() and self._meter.look(0, spent, 0, 0):
                 break
-            subject = min(active, key=lambda each: each.steps / each.share)
-            try:
-                with listing_at_most(MAX_VALUES):
-                    if (result := self._run_once(subject)) is not None:
-                        return result
-            except TooManyValues:
-                subject.limits = subject.limits[1:]
-                self._prepare(subject)
-        if self._error is not None and (result := self._examine(*self._error)) is not None:
-            return result
-        if self._broken is not None and self._broken[0].setting.is_meant:
-            self._warn_of_broken_proof(*self._broken)
+            if spent < steps * (SUSPICION if is_suspect else 1):
+                result = self._run_once(
+                    min(active, key=lambda each: each.runs.steps / each.share), is_suspect=is_suspect
+                )
+            elif raising and raising.runs.error:
+                result = self._examine(raising, raising.runs.error)
+            else:
+                break
+            if result is not None:
+                return result
+        for subject in [each for each in self._subjects if each.runs.broken and each.setting.is_meant][:1]:
+            self._warn_of_broken_proof(subject)
         return None
 
     def list_diagnostics(self) -> list[Diagnostic]:
         """Return the warnings, and the notes about violations outside what the spec claims."""
         diagnostics = list(self._diagnostics.values())
-        for name in (
-            name for name in self._goals if not self._endings[name] and name not in self._diagnostics
-        ):
-            text = f"the goal `{name}` was not checked. No simulated run has ended with a quorum and a request to spare."
+        unchecked = (goal.name for goal in self.list_goal_results() if not goal.holds)
+        for name in filterfalse(self._diagnostics.__contains__, unchecked):
+            reason = "No simulated run has ended with a quorum, a request to spare and a quiet network."
+            reason = (
+                reason
+                if self._subjects
+                else "The simulator needs the standard `network_delivers`, and no processes."
+            )
+            text = f"the goal `{name}` was not checked. {reason}"
             diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
-        if (result := self.with_more_crashes) is not None:
-            constants = format_constants(result.larger_bounds[-1].constants)
-            text = f"with more crashes than the spec declares, `{result.violated[0].name}` is violated: {constants}."
-            diagnostics.append(Diagnostic(NoteCode.BEYOND_CLAIMS, text))
         return diagnostics
 
     def list_attempts(self) -> list[WithLarger]:
         """Return what has been covered in each setting."""
-        seed, subjects = (
-            self._options.seed or 0,
-            (each for each in self._subjects if each.share and each.runs),
-        )
-        return [
-            WithLarger(
-                x.setting.constants, "sampled", sample=Sample(seed, x.runs, x.steps, 0, x.setting.nodes)
-            )
-            for x in subjects
-        ]
+        attempts = []
+        for each in (each for each in self._subjects if each.runs.instance.has_started):
+            sample = Sample(self._options.seed or 0, each.runs.count, each.runs.steps, 0, each.setting.nodes)
+            attempts.append(WithLarger(each.setting.constants, "sampled", sample=sample))
+        return attempts
 
     def has_covered(self, larger: Larger) -> bool:
         """True if there have been runs with the nodes and the faults of an instance."""
@@ -178,133 +157,80 @@ class Simulation:
 
     def list_goal_results(self) -> list[PropertyResult]:
         """Return the result of each goal, if none is violated."""
+        endings = sum((each.runs.endings for each in self._subjects), Counter[str]())
         return [
             PropertyResult(
                 name,
                 "temporal",
                 goal.doc,
-                Verdict(Evidence.SAMPLED if self._endings[name] else Evidence.UNKNOWN),
-                f"reached in {counted(self._endings[name], 'fault-free ending')}",
+                Verdict(Evidence.SAMPLED if endings[name] else Evidence.UNKNOWN),
+                f"reached in {counted(endings[name], 'fault-free ending')}",
                 accepts_samples=True,
             )
             for name, goal in self._goals.items()
         ]
 
-    def _prepare(self, subject: _Subject) -> None:
-        """Lift the bounds of a setting as far as the model accepts."""
+    def _prepare(self, subject: _Subject) -> bool:
+        """Lift the bounds of a setting as far as the model accepts. Return False if it accepts none."""
         base: Any = raise_bounds(self._model, subject.setting.constants)
         while base is not None and subject.limits:
             constants, model = lift(base, self._uses, *subject.limits[0]), base
-            if base.crashes and base.restarts and "crashes" in self._free and self.with_more_crashes is None:
+            if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
                 for pair in clamp(base, constants).items():
                     model = raise_bounds(model, (pair,)) or model
-                subject.instance = subject.duplicating = self._instantiate(model)
-                if not (model.fifo or model.duplicating) and (
-                    other := raise_bounds(model, (("duplicating", True),))
-                ):
-                    subject.duplicating = self._instantiate(other)
-                return
+                instance = self._instantiate(model)
+                other = not (model.fifo or model.duplicating) and raise_bounds(
+                    model, (("duplicating", True),)
+                )
+                lemmas = [*filter(self._is_claimed, instance.declaration.lemmas)] * (
+                    self._options.properties is None
+                )
+                samples = [(name, MAX_SAMPLE) for name in SAMPLE_CONSTANTS.values() if hasattr(model, name)]
+                if samples and self._goals and (richer := raise_bounds(model, tuple(samples))):
+                    instance.spare_commands = self._instantiate(richer).list_commands()
+                subject.runs = Runs(
+                    instance, self._instantiate(other) if other else instance, self._goals, lemmas
+                )
+                return True
             subject.limits = subject.limits[1:]
-        subject.share = 0
+        subject.is_done = True
+        return False
 
     def _instantiate(self, model: Model[Any]) -> Instance:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))
         properties = (
             each for each in (*declaration.properties, *declaration.lemmas) if each.kind != "sometimes"
         )
-        return Instance(declaration, [each for each in properties if each.name in self._names])
+        instance = Instance(declaration, [each for each in properties if each.name in self._names])
+        instance.poll = self._poll
+        return instance
 
-    # -- runs --
+    def _poll(self) -> None:
+        """Unlike the meter's own, this reads nothing that a sandbox forbids."""
+        if self._meter.seconds_left() == 0:
+            raise OutOfBudget(INTERRUPTED)
 
-    def _run_once(self, subject: _Subject) -> Result | None:
-        subject.runs += 1
-        may_duplicate = subject.runs % (6 if self._broken else 2) != 1 and self._duplicates < MAX_SETBACKS
-        instance = subject.duplicating if may_duplicate else subject.instance
-        steps, confine = instance.steps, instance.declaration.guard.call
-        random = Random(f"{self._options.seed or 0} {subject.setting.constants} {subject.runs}")
+    def _run_once(self, subject: _Subject, *, is_suspect: bool) -> Result | None:
+        runs = subject.runs
+        confine = runs.instance.declaration.guard.call
         try:
-            outcome: Violated | tuple[Progress, Trace] | None = confine(self._play, subject, instance, random)
-        except Violated as violation:
-            outcome = violation
-        subject.steps += max(TURNS[0], instance.steps - steps)
-        if isinstance(outcome, Violated) and instance is not subject.instance:
-            trace = confine(self._make_real, subject, outcome, [prop for prop, *_ in instance.checks])
-            outcome = Violated(outcome.name, trace) if trace else None
-        return None if outcome is None else self._examine(subject, outcome)
-
-    def _make_real(
-        self, subject: _Subject, violation: Violated, properties: Sequence[Property]
-    ) -> Trace | None:
-        checked = [prop for prop in properties if prop.name == violation.name]
-        duplicating, real = (
-            Instance(each.declaration, checked) for each in (subject.duplicating, subject.instance)
-        )
-        duplicating.drops_errors = real.drops_errors = True
-        trace = drop_duplicates(duplicating, real, violation)
-        self._duplicates += trace is None
-        return trace
-
-    def _play(self, subject: _Subject, instance: Instance, random: Random) -> tuple[Progress, Trace] | None:
-        """Take one run, and every other time an ending. Return how to repeat a stall. Raises Violated."""
-        if not (start := instance.start(random)):
-            subject.share = 0
+            with listing_at_most(MAX_VALUES):
+                finding = confine(
+                    partial(runs.take, is_suspect=is_suspect),
+                    f"{self._options.seed or 0} {subject.setting.constants}",
+                )
+                if isinstance(finding, Stalled) and not confine(
+                    self._is_stuck_anyway, runs.instance, finding
+                ):
+                    runs.excuse_stall()
+                    return None
+        except TooManyValues:
+            subject.limits = subject.limits[1:]
+            self._prepare(subject)
             return None
-        nodes = ClusterNodes(instance, start)
-        nodes.requests = count_usable_requests(nodes) if self._goals else instance.model.requests
-        try:
-            with suppress(OutOfBounds):
-                Run(nodes, random).play()
-        except Violated as violation:
-            if not violation.name.startswith(RAISES):
-                raise
-            self._follow_error(subject, instance, violation, random)
-            return None
-        if self._options.properties is None:
-            self._check_lemmas(subject, nodes, random)
-        if not self._goals or subject.runs % (6 if self._broken else 2) != 1:
-            return None
-        group = choose_group(nodes, random.choice(list(self._goals.values())), random)
-        progress = Progress(self._goals, group, random.getrandbits(32))
-        if group and progress.check(instance, nodes.trace) is not None:
-            return (progress, nodes.trace) if self._is_stuck_anyway(subject, progress, nodes.trace) else None
-        self._endings.update(progress.reached)
-        return None
-
-    def _check_lemmas(self, subject: _Subject, nodes: ClusterNodes, random: Random) -> None:
-        """A broken lemma is usually a few steps from a violation, so more runs start there."""
-        instance, trace = nodes.instance, nodes.trace
-        lemmas = (
-            [self._broken[1]]
-            if self._broken
-            else [x for x in instance.declaration.lemmas if self._is_claimed(x)]
-        )
-        latest = sorted(nodes.delays, key=nodes.delays.__getitem__, reverse=True)
-        for end in (*latest[: None if self._broken else LEMMA_STATES], len(trace)):
-            if (lemma := instance.find_false(lemmas, trace[end - 1].world)) is None:
-                continue
-            if self._broken is None:
-                prefix: Trace | None = trace[:end]
-                if instance is not subject.instance:
-                    prefix = self._make_real(subject, Violated(lemma.name, trace[:end]), [lemma])
-                self._broken = (subject, lemma, prefix) if prefix else None
-            self._branch(instance, trace[:end], LEMMA_BRANCHES * bool(self._broken), random)
-            return
-
-    def _follow_error(self, subject: _Subject, instance: Instance, error: Violated, random: Random) -> None:
-        """An exception is often the symptom of a state from which a property can be violated. That says more."""
-        self._errors += 1
-        if instance is subject.instance and (self._error is None or not self._error[0].setting.is_meant):
-            self._error = subject, error
-        instance.drops_errors = True
-        self._branch(instance, error.trace[:-1], ERROR_BRANCHES, random)
-        instance.drops_errors = self._errors > MAX_SETBACKS
-
-    def _branch(self, instance: Instance, trace: Trace, count: int, random: Random) -> None:
-        for _ in range(count):
-            with suppress(OutOfBounds):
-                Run(ClusterNodes(instance, trace, instance.model.requests), random).play(TURNS[:1])
+        return None if finding is None else self._examine(subject, finding)
 
     def _is_claimed(self, lemma: Property) -> bool:
         """False for a lemma that a layer with other states or messages has merely inherited."""
@@ -316,10 +242,31 @@ class Simulation:
         )
         return type_arguments(next(owners, cls), Cluster) == type_arguments(cls, Cluster)
 
-    def _is_stuck_anyway(self, subject: _Subject, progress: Progress, trace: Trace) -> bool:
+    def _vary(self, instance: Instance, constants: Mapping[str, int]) -> Instance:
+        """Return an instance with other constants, which need not be within their types."""
+        model = (
+            raise_bounds(instance.declaration.model, tuple(constants.items())) or instance.declaration.model
+        )
+        other = Instance(evolve(instance.declaration, model=model), ())
+        other.poll, other.spare_commands = self._poll, instance.spare_commands
+        return other
+
+    def _only_refuses(self, name: str, instance: Instance, trace: Trace) -> bool:
+        """True if a `max_` constant is a mere bound: with its own value, the first step that differs changes no node."""
+        other = self._vary(instance, {name: getattr(self._model, name)})
+        for before, step in pairwise(trace):
+            with suppress(Exception):
+                taken = other.apply(step.action, before.world, step.arguments)
+                nodes = (taken or before).world.nodes
+                if step.world is None or nodes != step.world.nodes:
+                    return bool(nodes == before.world.nodes)
+                if taken and list(list_sends(taken)) != list(list_sends(step)):
+                    return not any(list_sends(taken))
+        return False
+
+    def _is_stuck_anyway(self, instance: Instance, stalled: Stalled) -> bool:
         """False if a bound may be the cause of a stall: one that is used up, or a limit that was not meant to be raised."""
-        declaration, uses = subject.instance.declaration, self._uses
-        model = declaration.model
+        model, uses, (progress, trace) = instance.model, self._uses, stalled
         wider = {
             name: 10 * getattr(model, name)
             for name in uses
@@ -327,9 +274,7 @@ class Simulation:
         }
         given = {name: getattr(self._model, name) for name in uses if uses[name] is Use.GUARD}
         for constants in filter(None, (wider, given)):
-            other = Instance(
-                evolve(declaration, model=raise_bounds(model, tuple(constants.items())) or model), ()
-            )
+            other = self._vary(instance, constants)
             try:  # a wider bound may change the shape of a state, and a lower one would not get there
                 if progress.check(other, (constants is wider and repeat(other, (), trace)) or trace) is None:
                     return False
@@ -337,59 +282,75 @@ class Simulation:
                 return False
         return True
 
-    # -- findings --
-
-    def _examine(self, subject: _Subject, outcome: Violated | tuple[Progress, Trace]) -> Result | None:
+    def _examine(self, subject: _Subject, outcome: Violated | Stalled) -> Result | None:
         """Return a counterexample that counts. Say why any other does not, and keep it from being found again."""
         setting, reporter = subject.setting, self._start_report(subject)
-        name = outcome.name if isinstance(outcome, Violated) else outcome[0].unmet
+        name = outcome.name if isinstance(outcome, Violated) else outcome.progress.unmet
         what = f"the spec {name}" if name.startswith(RAISES) else f"`{name}` is violated"
         if not setting.is_meant:
             size = f"{find_size_constant(self._model)}={setting.nodes}"
             text = f"with {size}, {what} in a simulated run. If the spec is meant for that size, add @tolerates({size})."
-            self._diagnostics["size"] = Diagnostic(
-                NoteCode.BEYOND_CLAIMS, text
-            )  # of the smallest, which comes last
-            for each in self._subjects:
-                each.share *= each.setting.nodes < setting.nodes
+            self._diagnostics["size"] = Diagnostic(NoteCode.BEYOND_CLAIMS, text)  # the smallest comes last
+            self._subjects = [each for each in self._subjects if each.setting.nodes < setting.nodes]
             return None
         try:
-            result = (
+            finding = (
                 reporter.report(outcome) if isinstance(outcome, Violated) else reporter.report_stall(*outcome)
             )
         except Unconfirmed as reason:
             text = f"{what} in a simulated run that cannot be replayed. {reason}"
-            self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
+            self._diagnostics[name], subject.is_done = (
+                Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text),
+                True,
+            )
+            return None
+        constants, instance = dict(finding.constants), subject.runs.instance
+        guards = [
+            key for key in constants if self._uses.get(key) is Use.GUARD and isinstance(outcome, Violated)
+        ]
+        parameters = [
+            key
+            for key in guards
+            if not instance.declaration.guard.call(self._only_refuses, key, instance, outcome.trace)
+        ]
+        has_more_crashes = constants.get("crashes", 0) > self._get_declared(setting)["crashes"]
+        if parameters or has_more_crashes:
+            if not parameters and isinstance(finding.outcome, Result) and constants.keys() <= set(self._free):
+                self.with_more_crashes = finding.outcome
+            self._has_any_crashes &= not has_more_crashes
+            self._uses = {key: use for key, use in self._uses.items() if key not in parameters}
+            for each in self._subjects:
+                self._prepare(each)
+        elif not constants.keys() <= set(self._free):
+            subject.is_done = True
+        elif isinstance(finding.outcome, SpecError):
+            raise finding.outcome
         else:
-            constants = dict(result.larger_bounds[-1].constants)
-            if (
-                dict(result.constants)["crashes"]
-                > (constants_of(self._model) | dict(setting.constants))["crashes"]
-            ):
-                self.with_more_crashes = result
-                for each in self._subjects:
-                    self._prepare(each)
-                return None
-            if constants.keys() <= set(self._free):
-                return result
-            text = f"beyond the given constants, {what}: with {format_constants(tuple(constants.items()))}."
-            self._diagnostics.setdefault(name, Diagnostic(NoteCode.BEYOND_CLAIMS, text))
-        subject.share = 0
+            return finding.outcome
+        text = f"beyond the {'crashes that the spec declares' if has_more_crashes else 'given constants'}, {what}: with {format_constants(finding.constants)}."
+        self._diagnostics.setdefault(name, Diagnostic(NoteCode.BEYOND_CLAIMS, text))
         return None
 
-    def _start_report(self, subject: _Subject) -> Reporter:
-        least = {name: getattr(self._model, name) for name in ("crashes", *self._uses)}
-        return Reporter(self._model, subject.instance, least, self._free, self._options)
+    def _get_declared(self, setting: Setting) -> dict[str, Any]:
+        return constants_of(self._model) | dict(setting.constants)
 
-    def _warn_of_broken_proof(self, subject: _Subject, lemma: Property, trace: Trace) -> None:
+    def _start_report(self, subject: _Subject) -> Reporter:
+        declared = self._get_declared(subject.setting)
+        least = {name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._uses)}
+        return Reporter(self._model, subject.runs.instance, least, self._free, self._options)
+
+    def _warn_of_broken_proof(self, subject: _Subject) -> None:
+        broken, instance = subject.runs.broken, subject.runs.instance
+        assert broken is not None
         reporter = evolve(
-            self._start_report(subject), instance=Instance(subject.instance.declaration, [lemma])
+            self._start_report(subject), instance=instance.focus(broken.name, instance.declaration.lemmas)
         )
-        with suppress(Unconfirmed, SpecError):
-            constants = reporter.report(Violated(lemma.name, trace)).larger_bounds[-1].constants
+        with suppress(Unconfirmed):
+            constants = reporter.report(broken).constants
             text = (
-                f"the proof is broken: the lemma `{lemma.name}` is false in a simulated run with "
-                f"{format_constants(constants) or 'these constants'}. The protocol may still be safe. `quorate prove` "
-                "says which properties depend on the lemma."
+                f"the proof is broken: the lemma `{broken.name}` is false in a simulated run with "
+                f"{format_constants(constants) or 'these constants'}. The protocol may still be safe. `quorate prove` says "
+                "which properties depend on the lemma."
             )
-            self._diagnostics[lemma.name] = Diagnostic(WarningCode.BROKEN_PROOF, text, name=lemma.name)
+            if dict(constants).get("crashes", 0) <= self._get_declared(subject.setting)["crashes"]:
+                self._diagnostics[broken.name] = Diagnostic(WarningCode.BROKEN_PROOF, text, name=broken.name)

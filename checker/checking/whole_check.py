@@ -48,7 +48,8 @@ def _select_goals(
     """Return the selected goals, and options that select the other properties."""
     goals, names = list_goals(type(model)), options.properties
     if names is None:
-        return list_applicable_goals(model) if goals and options.temporal else {}, options
+        is_checked = isinstance(model, Cluster) and options.temporal
+        return list_applicable_goals(model) if is_checked else {}, options
     others = [name for name in names if name not in goals]
     return {name: goal for name, goal in goals.items() if name in names}, evolve(options, properties=others)
 

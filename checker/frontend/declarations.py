@@ -20,6 +20,7 @@ import attrs
 from checker.frontend.adapter import Adapter
 from checker.frontend.checks.class_bodies import check_body
 from checker.frontend.checks.fault_constants import check_fault_constants
+from checker.frontend.checks.goals import check_goals
 from checker.frontend.checks.node_protocols import check_types
 from checker.frontend.checks.review import review, review_for_running
 from checker.frontend.checks.stray_marks import check_stray_marks
@@ -278,6 +279,7 @@ class _Reader:
         for owner in user_classes(cls):
             with errors.collect():
                 check_body(owner)
+        check_goals(cls)
         with errors.collect():
             check_types(cls)
         try:

@@ -7,7 +7,6 @@ from typing import Any, Literal, Never
 
 from attrs import frozen
 
-from checker.lang import source
 from checker.lang.bounds import NamesRequest
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
@@ -72,6 +71,11 @@ class Goal:
             raise SpecError("model/goal", f"a goal lists {cls!r}, which is not a class", instead=instead)
 
     @property
+    def makes_requests(self) -> bool:
+        """True if clients are active while the goal is pursued."""
+        return self.kind in ("answers", "grows")
+
+    @property
     def doc(self) -> str:
         """A description for reports."""
         subject = {
@@ -94,13 +98,8 @@ def list_goals(cls: type[Any]) -> dict[str, Goal]:
 def list_applicable_goals(model: Any) -> dict[str, Goal]:
     """Return the goals of a cluster, without those that need requests if its constants allow none."""
     goals = list_goals(type(model))
-    if goals and not isinstance(model, Cluster):
-        what = f"`{next(iter(goals))}` is a goal, and `{type(model).__name__}` is not a cluster of nodes"
-        raise SpecError(
-            "model/goal", what, instead="Write a @temporal property.", at=source.at_class(type(model))
-        )
     is_idle = goals and not model.requests and type_arguments(type(model), Cluster)[C] is not Never
-    return {name: goal for name, goal in goals.items() if not (is_idle and goal.kind in ("answers", "grows"))}
+    return {name: goal for name, goal in goals.items() if not (is_idle and goal.makes_requests)}
 
 
 @memoize

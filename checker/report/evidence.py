@@ -23,6 +23,8 @@ def summarise_evidence(result: Result, exit_code: int) -> str:
     clauses = [_describe_pass(result) if result.holds else _describe_undecided(result)]
     clauses += filter(None, (describe_coverage(result), describe_unfinished_claims(result)))
     clauses += ["progress is sampled"] * (bool(result.goals) and all(result.goals))
+    if any(note.code is NoteCode.BEYOND_CLAIMS for note in result.notes):
+        clauses.append("it fails beyond what it claims (see the note)")
     if _skips_temporal(result):
         is_proof = result.proof is not None
         clauses.append("liveness was not attempted" if is_proof else "temporal properties were not checked")

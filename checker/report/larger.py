@@ -60,7 +60,9 @@ def _describe_progress(result: Result, *, is_simulated: bool) -> str:
     has_liveness = any(prop.kind == "temporal" for prop in result.properties)
     if result.cluster is None or result.mode != "check" or result.of_real_nodes or has_liveness:
         return ""
-    return "not checked" + ". Declare a goal, such as `serves = Goal.answers()`" * is_simulated
+    return (
+        "not checked" + ". No goal, such as `serves = Goal.answers()`, is declared or selected" * is_simulated
+    )
 
 
 def _summarise(attempts: Sequence[WithLarger]) -> str:

@@ -11,6 +11,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
+from inspect import isfunction
 from itertools import islice
 from random import Random
 from typing import Any, NamedTuple
@@ -18,9 +19,8 @@ from typing import Any, NamedTuple
 from checker.frontend.declared import Action, Declaration, Property
 from checker.frontend.parameters import Parameter
 from checker.frontend.touched_fields import find_touched_fields
-from checker.lang import source
 from checker.lang.cluster import Cluster
-from checker.lang.errors import SpecError
+from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.goals import takes_model
 from checker.lang.node_steps import STEPS, copy_value, isolate
@@ -50,8 +50,8 @@ PARAMETERS = {
 RAISES = "raises "
 """The prefix of a finding's name if the spec has raised an exception."""
 
-MAX_VALUES = 20_000
-"""Maximum number of values of a type that are listed."""
+MAX_VALUES, MAX_IN_FLIGHT = 20_000, 400
+"""Maximum number of values of a type that are listed, and of messages with which a run goes on."""
 
 
 class Taken(NamedTuple):
@@ -73,18 +73,21 @@ class Violated(Exception):
         self.name, self.trace = name, list(trace)
 
 
-class OutOfBounds(Exception):
-    """A state is outside the model's boundary."""
+class Flooded(Exception):
+    """More than `MAX_IN_FLIGHT` messages are in flight."""
 
 
 class Instance:
     """A cluster with given constants, and the properties to check. `steps` counts the calls of its actions.
 
-    If it `drops_errors`, a step that raises is not taken, as on a running node.
+    If it `drops_errors`, a step that raises is not taken, as on a running node. `poll` may raise to end a run.
+    An ending tries the `spare_commands` if no other is accepted, as when every bid must be higher than the last.
     """
 
     def __init__(self, declaration: Declaration, properties: Sequence[Property]) -> None:
         self.declaration, self.steps, self.drops_errors = declaration, 0, False
+        self.poll: Callable[[], None] = lambda: None
+        self.spare_commands: Sequence[Any] = ()
         self.model: Any = copy.copy(isolate(declaration.model))
         self.actions = {action.name: action for action in (*declaration.initial, *declaration.actions)}
         self.known = {
@@ -93,13 +96,21 @@ class Instance:
             if [parameter.name for parameter in action.parameters] == PARAMETERS.get(name)
         }
         self.others = [action for action in declaration.actions if action.name not in self.known]
-        self.checks = [(prop, as_written(prop.function), self._find_read(prop)) for prop in properties]
+        self.properties = properties
+        self._checks = [(prop, as_written(prop.function), self._find_read(prop)) for prop in properties]
         self._functions = {name: as_written(action.function) for name, action in self.actions.items()}
         self._effects: list[tuple[Any, Sequence[Any]]] = []
         self._domains: dict[int, list[Any]] = {}
         self._starts: list[Taken] = []
         self._calls, self._costs = 0, Counter[str]()
         self._install_hooks()
+
+    def focus(self, name: str, properties: Sequence[Property]) -> Instance:
+        """Return a copy that looks for one finding: a violation of one of the properties, or an exception."""
+        is_error = name.startswith(RAISES)
+        focused = Instance(self.declaration, [prop for prop in properties if is_error or prop.name == name])
+        focused.drops_errors, focused.spare_commands = not is_error, self.spare_commands
+        return focused
 
     def _install_hooks(self) -> None:
         model, after, remember = self.model, self.model.after, self.model.remember
@@ -122,6 +133,11 @@ class Instance:
         read = None if is_step else find_touched_fields(function, 1, cls, World, may_return=False)
         return frozenset(field_names(World)) if read is None else read
 
+    @property
+    def has_started(self) -> bool:
+        """True once an initial state has been found."""
+        return bool(self._starts)
+
     def start(self, random: Random) -> Trace:
         """Return a trace of one initial state, if there is any. Most arguments may give none, so a few are kept."""
         for _ in range(0 if self._starts else MAX_VALUES):
@@ -135,16 +151,31 @@ class Instance:
     def apply(self, action: str, world: Any, arguments: tuple[Any, ...]) -> Taken | None:
         """Call an action, or with no `world` an initial function. Return None if it is disabled."""
         self.steps += 1
+        if not self.steps % 64:
+            self.poll()
         effects = self._effects = list[tuple[Any, Sequence[Any]]]()
         function = self._functions[action]
         if world is None:
             after = function(self.model, *arguments)
-        elif self.declaration.plain and function is not getattr(Cluster, action, None):
+        elif self.declaration.plain and self.is_own(action):
             draft = copy_world(world)  # an action of the spec's own may change a node in place
             after = function(self.model, draft, *arguments) or (draft if self.actions[action].draft else None)
         else:
             after = function(self.model, world, *arguments)
         return None if after is None else Taken(action, arguments, after, effects)
+
+    def list_commands(self) -> Sequence[Any]:
+        """Return the commands, unless they depend on the state."""
+        is_fixed = REQUEST in self.known and self.actions[REQUEST].parameters[1].over_type
+        return self.list_values(self.actions[REQUEST], 1, None, ()) if is_fixed else ()
+
+    def is_own(self, action: str) -> bool:
+        """True if the spec defines or overrides an action."""
+        return self._functions[action] is not getattr(Cluster, action, None)
+
+    def is_inside(self, world: Any) -> bool:
+        """True if a state is within the model's boundary."""
+        return all(as_written(prop.function)(self.model, world) for prop in self.declaration.boundary)
 
     def list_values(self, action: Action, index: int, world: Any, earlier: Sequence[Any]) -> Sequence[Any]:
         """Return the domain of a parameter, in a fixed order."""
@@ -225,7 +256,7 @@ class Instance:
             if before is None
             or ((old := getattr(before, name)) is not (new := getattr(after, name)) and old != new)
         }
-        for prop, holds, read in self.checks:
+        for prop, holds, read in self._checks:
             states = (before, after) if prop.kind == "step" else (after,)
             is_affordable = is_thorough or self._costs[prop.name] <= self.steps // 2
             if states[0] is not None and is_affordable and not changed.isdisjoint(read):
@@ -237,7 +268,10 @@ class Instance:
 
 
 class ClusterNodes:
-    """One trace of an instance, which the scheduler extends by at most so many `requests`. Raises Violated."""
+    """One trace of an instance, which the scheduler extends by at most so many `requests`. Raises Violated.
+
+    It stays within the boundary unless it `may_leave`. After that, properties are no longer checked.
+    """
 
     def __init__(self, instance: Instance, trace: Sequence[Taken], requests: int = 0) -> None:
         self.instance, self.trace, self.world = instance, list(trace), trace[-1].world
@@ -246,7 +280,7 @@ class ClusterNodes:
         model = instance.model
         self.is_ordered, self.is_lossy = model.fifo, LOSE in instance.known
         self.is_duplicating = COPY in instance.known
-        self.is_thorough = False
+        self.is_thorough = self.may_leave = self._has_left = False
         self.delays: dict[
             int, int
         ] = {}  # for each length of the trace, how late a message was that changed a node
@@ -262,7 +296,15 @@ class ClusterNodes:
                 step = instance.apply(action, before, arguments)
             if step is None or (action == REQUEST and _is_ignored(before, step)):
                 return False
-            name = instance.find_violation(before, step.world, is_thorough=self.is_thorough)
+            name = (
+                None
+                if self._has_left
+                else instance.find_violation(before, step.world, is_thorough=self.is_thorough)
+            )
+            if name is None and not instance.is_inside(step.world):
+                if not self.may_leave:
+                    return False
+                self._has_left = True
         except SpecError:
             raise
         except Exception as error:
@@ -277,29 +319,33 @@ class ClusterNodes:
             raise Violated(name, self.trace)
         return True
 
-    def evaluate(self, function: Callable[..., Any], *arguments: Any) -> Any:
-        """Call a function of a goal."""
+    def evaluate(self, function: Callable[..., Any], *arguments: Any, returns: Any = object) -> Any:
+        """Call a function of a goal, whose result must be an instance of the class that it `returns`."""
         try:
-            return function(*[self.instance.model] * takes_model(function), *arguments)
+            value = function(*[self.instance.model] * takes_model(function), *arguments)
+            if not isinstance(value, returns):
+                raise TypeError(
+                    f"it returns a {type(value).__name__}, and not a {'bool' if returns is bool else 'number'}"
+                )
         except Exception as error:
-            what = f"a function of a goal raised {type(error).__name__}: {error}"
-            raise SpecError("model/goal", what, at=source.at_function(function)) from error
+            at = (
+                Location(function.__code__.co_filename, function.__code__.co_firstlineno)
+                if isfunction(function)
+                else None
+            )
+            raise SpecError(
+                "model/goal", f"the function of a goal has failed: {type(error).__name__}: {error}", at=at
+            ) from error
+        return value
 
     def list_link(self, sender: Any, to: Any) -> list[Any]:
         """Return the messages in flight on a link, oldest first."""
-        queued = (Packet(sender, to, message) for message in self.world.links[sender, to])
-        return [*queued, *(each for each in self.world.in_flight if each.sender is sender and each.to is to)]
+        return [each for each in list_in_flight(self.world) if each.sender is sender and each.to is to]
 
     def lose_all(self, is_lost: Callable[[Any], bool]) -> None:
         """Lose the messages of some links, if the network is lossy."""
-        for packet in filter(is_lost, self._list_in_flight() if self.is_lossy else ()):
+        for packet in filter(is_lost, list_in_flight(self.world) if self.is_lossy else ()):
             self.world = self.instance.model.without(self.world, packet)
-
-    def _list_in_flight(self) -> list[Any]:
-        queued = (
-            Packet(a, b, message) for (a, b), messages in self.world.links.pairs() for message in messages
-        )
-        return [*queued, *self.world.in_flight.elements()]
 
     def rewind(self, length: int, world: Any) -> None:
         """Return to an earlier point of the trace."""
@@ -309,16 +355,25 @@ class ClusterNodes:
     # -- the scheduler's interface --
 
     def take_sent(self) -> Iterator[Message]:
-        """See `Nodes`. A run ends once it has left the boundary."""
-        later = (packet for step in self.trace[self._seen :] for _, packet in list_sends(step))
-        packets, self._seen = later if self._seen else self._list_in_flight(), len(self.trace)
-        for prop in self.instance.declaration.boundary:
-            if not as_written(prop.function)(self.instance.model, self.world):
-                raise OutOfBounds
+        """See `Nodes`. Raises Flooded."""
+        later = (packet for index in range(self._seen, len(self.trace)) for packet in self._list_sent(index))
+        packets, self._seen = later if self._seen else list_in_flight(self.world), len(self.trace)
         for packet in packets:
+            if self._sent % 64 == 0 and len(list_in_flight(self.world)) > MAX_IN_FLIGHT:
+                raise Flooded
             sender, to = self.names.index(packet.sender), self.names.index(packet.to)
             self._sent += 1
             yield Message(self._sent, sender, to, type(packet.message).__name__, packet)
+
+    def _list_sent(self, index: int) -> Iterable[Any]:
+        """An action of the spec's own may put messages into the network without any effect of a node."""
+        before, step = self.trace[index - 1 : index + 1]
+        sent = [packet for _, packet in list_sends(step)]
+        if not self.instance.is_own(step.action):
+            return sent
+        return *sent, *(
+            Counter(list_in_flight(step.world)) - Counter([*sent, *list_in_flight(before.world)])
+        ).elements()
 
     def is_up(self, node: int) -> bool:
         """See `Nodes`."""
@@ -380,8 +435,21 @@ class ClusterNodes:
 
     def take_any(self, action: Action, random: Random) -> bool:
         """Try an action with a few random arguments."""
-        drawn = (self.instance.draw_arguments(action, self.world, random) for _ in range(4))
-        return any(self.take(action.name, *arguments) for arguments in drawn if arguments is not None)
+        for _ in range(4):
+            arguments = None
+            with suppress(
+                Exception
+            ):  # a domain may call a handler that raises, which the plain step will show
+                arguments = self.instance.draw_arguments(action, self.world, random)
+            if arguments is not None and self.take(action.name, *arguments):
+                return True
+        return False
+
+
+def list_in_flight(world: Any) -> list[Any]:
+    """Return all messages in flight, those of a link oldest first."""
+    queued = (Packet(a, b, message) for (a, b), messages in world.links.pairs() for message in messages)
+    return [*queued, *world.in_flight.elements()]
 
 
 def list_heads(world: Any, sender: Any, to: Any) -> Collection[Any]:

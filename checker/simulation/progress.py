@@ -12,11 +12,23 @@ from typing import Any, NamedTuple
 
 from checker.display.show import show
 from checker.frontend.declared import Action
-from checker.lang.cluster import Cluster
+from checker.lang.cluster import Cluster, RecordingCluster
 from checker.lang.goals import Goal, find_id_field
+from checker.lang.node_class import BaseNode, handled_types
 from checker.lang.protocol import Reply, SetTimer
 from checker.lang.world import Packet
-from checker.simulation.cluster import DELIVER, FIRE, REQUEST, RESTART, ClusterNodes, Instance, Taken
+from checker.simulation.cluster import (
+    DELIVER,
+    FIRE,
+    MAX_IN_FLIGHT,
+    REQUEST,
+    RESTART,
+    ClusterNodes,
+    Flooded,
+    Instance,
+    Taken,
+    list_in_flight,
+)
 from checker.simulation.ending import FAIR, SCHEDULES, Ending, Loop, Schedule, Stuck, Unmet
 
 SPARE_REQUESTS = 3
@@ -55,7 +67,7 @@ class Progress:
                 return None
             except Stuck:
                 failed.append(ending)
-            except _Excused:
+            except (_Excused, Flooded):
                 return None
         # An unlucky schedule may fail earlier than the bug. Among the others, a fair one shows most.
         ending = max(failed, key=lambda each: (each.reached, each.schedule == FAIR))
@@ -87,7 +99,7 @@ def is_quorum(nodes: ClusterNodes, goal: Goal, group: Sequence[int]) -> bool:
     """True if a group of nodes must reach a goal on its own."""
     if callable(goal.connected):
         connected = frozenset(nodes.names[node] for node in group)
-        return bool(group and nodes.evaluate(goal.connected, nodes.world, connected))
+        return bool(group and nodes.evaluate(goal.connected, nodes.world, connected, returns=bool))
     least = {"majority": nodes.size // 2 + 1, "all": nodes.size}.get(str(goal.connected)) or int(
         goal.connected
     )
@@ -115,7 +127,7 @@ class _Excused(Exception):
 class _Ending(Ending):
     def __init__(self, cluster: ClusterNodes, progress: Progress, schedule: Schedule) -> None:
         super().__init__(progress.group, schedule, Random(f"{progress.seed} {schedule}"))
-        self.cluster, self._progress = cluster, progress
+        self.cluster, self._progress, cluster.may_leave = cluster, progress, True
         self._names = [cluster.names[node] for node in self.nodes]
         self._routine: dict[tuple[int, Any], tuple[Any, bool]] = {}  # for the last state of each node
 
@@ -129,7 +141,7 @@ class _Ending(Ending):
         for name, goal in self._progress.goals.items():
             self._name, self._goal = name, goal
             if all(map(cluster.is_up, self.nodes)) and is_quorum(cluster, goal, self.nodes):
-                if goal.kind in ("answers", "grows"):
+                if goal.makes_requests:
                     self._pursue_with_requests(goal)
                 else:
                     self.pursue(self._find_unmet)
@@ -142,7 +154,7 @@ class _Ending(Ending):
         cluster, function = self.cluster, self._goal.function
         assert function is not None
         if self._goal.kind == "reaches":
-            holds = cluster.evaluate(function, cluster.world, frozenset(self._names))
+            holds = cluster.evaluate(function, cluster.world, frozenset(self._names), returns=bool)
             return None if holds else Unmet(self._name, "its condition stays false")
         values = [cluster.evaluate(function, cluster.world.nodes[name]) for name in self._names]
         other = next((index for index, value in enumerate(values) if value != values[0]), None)
@@ -153,12 +165,16 @@ class _Ending(Ending):
 
     def _pursue_with_requests(self, goal: Goal) -> None:
         cluster, start, choice = self.cluster, self.length, Random(self._progress.seed)
-        targets = [choice.choice(self.nodes)] if goal.everywhere else self.nodes
+        servers = [node for node in self.nodes if _takes_requests(cluster.world.nodes[cluster.names[node]])]
+        targets = [choice.choice(servers)] if goal.everywhere and servers else self.nodes
         offered = (type(command) for node in targets for command in self._list_commands(node))
         types = sorted(set(offered), key=lambda cls: cls.__name__)
         choice.shuffle(types)
+        types = types[:1] if goal.requests and goal.kind == "answers" else types
         mark = (
-            cluster.evaluate(goal.function, cluster.world) if goal.kind == "grows" and goal.function else None
+            cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple)
+            if goal.kind == "grows" and goal.function
+            else None
         )
         where = f"at {cluster.names[targets[0]]}" if goal.everywhere else "at any of them"
 
@@ -167,7 +183,7 @@ class _Ending(Ending):
             if goal.kind == "grows":
                 assert goal.function is not None
                 is_met, reason = (
-                    cluster.evaluate(goal.function, cluster.world) > mark,
+                    cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple) > mark,
                     f"the number stays {mark}",
                 )
             elif requests:
@@ -189,11 +205,19 @@ class _Ending(Ending):
         try:
             self.pursue(find_unmet, submit)
         except Stuck:
-            earlier = [identify_request(command) for command in _list_requests(cluster.trace)]
-            is_spent = not any(map(self._list_new_commands, targets)) and len(set(earlier)) == len(earlier)
-            if is_spent and (types or goal.kind == "answers") and not _list_requests(cluster.trace[start:]):
+            if self._lacks_requests(targets) and not _list_requests(cluster.trace[start:]):
                 raise _Excused from None
             raise
+
+    def _lacks_requests(self, nodes: Sequence[int]) -> bool:
+        """True if every id has been used, and none twice. Nodes may then refuse all requests with good reason."""
+        commands = [command for node in nodes for command in self._list_commands(node)]
+        if not commands:
+            return self._goal.kind == "answers"
+        used = [identify_request(command) for command in _list_requests(self.cluster.trace)]
+        ids = {identify_request(command) for command in commands if find_id_field(type(command))}
+        is_unique = len(ids) > 1 or isinstance(self.cluster.instance.model, RecordingCluster)
+        return is_unique and not any(map(self._list_new_commands, nodes)) and len(set(used)) == len(used)
 
     def _list_commands(self, node: int) -> list[Any]:
         return [
@@ -213,12 +237,13 @@ class _Ending(Ending):
         cluster, accepted = self.cluster, None
         start, world = list(cluster.trace), cluster.world
         for node in self.random.sample(nodes, len(nodes)):
-            offers = self._list_new_commands(node), self._list_commands(node)
+            offers = self._list_new_commands(node), self._list_commands(node), cluster.instance.spare_commands
             for cls in self.random.sample(types, len(types)):
-                new, every = ([command for command in each if type(command) is cls] for each in offers)
-                chosen = new or every
-                self.random.shuffle(chosen)
-                if any(cluster.take(REQUEST, cluster.names[node], command) for command in chosen[:8]):
+                new, every, spare = ([command for command in each if type(command) is cls] for each in offers)
+                chosen = [
+                    x for each in (new or every, spare) for x in self.random.sample(each, min(8, len(each)))
+                ]
+                if any(cluster.take(REQUEST, cluster.names[node], command) for command in chosen):
                     self.drain()
                     if find_unmet() is None:
                         return True
@@ -240,7 +265,7 @@ class _Ending(Ending):
                     or None in map(find_id_field, (type(reply), type(command)))
                     for command in requests
                 )
-                if is_new and (where is None or self.cluster.evaluate(where, reply)):
+                if is_new and (where is None or self.cluster.evaluate(where, reply, returns=bool)):
                     return True
         return False
 
@@ -252,13 +277,17 @@ class _Ending(Ending):
 
     @property
     def in_flight(self) -> Sequence[Any]:
-        world, names = self.cluster.world, self._names
-        if self.cluster.is_ordered:
-            return [Packet(a, b, world.links[a, b][0]) for a in names for b in names if world.links[a, b]]
-        return [packet for packet in world.in_flight if packet.sender in names and packet.to in names]
+        packets = [
+            x for x in list_in_flight(self.cluster.world) if x.sender in self._names and x.to in self._names
+        ]
+        if len(packets) > MAX_IN_FLIGHT:
+            raise Flooded
+        return packets
 
     def deliver(self, message: Any) -> Iterable[Hashable]:
         self.steps += 1
+        if self.cluster.is_ordered:
+            message = self.cluster.list_link(message.sender, message.to)[0]
         if not self.cluster.take(DELIVER, message):
             return ()
         steps = self.cluster.trace[-1].effects
@@ -310,3 +339,7 @@ class _Ending(Ending):
 
 def _list_requests(steps: Iterable[Taken]) -> list[Any]:
     return [step.arguments[-1] for step in steps if step.action == REQUEST]
+
+
+def _takes_requests(state: Any) -> bool:
+    return not isinstance(state, BaseNode) or bool(handled_types(type(state), "request"))

@@ -263,3 +263,15 @@ class Cautious(Voter):
 
 @frozen
 class Redundant(Epochs, System[Cautious]): ...
+
+
+class Guarded(Lax):
+    max_epoch: Constant[int] = 1
+
+    def campaign(self) -> None:
+        if self.epoch < self.max_epoch:
+            super().campaign()
+
+
+@frozen
+class GuardedSevenEpochs(Epochs, System[Guarded]): ...

@@ -1,7 +1,9 @@
 """The simulation stage of `check`, `diff` and `mutate`: what it must find, and what it must not report."""
 
 import json
+from contextlib import suppress
 from functools import cache
+from itertools import count
 from pathlib import Path
 
 import pytest
@@ -9,12 +11,15 @@ from click.testing import CliRunner
 from quorate import Cluster, Goal, evolve, frozen
 
 from checker.api import check
+from checker.changes.changed import list_changed_goals
 from checker.changes.mutation_run import MutationRequest, mutate
 from checker.checking.simulation import Simulation
 from checker.cli.app import group
 from checker.diagnostics import NoteCode, WarningCode
 from checker.explore.options import CheckOptions
+from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import declare_written
+from checker.frontend.same_code import SameCode
 from checker.lang.errors import SpecError
 from checker.lang.goals import list_applicable_goals
 from checker.library.discovery import find, is_broken, library
@@ -23,7 +28,7 @@ from specs.consensus.paxos_register import PaxosRegister
 from specs.consensus.raft import Raft
 from specs.counters.cas_counter import CasCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
-from tests.simulation import epochs
+from tests.simulation import epochs, oddities
 
 FILE = epochs.__file__
 
@@ -82,7 +87,7 @@ def test_a_correct_protocol_passes_on_up_to_five_nodes(cls):
     ("cls", "code", "text"),
     [
         (epochs.FixedQuorum, NoteCode.BEYOND_CLAIMS, "add @tolerates(nodes=4)"),
-        (epochs.SurvivesOneCrash, NoteCode.BEYOND_CLAIMS, "more crashes than the spec declares"),
+        (epochs.SurvivesOneCrash, NoteCode.BEYOND_CLAIMS, "beyond the crashes that the spec declares"),
         (epochs.FixedBound, WarningCode.BEHAVIOURS_ABANDONED, "exceeds a bound that cannot be raised"),
         (epochs.WrongLemma, WarningCode.BROKEN_PROOF, "the proof is broken: the lemma `epochs_stay_low`"),
         (epochs.NeverEnds, WarningCode.GOAL_NOT_CHECKED, "`serves` was not checked"),
@@ -93,6 +98,68 @@ def test_what_is_no_counterexample_is_still_reported(cls, code, text):
     assert result.exit_code == 0
     assert any(note.code is code and text in note for note in result.notes)
     assert text in " ".join(render_brief(result).split())
+
+
+@pytest.mark.parametrize(
+    ("cls", "name"),
+    [(oddities.Sensor, "few_ticks"), (oddities.RefusesPuts, "serves"), (oddities.Handshake, "serves")],
+)
+def test_an_unusual_spec_does_not_hide_its_mistake(cls, name):
+    assert simulate(cls)[1].violated[0].name == name
+
+
+@pytest.mark.parametrize(
+    ("cls", "note"),
+    [
+        (oddities.Store, ""),
+        (oddities.NamedNodes, ""),
+        (oddities.Flood, ""),
+        (oddities.Ticks, ""),
+        (oddities.TwoSlots, "beyond the crashes that the spec declares, the spec raises IndexError"),
+        (oddities.Tolerant, "`one_leader` is violated: with max_faulty=2"),
+    ],
+)
+def test_an_unusual_spec_raises_no_false_alarm(cls, note):
+    simulation, result = simulate(cls, 2_000)
+    assert result is None
+    assert simulation.list_attempts()
+    assert all(code is NoteCode.BEYOND_CLAIMS for code in codes(simulation))
+    assert note in " ".join(simulation.list_diagnostics())
+
+
+def test_a_guard_that_only_refuses_steps_is_a_bound():
+    assert dict(simulate(epochs.GuardedSevenEpochs)[1].constants)["max_epoch"] == 7
+
+
+def test_a_goal_that_cannot_be_simulated_is_a_warning_and_is_undecided_if_selected():
+    assert WarningCode.GOAL_NOT_CHECKED in [
+        each.code for each in check(oddities.OwnDelivery(), larger_bounds=True).warnings
+    ]
+    assert check(oddities.OwnDelivery(), properties=["serves"]).exit_code == 3
+
+
+def test_an_interrupt_ends_a_run():
+    polls = count()
+    simulation = Simulation(oddities.Flood(), [], {}, CheckOptions(stopped=lambda: next(polls) > 3), True)
+    with suppress(OutOfBudget):
+        simulation.run(10**9)
+    assert sum(attempt.sample.steps for attempt in simulation.list_attempts()) < 1_000
+
+
+def test_diff_notices_a_goal_that_is_weakened_indirectly():
+    def define(**members):
+        return frozen(type("Edited", (oddities.Store,), {"serves": None, **members}))
+
+    def list_changed(old, new):
+        return list_changed_goals(old, new, SameCode())
+
+    converges, answers = Goal.converges(lambda self, node: self.view(node)), Goal.answers()
+    original = define(agrees=converges, replies=answers, view=lambda self, node: node.is_full)
+    assert list_changed(original, define(agrees=converges, replies=answers, view=original.view)) == []
+    assert list_changed(original, define(replies=answers, agrees=converges, view=original.view)) == ["agrees"]
+    assert list_changed(original, define(agrees=converges, replies=answers, view=lambda self, node: 0)) == [
+        "agrees"
+    ]
 
 
 def test_a_constant_that_the_user_has_fixed_is_not_exceeded():
@@ -169,6 +236,12 @@ def test_mutate_kills_what_only_the_simulator_finds():
         lambda: Goal.reaches(lambda w: True),
         lambda: Goal.answers(lambda reply: True),
         lambda: Goal.answers(connected="most"),
+        lambda: check(oddities.Uncalled()),
+        lambda: check(oddities.Unassigned()),
+        lambda: check(frozen(type("Replies", (epochs.Epochs,), {"serves": Goal.answers(epochs.Granted)}))()),
+        lambda: start(
+            frozen(type("Lazy", (epochs.Epochs,), {"serves": Goal.reaches(lambda w, up: iter(up))}))()
+        ).run(),
         lambda: check(frozen(type("Stray", (CasCounter,), {"serves": Goal.answers()}))()),
         lambda: start(
             frozen(type("Raises", (epochs.Epochs,), {"serves": Goal.grows(lambda w: w.size)}))()
