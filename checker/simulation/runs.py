@@ -61,7 +61,7 @@ class Runs:
                 instance,
                 random,
                 [DUEL] if is_suspect and not is_plain else [RATES, DUEL],
-                has_ending=is_plain,
+                has_ending=is_plain and self._excuses < 2,
             )
         except Violated as violation:
             return self._make_real(instance, violation, instance.properties)
