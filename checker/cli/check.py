@@ -66,7 +66,7 @@ class _CheckCommand(options.GroupedCommand):
     "--seed",
     type=int,
     metavar="N",
-    help="Seed the order in which ties are broken. The counterexample may differ; the counts stay the same.",
+    help="Seed the simulator, the walks and the order of ties. The counterexample may differ; the counts stay.",
 )
 @options.engine
 @options.workers
