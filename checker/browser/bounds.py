@@ -25,6 +25,7 @@ from checker.frontend.parameters import Parameter
 from checker.lang.bounds import SAMPLE_CONSTANTS, Between
 from checker.lang.cluster import Cluster
 from checker.lang.hints import memoize
+from checker.lang.introspection import annotated_namespace
 from checker.lang.model import Model, constants_of
 from checker.lang.records import frozen
 from checker.lang.types import FiniteType, MapType, RecordType
@@ -112,7 +113,7 @@ def _widen(cls: type[Any], names: tuple[str, ...]) -> Any:
     if not names:
         return cls
     body = {name: defaults_of(cls)[name] for name in names} | {"__doc__": cls.__doc__}
-    body |= {"__module__": cls.__module__, "__annotations__": dict.fromkeys(names, Wide)}
+    body |= {"__module__": cls.__module__, **annotated_namespace(dict.fromkeys(names, Wide))}
     # The decisive step of a variant is found with its correct base class, which must take the same constants.
     bases = [base for base in cls.__mro__ if base is variant_of(cls) and {*names} <= {*defaults_of(base)}]
     wide = [_widen(base, names) for base in bases if is_broken(cls)]

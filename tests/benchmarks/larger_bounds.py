@@ -73,7 +73,8 @@ def default_plan(case: Case, seeds: int) -> str:
         return "-"
     trace = result.violated[0].trace
     assert trace is not None
-    way = "walk" if result.larger_bounds[-1].states is None else "search"
+    attempt = result.larger_bounds[-1]
+    way = "simulation" if attempt.sample else "walk" if attempt.states is None else "search"
     return f"{way}, {len(trace.steps) - 1} steps"
 
 

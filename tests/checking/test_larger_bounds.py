@@ -468,7 +468,8 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
     assert [violations(seed, 8) for seed in range(12)] == found
 
 
-def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found():
+def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found(monkeypatch):
+    monkeypatch.setattr(larger_bounds._Plan, "_simulate", lambda _: None)
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
     assert result.exit_code == 1
     assert dict(result.constants)["max_in_flight"] > 1

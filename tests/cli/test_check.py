@@ -32,7 +32,7 @@ def test_json_has_every_documented_key(quorate, specs):
         "schema", "spec", "constants", "engine", "mode", "verdict", "exit_code", "stopped", "states",
         "seconds", "properties", "actions", "bounds_reached", "notes", "symmetry", "workers", "compaction",
         "proof", "warnings", "not_native", "unfinished", "larger_bounds", "cluster", "from_cache", "stop_reason", "diagnostics",
-        "packages",
+        "packages", "goals",
     }  # fmt: skip
     assert data["schema"] == "quorate.result/1"
     assert data["constants"] == {
