@@ -252,6 +252,11 @@ def fit_constants(
     return model, trace
 
 
+def exceeds_types(declaration: Declaration, trace: Trace) -> bool:
+    """True if some state or argument of a trace is outside its type."""
+    return _find_fault(declare_written(declaration.model, _observe(trace)), trace) is not None
+
+
 def _observe(trace: Trace) -> Guesses:
     guesses = Guesses()
     for step in trace:

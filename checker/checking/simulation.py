@@ -20,7 +20,7 @@ from checker.checking.larger_instances import covers, list_declared, list_free
 from checker.checking.lifted_bounds import Use, clamp, classify_constants, lift
 from checker.checking.recheck import format_constants
 from checker.checking.simulated_instances import Setting, drop_bounds, find_size_constant, list_settings
-from checker.checking.simulated_traces import Reporter, Unconfirmed
+from checker.checking.simulated_traces import Reporter, Unconfirmed, exceeds_types
 from checker.checking.wide_walks import raise_bounds
 from checker.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.explore.budget import INTERRUPTED
@@ -34,12 +34,13 @@ from checker.lang.goals import Goal
 from checker.lang.guesses import guesses_for
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, TooManyValues, constants_of, listing_at_most
+from checker.lang.plain import record_fields
 from checker.lang.wrappers import as_written
 from checker.result.larger import Larger, Sample, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.simulation.cluster import MAX_VALUES, RAISES, Instance, Trace, Violated, list_sends
 from checker.simulation.runs import Runs, Stalled
-from checker.simulation.shortening import repeat
+from checker.simulation.shortening import repeat, reproduce
 
 STEPS, SUSPICION = 40_000, 5
 """The budget of the stage. It is multiplied once a lemma is broken or the spec raises, since a bug is then likely."""
@@ -101,6 +102,7 @@ class Simulation:
         sizes = Counter(setting.nodes for setting in settings)
         self._subjects = [_Subject(each, WEIGHTS.get(each.nodes, 1) / sizes[each.nodes]) for each in settings]
         self._has_any_crashes = "crashes" in self._free
+        self._parameters: set[str] = set()  # guards that have turned out to be part of the protocol
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
         self.with_more_crashes: Result | None = None
 
@@ -174,7 +176,8 @@ class Simulation:
         """Lift the bounds of a setting as far as the model accepts. Return False if it accepts none."""
         base: Any = raise_bounds(self._model, subject.setting.constants)
         while base is not None and subject.limits:
-            constants, model = lift(base, self._uses, *subject.limits[0]), base
+            uses = {name: use for name, use in self._uses.items() if name not in self._parameters}
+            constants, model = lift(base, uses, *subject.limits[0]), base
             if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
@@ -226,6 +229,8 @@ class Simulation:
                 ):
                     runs.excuse_stall()
                     return None
+                if isinstance(finding, Violated) and confine(self._is_artefact, runs.instance, finding):
+                    return None
         except TooManyValues:
             subject.limits = subject.limits[1:]
             self._prepare(subject)
@@ -252,27 +257,42 @@ class Simulation:
         return other
 
     def _only_refuses(self, name: str, instance: Instance, trace: Trace) -> bool:
-        """True if a `max_` constant is a mere bound: with its own value, the first step that differs changes no node."""
+        """True if a guard is a mere bound. With its own value, the first step that differs must just do less."""
         other = self._vary(instance, {name: getattr(self._model, name)})
         for before, step in pairwise(trace):
             with suppress(Exception):
-                taken = other.apply(step.action, before.world, step.arguments)
-                nodes = (taken or before).world.nodes
-                if step.world is None or nodes != step.world.nodes:
-                    return bool(nodes == before.world.nodes)
-                if taken and list(list_sends(taken)) != list(list_sends(step)):
-                    return not any(list_sends(taken))
+                taken = other.apply(step.action, before.world, step.arguments) or before._replace(effects=())
+                sends, nodes = list(list_sends(taken)), taken.world.nodes
+                if step.world is None or (nodes, sends) != (step.world.nodes, list(list_sends(step))):
+                    is_held_back = step.world and any(
+                        map(_is_behind, nodes.values(), step.world.nodes.values())
+                    )
+                    return not sends and bool(nodes == before.world.nodes or is_held_back)
+        return False
+
+    def _widen(self, instance: Instance) -> dict[str, int]:
+        """Return ten times the bounds. That includes any guard that is no longer lifted."""
+        names = [
+            name for name, use in self._uses.items() if use in (Use.STATE, Use.GUARD) or name == "requests"
+        ]
+        return {
+            name: 10 * max(getattr(instance.model, name), LIMITS[0][0] * (name in self._parameters))
+            for name in names
+        }
+
+    def _is_artefact(self, instance: Instance, violation: Violated) -> bool:
+        """True if a property has failed only because the run has outgrown even the lifted bounds."""
+        if not exceeds_types(instance.declaration, violation.trace[-2:]):
+            return False
+        wider = self._vary(instance, self._widen(instance)).focus(violation.name, instance.properties)
+        with suppress(TooManyValues):
+            return reproduce(wider, violation.name, (), violation.trace) is None
         return False
 
     def _is_stuck_anyway(self, instance: Instance, stalled: Stalled) -> bool:
         """False if a bound may be the cause of a stall: one that is used up, or a limit that was not meant to be raised."""
-        model, uses, (progress, trace) = instance.model, self._uses, stalled
-        wider = {
-            name: 10 * getattr(model, name)
-            for name in uses
-            if uses[name] in (Use.STATE, Use.GUARD) or name == "requests"
-        }
-        given = {name: getattr(self._model, name) for name in uses if uses[name] is Use.GUARD}
+        (progress, trace), wider = stalled, self._widen(instance)
+        given = {name: getattr(self._model, name) for name, use in self._uses.items() if use is Use.GUARD}
         for constants in filter(None, (wider, given)):
             other = self._vary(instance, constants)
             try:  # a wider bound may change the shape of a state, and a lower one would not get there
@@ -318,7 +338,7 @@ class Simulation:
             if not parameters and isinstance(finding.outcome, Result) and constants.keys() <= set(self._free):
                 self.with_more_crashes = finding.outcome
             self._has_any_crashes &= not has_more_crashes
-            self._uses = {key: use for key, use in self._uses.items() if key not in parameters}
+            self._parameters.update(parameters)
             for each in self._subjects:
                 self._prepare(each)
         elif not constants.keys() <= set(self._free):
@@ -354,3 +374,13 @@ class Simulation:
             )
             if dict(constants).get("crashes", 0) <= self._get_declared(subject.setting)["crashes"]:
                 self._diagnostics[broken.name] = Diagnostic(WarningCode.BROKEN_PROOF, text, name=broken.name)
+
+
+def _is_behind(node: Any, other: Any) -> bool:
+    """True if a number or a list is smaller in one state of a node than in another."""
+    names = record_fields(type(node)) or ()
+    pairs: list[tuple[Any, Any]] = [(getattr(node, name), getattr(other, name, None)) for name in names]
+    return any(
+        type(a) is type(b) and (a < b if type(a) is int else isinstance(a, list | tuple) and len(a) < len(b))
+        for a, b in pairs
+    )

@@ -111,7 +111,7 @@ class CausalReplicas(CausalReplica, Cluster[Replica, Local, Message, Timer, Comm
     requests: Annotated[int, Between(0, 9)] = 2
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
-    replicas_converge = Goal.converges(lambda local: local.copies)
+    replicas_converge = Goal.converges(lambda self, r: [self.value(r, key) for key in r.copies], connected=2)
     serves = Goal.answers(everywhere=True, connected=1)
 
     def rankings(self) -> frozenset[Ranking]:

@@ -32,7 +32,7 @@ State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica
 class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with Lamport clocks that crash and restart on a lossy network."""
 
-    replicas_converge = Goal.converges(lambda local: local.vector)
+    replicas_converge = Goal.converges(lambda local: local.vector, connected=2)
     serves = Goal.answers(everywhere=True, connected=1)
 
     def applied(self, local: Local) -> frozenset[Put[Number]]:

@@ -20,7 +20,6 @@ MISTAKEN_CONSTANTS = {
 THIRD_REPLICA = "needs a third replica, which this abstract model does not declare; the running service does"
 
 MISSED = {
-    "causal-replicas-do-not-pass-on": "violates only liveness, and only if one of three replicas never restarts",
     "causal-store-does-not-pass-on": THIRD_REPLICA,
     "causal-store-own-writes-only": THIRD_REPLICA,
     "optimistic-lock-ties": "needs a third transaction, and the size of a sort is not a bound",

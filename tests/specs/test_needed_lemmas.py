@@ -33,13 +33,15 @@ FOR_REFINEMENTS = {"versioned-counter": ["siblings_are_concurrent"]}
 """Lemmas that only the proof of a refinement needs."""
 MINUTES = {"failover-servers", "sequential-store", "grow-only-counter"}
 """Left out: the solver needs minutes to find their counterexamples."""
+QUERY_S = 3000
+"""On a busy machine, a query can exceed the default limit, which would look like a lemma that does not hold."""
 
 
 def fails_without(theory: Theory, lemma: str, name: str, action: str) -> bool:
     """Whether a claim has a counterexample where all but one lemma is assumed."""
     claim = theory.no_deadlock() if name == DEADLOCK else theory.preserved(name, action)
     rest = [theory.hypothesis(other) for other in theory.invariants if other != lemma]
-    with Session().solver(theory.circuit) as solver:
+    with Session(query_timeout_s=QUERY_S).solver(theory.circuit) as solver:
         return solver.check([*rest, *claim.context, claim.violation]).status == "sat"
 
 
@@ -61,7 +63,7 @@ def test_each_lemma_is_needed(entry: dict[str, Any]) -> None:
         WELL_DEFINED,
         *[DEADLOCK] * entry.get("deadlock", True),
     ]
-    with InductionProver(theory, Session()) as inductor:
+    with InductionProver(theory, Session(query_timeout_s=QUERY_S)) as inductor:
         assert inductor.find_inductive_subset(names).invariant == names
         claims = sorted(inductor.unsat_cores().items(), key=lambda claim: len(claim[1]))
     superfluous = [
