@@ -26,7 +26,7 @@ from specs.consensus.zab_messages import (
     Node,
     Value,
 )
-from specs.consensus.zab_server import ZabRules
+from specs.consensus.zab_server import Phase, ZabRules
 from specs.consensus.zab_store_server import (
     Added,
     Candidacy,
@@ -89,8 +89,10 @@ class ZabSnapshotServer(
         return None if step is None else self.conclude(step, None)
 
     def receive(self, me: Node, server: Compacted, sender: Node, message: Message) -> Next:
-        if not isinstance(message, Positioned) or not self.is_acceptable(server, message):
+        if not isinstance(message, Positioned):
             return server, ()
+        if not self.is_acceptable(server, message):
+            return self.refuse(me, server, message.message)
         if self.needs_snapshot(server, message):
             if not self.adopts(me, server, sender, message.message):
                 return server, ()
@@ -144,6 +146,12 @@ class ZabSnapshotServer(
         The request may be among them, and would be executed twice. The candidate could not use this server's history.
         """
         return m.executed >= server.discarded or not isinstance(m.message, Forward | Candidacy)
+
+    def refuse(self, me: Node, server: Compacted, m: Added) -> Next:
+        """A primary that refuses a candidate stands itself: a candidate in a later epoch ignores its heartbeats."""
+        if isinstance(m, Candidacy) and server.leader == me and server.phase is Phase.BROADCAST:
+            return self.timeout(me, evolve(server, phase=Phase.DISCOVERY), Timer.ELECTION)
+        return server, ()
 
     # catch-up
 

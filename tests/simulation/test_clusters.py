@@ -26,6 +26,7 @@ from checker.library.discovery import find, is_broken, library
 from checker.report.text import render_brief
 from specs.consensus.paxos_register import PaxosRegister
 from specs.consensus.raft import Raft
+from specs.consensus.zab_refinements import SequentialSnapshotsRefinement
 from specs.counters.cas_counter import CasCounter
 from specs.fault_tolerance.quorum_replicas import QuorumReplicas
 from tests.simulation import epochs, oddities
@@ -285,6 +286,17 @@ class RetriesNothing(QuorumReplicas):
 def test_a_deep_mistake_in_the_library_is_found(cls):
     result = start(cls()).run()
     assert len(result.violated[0].trace.steps) < 80
+
+
+@frozen
+class IgnoresLaggingCandidates(SequentialSnapshotsRefinement):
+    def refuse(self, me, server, m):
+        return server, ()
+
+
+def test_an_old_primary_and_a_lagging_candidate_that_ignore_each_other_stall():
+    [violated] = start(IgnoresLaggingCandidates()).run(6_000).violated
+    assert violated.name == "followers_catch_up"
 
 
 @frozen
