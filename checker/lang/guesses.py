@@ -52,6 +52,9 @@ MAX_NESTING = 24
 ITEM, VALUE = "item", "value"
 """The parts of a collection: what iterating over it yields, and the values of a dict. Tuples also have positions."""
 
+ALIASES: dict[tuple[Any, str], Callable[[Guesses], Observed]] = {}
+"""The fields whose values move to and from another place, with the summary that they share."""
+
 
 class Observed:
     """A summary of the values that one field or parameter has held, whatever its annotation is."""
@@ -140,6 +143,8 @@ class Guesses:
 
     def at(self, owner: Any, name: str) -> Observed:
         """Return the summary for a field of a class, or for a parameter of the action with the name `owner`."""
+        if alias := ALIASES.get((owner, name)):
+            return alias(self)
         return self._places.get((owner, name)) or self._places.setdefault((owner, name), Observed())
 
     # -- learning --

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Generic
 
 from checker.lang.bounds import Between, Capacity, MaxLen
+from checker.lang.guesses import ALIASES, ITEM, VALUE
 from checker.lang.protocol import C, H, M, N, R, S, T, pad_type_arguments
 from checker.lang.values import Bag, Map
 
@@ -133,3 +134,7 @@ class World(Generic[N, S, M, T, R, H]):
 
         def __class_getitem__(cls, given: Any) -> Any:
             return super().__class_getitem__(pad_type_arguments(given, cls.__parameters__))
+
+
+# A cluster has one type of message, although only one of `in_flight` and `links` ever holds any.
+ALIASES[Packet, "message"] = lambda guesses: guesses.at(World, "links").part(VALUE).part(ITEM)

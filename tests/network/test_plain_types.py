@@ -129,3 +129,44 @@ def test_commands(run, command):
 def test_property_that_changes_the_state_is_an_error(run):
     with pytest.raises(SpecError):
         run(write_spec(*CASES["list"][:3], "len(v) == 2 and v.pop() > 5"))
+
+
+BARE_MESSAGES = """
+from quorate import *
+
+class Node(Sort, label="n"): pass
+
+@frozen
+class Spec(Cluster[Node, bool, {kind}, None, bool]):
+    nodes: Size[Node] = 2
+    fifo: bool = {fifo}
+
+    def boot(self, me):
+        return False
+
+    def request(self, me, node, command):
+        return node, [Send(n, {first}) for n in self.every(Node) if n != me]
+
+    def receive(self, me, node, sender, m):
+        return (node, [Send(sender, {second})]) if m == {first} else (True, [])
+
+    @always
+    def safe(self, w: World[Node, bool, {kind}, None]) -> bool:
+        return sum(w.nodes.values()) <= {limit}
+
+    @final
+    def over(self, w: World[Node, bool, {kind}, None]) -> bool:
+        return True
+"""
+
+
+@pytest.mark.parametrize(("limit", "exit_code"), [(0, 1), (2, 0)])
+@pytest.mark.parametrize("fifo", [False, True])
+@pytest.mark.parametrize(
+    ("kind", "first", "second"),
+    [("str", "'ping'", "'pong'"), ("int", "40", "41"), ("tuple[str, int]", "('ping', 9)", "('pong', 9)")],
+)
+def test_messages_that_are_not_records(run, kind, first, second, fifo, limit, exit_code):
+    text = BARE_MESSAGES.format(kind=kind, first=first, second=second, fifo=fifo, limit=limit)
+    result = run(text, unbounded_network=not fifo)
+    assert (result.exit_code, result.engine == "tables") == (exit_code, not fifo), result.notes
