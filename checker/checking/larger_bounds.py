@@ -191,15 +191,15 @@ class _Plan:
 
     def _simulate(self) -> Result | None:
         recheck = self.recheck
-        if not (can_simulate(recheck.model) or recheck.goals):
-            return None
         names = [prop.name for prop in recheck.properties if prop.kind in SIMULATED]
+        if not (recheck.goals or (names and can_simulate(recheck.model))):
+            return None
         options = evolve(
             recheck.options_for(names, (), label="simulation"), properties=recheck.options.properties
         )
         self.simulation = simulation = Simulation(recheck.model, names, recheck.goals, options, self.free)
         steps = min(STEPS, max(MIN_STEPS, STEPS_PER_STATE * recheck.counts.distinct))
-        if (names or recheck.goals) and (result := simulation.run(steps)) is not None:
+        if (result := simulation.run(steps)) is not None:
             return recheck.report_violation(result, result.larger_bounds[-1])
         recheck.tried += simulation.list_attempts()
         recheck.sampled += simulation.list_goal_results()
