@@ -29,6 +29,7 @@ from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED
 from checker.lang.errors import Problem, SpecError, note
 from checker.lang.extensions import method_hints
 from checker.lang.former_names import aliases_in, former_names, may_clash
+from checker.lang.goals import Goal
 from checker.lang.hints import durability, readable_hints, type_arguments
 from checker.lang.introspection import is_plain_class, own_annotations, signature
 from checker.lang.model import Model, Universe
@@ -69,6 +70,10 @@ def _used_names(cls: type[Any]) -> frozenset[str]:
     """
     bases = set(user_classes(cls))
     functions = [function for base in bases for function in methods_in(base).values()]
+    goals = [value for base in bases for value in vars(base).values() if isinstance(value, Goal)]
+    functions += [
+        each for goal in goals for each in (goal.function, goal.connected) if inspect.isfunction(each)
+    ]
     for module in modules_of(cls):
         for value in list(vars(module).values()):
             if getattr(value, "__module__", None) != module.__name__:
