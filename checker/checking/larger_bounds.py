@@ -186,8 +186,10 @@ class _Plan:
         samples = (
             attempt.constants for attempt in self.recheck.tried if attempt.sample and attempt.sample.steps
         )
-        is_simulated = self.simulation is not None and self.simulation.has_covered(larger)
-        return is_simulated or any(self._includes(constants, larger) for constants in samples)
+        return self._is_simulated(larger) or any(self._includes(constants, larger) for constants in samples)
+
+    def _is_simulated(self, larger: Larger) -> bool:
+        return self.simulation is not None and self.simulation.has_covered(larger)
 
     def _simulate(self) -> Result | None:
         recheck = self.recheck
@@ -408,8 +410,7 @@ class _Plan:
 
     def _walk(self, start: Larger) -> Result | None:
         """Walk with wide bounds and the other constants of `start`. Return the result only if it has a violation."""
-        is_simulated = self.simulation is not None and self.simulation.has_covered(start)
-        covered = ("temporal", *((*SIMULATED, "sometimes", "deadlock") if is_simulated else ()))
+        covered = ("temporal", *((*SIMULATED, "sometimes", "deadlock") if self._is_simulated(start) else ()))
         names = [prop.name for prop in self.recheck.properties if prop.kind not in covered]
         larger = self._widest(start) if names and not self.recheck.must_stop() else None
         if larger is None:

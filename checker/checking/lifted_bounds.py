@@ -67,7 +67,7 @@ def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]
 
 
 def lift(model: Model[Any], uses: Mapping[str, Use], state: int, requests: int) -> dict[str, int]:
-    """Return raised constants, which may exceed their types: `state` for most, and room for so many `requests`."""
+    """Return raised constants, which may exceed their types: `state` for most, and room for that many `requests`."""
     least = {Use.STATE: state, Use.GUARD: state, Use.REQUESTS: requests, Use.DATA: 2}
     values = {name: getattr(model, name) for name in uses}
     return {name: max(value, least.get(uses[name], value + 3)) for name, value in values.items()}

@@ -98,7 +98,8 @@ class Simulation:
             if name in self._free or use is Use.STATE
         }
         settings = list_settings(model, list_declared(model, free), self._uses, self._free)
-        settings *= can_simulate(model)
+        if not can_simulate(model):
+            settings = []
         sizes = Counter(setting.nodes for setting in settings)
         self._subjects = [_Subject(each, WEIGHTS.get(each.nodes, 1) / sizes[each.nodes]) for each in settings]
         self._has_any_crashes = "crashes" in self._free
@@ -125,7 +126,9 @@ class Simulation:
                 break
             if result is not None:
                 return result
-        for subject in [each for each in self._subjects if each.runs.broken and each.setting.is_meant][:1]:
+        if subject := next(
+            (each for each in self._subjects if each.runs.broken and each.setting.is_meant), None
+        ):
             self._warn_of_broken_proof(subject)
         return None
 
@@ -187,9 +190,8 @@ class Simulation:
                 other = not (model.fifo or model.duplicating) and raise_bounds(
                     model, (("duplicating", True),)
                 )
-                lemmas = [*filter(self._is_claimed, instance.declaration.lemmas)] * (
-                    self._options.properties is None
-                )
+                claimed = filter(self._is_claimed, instance.declaration.lemmas)
+                lemmas = list(claimed) if self._options.properties is None else []
                 samples = [(name, MAX_SAMPLE) for name in SAMPLE_CONSTANTS.values() if hasattr(model, name)]
                 if samples and self._goals and (richer := raise_bounds(model, tuple(samples))):
                     instance.spare_commands = self._instantiate(richer).list_commands()

@@ -268,7 +268,7 @@ class Instance:
 
 
 class ClusterNodes:
-    """One trace of an instance, which the scheduler extends by at most so many `requests`. Raises Violated.
+    """One trace of an instance, which the scheduler extends by at most `requests` requests. Raises Violated.
 
     It stays within the boundary unless it `may_leave`. After that, properties are no longer checked.
     """
