@@ -75,4 +75,4 @@ def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
 
 def format_trace(run: Trace, width: int = WIDTH, colour: bool = False) -> str:
     """Format the steps of a trace, with the state of the nodes after each."""
-    return render_lines(trace_lines(run, width, brief=True), width=width, colour=colour)
+    return render_lines(trace_lines(run, width), width=width, colour=colour)

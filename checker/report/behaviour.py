@@ -13,11 +13,12 @@ For a refinement, `checker.report.beside` adds the abstract steps.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from checker.report.beside import beside_lines
 from checker.report.lanes import decisive_marker, draw
 from checker.report.trace import START, Line, line, step_lines, wrapped
+from checker.result.result import PropertyResult
 from checker.result.trace import KeptAssumption, Step, Trace
 
 NARROWEST_REASON = 36
@@ -25,6 +26,9 @@ NARROWEST_REASON = 36
 
 FEWEST_TOGETHER = 5
 """Minimum number of similar fairness assumptions that are merged into one row."""
+
+_NAMED = {"temporal": "the temporal property ", "refinement": "the refinement "}
+"""Prefixes for the kinds of property whose name alone would not show the kind."""
 
 UNASSUMED = "no fairness is assumed: a behaviour may stop in any state, even if an action is enabled"
 
@@ -45,13 +49,52 @@ def _steps(count: int) -> str:
     return f"{count} step{'s' * (count != 1)}"
 
 
-def trace_lines(trace: Trace, width: int, start: str = START, *, brief: bool = False) -> list[Line]:
+def violation_lines(
+    prop: PropertyResult, width: int, *, verbose: bool = False, mark: tuple[int, str] | None = None
+) -> list[Line]:
+    """Format a violation: its trace, its reason and its hints. `mark` is a remark for one step number."""
+    lines = wrapped(f"{_NAMED.get(prop.kind, '')}{prop.name} is violated", width, 0, "bold red")
+    if prop.doc:
+        lines += wrapped(prop.doc, width, 2, hang=0)
+    if prop.why:
+        lines += [line(), line("  why", "bold")]
+        for text in prop.why if verbose else outline(prop.why):
+            lines += wrapped(text, width, 4, hang=4)
+    if prop.trace is not None:
+        title = f"{prop.trace.kind} {size_of(prop.trace)}"
+        steps = trace_lines(prop.trace, width, verbose=verbose, mark=mark)
+        lines += [line(), *wrapped(title, width, 2, "bold"), *steps]
+    if prop.hints:
+        lines += [line(), *(each for hint in prop.hints for each in wrapped(f"hint: {hint}", width, 2))]
+    return lines
+
+
+def reason_lines(prop: PropertyResult, width: int) -> list[Line]:
+    """Format the short reason for a violation."""
+    return [each for text in outline(prop.why) for each in wrapped(text, width, hang=4)]
+
+
+def outline(why: Iterable[str]) -> list[str]:
+    """Shorten the explanation of a violation to its top two levels, without the values."""
+    shallow = [text for text in why if len(text) - len(text.lstrip()) <= 2]
+    return [text for text in shallow if not text.lstrip().startswith("where ")]
+
+
+def trace_lines(
+    trace: Trace,
+    width: int,
+    start: str = START,
+    *,
+    verbose: bool = False,
+    mark: tuple[int, str] | None = None,
+) -> list[Line]:
     """Format a trace step by step, after its lane diagram if it has one.
 
     `start` is the label of the first state. With `brief`, only the diagram is shown. If there is no diagram,
     `brief` shows the steps but omits the first state.
     """
     lines: list[Line] = []
+    brief = not verbose
     diagram = draw(trace, width - 2)
     if diagram and trace.has_processes and trace.beside is None and not brief:
         lines += [*step_lines(0, trace.steps[0], None, width, start), line()]
@@ -63,6 +106,8 @@ def trace_lines(trace: Trace, width: int, start: str = START, *, brief: bool = F
     if not (brief and diagram):
         lines += [line()] * bool(diagram)
         lines += _steps_of(trace, width, start, brief)
+    if mark is not None:
+        lines += wrapped(f"step {mark[0]}: {mark[1]}", width, 2, "bold yellow")
     if trace.loop is not None and trace.kind == "counterexample":
         lines += [line(), *fairness_lines(trace.fairness, width)]
     return lines

@@ -11,9 +11,9 @@ from rich.text import Text
 from checker.diagnostics import StopReason, stop_reason_of
 from checker.display.show import show
 from checker.lang.errors import counted
-from checker.report.behaviour import trace_lines
+from checker.report.behaviour import outline, trace_lines
 from checker.report.layout import lines_of, table_of, to_text
-from checker.report.text import WIDTH, outline
+from checker.report.text import WIDTH
 from checker.report.trace import Line, line, wrapped
 from checker.result.difference import ComparedProperty, Difference, OneSided, Unnoticed, format_limits
 from checker.result.result import Evidence, PropertyResult
@@ -248,7 +248,7 @@ def _have_same_actions(new: OneSided, old: OneSided | None) -> bool:
 
 
 def _format_one_sided(side: OneSided, width: int) -> Iterator[Line]:
-    yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width, brief=True)
+    yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width)
     for text in outline(side.why):
         yield from wrapped(text, width, 4, hang=4)
 
@@ -333,4 +333,4 @@ def _format_counterexample(prop: ComparedProperty, diff: Difference, width: int)
     for text in result.why if result.kind == "refinement" else outline(result.why):
         yield from wrapped(text, width, 4, hang=4)
     if result.trace is not None:
-        yield from trace_lines(result.trace, width, brief=True)
+        yield from trace_lines(result.trace, width)

@@ -13,9 +13,8 @@ from typing import Any
 from checker.display.show import show
 from checker.history.judgement import Judgement
 from checker.report import difference, picture, sequence
-from checker.report.behaviour import size_of
+from checker.report.behaviour import outline, size_of
 from checker.report.caveats import list_caveats_with_coverage
-from checker.report.text import outline
 from checker.result.difference import Difference
 from checker.result.result import Evidence, PropertyResult, Result
 from checker.result.trace import Trace

@@ -154,7 +154,7 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
         lines += wrapped("it is the last state of the counterexample below", width, 2)
     else:
         start = "a state that satisfies the invariant" if failure.action else "an initial state"
-        lines += trace_lines(failure.trace, width, start)
+        lines += trace_lines(failure.trace, width, start, verbose=True)
         lines += [line(), *wrapped(_size(failure), width, 2)] if failure.action else [line()]
     reachability = {True: "reachable: yes", False: "reachable: no", None: "reachable: not known"}[
         failure.reachable

@@ -18,7 +18,7 @@ from rich.text import Text
 from checker.diagnostics import WarningCode
 from checker.display.show import show
 from checker.lang.errors import counted
-from checker.report.behaviour import size_of, trace_lines
+from checker.report.behaviour import trace_lines, violation_lines
 from checker.report.caveats import cache_note, list_bounds, list_caveats
 from checker.report.larger import describe_larger_bounds
 from checker.report.layout import GAP, lines_of, table_of, to_text
@@ -37,9 +37,6 @@ _GOOD, _BAD, _OPEN = "green", "bold red", "yellow"
 
 _COMPLETE = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
 """The verdicts that only a finished search can give."""
-
-_NAMED = {"temporal": "the temporal property ", "refinement": "the refinement "}
-"""Prefixes for the kinds of property whose name alone would not show the kind."""
 
 
 def render(
@@ -60,7 +57,7 @@ def render(
         parts.append(lines_of(failures_of(result, result.proof, width)))
     for prop in result.properties:
         if prop.verdict.evidence is Evidence.VIOLATED:
-            parts.append(lines_of(_violation(prop, width)))
+            parts.append(lines_of([line(), *violation_lines(prop, width, verbose=True)]))
         elif witnesses and prop.trace is not None:
             parts.append(lines_of(_witness(prop, prop.trace, width)))
     if result.proof is not None and (what_next := next_lines(result, result.proof, width)):
@@ -82,7 +79,7 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
         notes.append(("note", result.not_native))
     parts.append(lines_of(_labelled(notes, width)))
     for prop in result.violated:
-        parts.append(lines_of(_violation(prop, width, brief=True)))
+        parts.append(lines_of([line(), *violation_lines(prop, width)]))
     for prop in result.properties if witnesses else ():
         if prop.trace is not None and prop.verdict.evidence is not Evidence.VIOLATED:
             parts.append(lines_of(_witness(prop, prop.trace, width, brief=True)))
@@ -94,7 +91,9 @@ def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, wi
 
 def render_trace(trace: Trace, *, title: str, width: int = WIDTH, colour: bool = False) -> str:
     """Render a single trace under a title."""
-    return render_lines([line(title, "bold"), *trace_lines(trace, width)], width=width, colour=colour)
+    return render_lines(
+        [line(title, "bold"), *trace_lines(trace, width, verbose=True)], width=width, colour=colour
+    )
 
 
 def render_lines(lines: Iterable[Line], *, width: int = WIDTH, colour: bool = False) -> str:
@@ -327,31 +326,9 @@ def _labelled(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     ]
 
 
-def _violation(prop: PropertyResult, width: int, *, brief: bool = False) -> list[Line]:
-    lines = [line(), *wrapped(f"{_NAMED.get(prop.kind, '')}{prop.name} is violated", width, 0, _BAD)]
-    if prop.doc:
-        lines += wrapped(prop.doc, width, 2, hang=0)
-    if prop.why:
-        lines += [line(), line("  why", "bold")]
-        for text in outline(prop.why) if brief else prop.why:
-            lines += wrapped(text, width, 4, hang=4)
-    if prop.trace is not None:
-        title = f"{prop.trace.kind} {size_of(prop.trace)}"
-        lines += [line(), *wrapped(title, width, 2, "bold"), *trace_lines(prop.trace, width, brief=brief)]
-    if prop.hints:
-        lines += [line(), *(each for hint in prop.hints for each in wrapped(f"hint: {hint}", width, 2))]
-    return lines
-
-
-def outline(why: Iterable[str]) -> list[str]:
-    """Shorten the explanation of a violation to its top two levels, without the values."""
-    shallow = [text for text in why if len(text) - len(text.lstrip()) <= 2]
-    return [text for text in shallow if not text.lstrip().startswith("where ")]
-
-
 def _witness(prop: PropertyResult, trace: Trace, width: int, *, brief: bool = False) -> list[Line]:
     title = f"{prop.name} is reached at depth {len(trace.steps)}"
-    return [line(), line(title, "bold"), *trace_lines(trace, width, brief=brief)]
+    return [line(), line(title, "bold"), *trace_lines(trace, width, verbose=not brief)]
 
 
 # -- specs --

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from checker.report.text import outline
+from checker.report.behaviour import outline
 from checker.result.why.explain import format_reason
 from checker.result.why.walker import walk
 
