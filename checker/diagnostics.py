@@ -88,7 +88,7 @@ LIMIT_CODES = frozenset(
 
 
 class NoteCode(Enum):
-    """Information about a run that casts no doubt on its verdict."""
+    """Information about a run that does not make `--strict` reject it."""
 
     PROPERTIES_SKIPPED = "properties-skipped"
     SOMETIMES_SKIPPED = "sometimes-skipped"
@@ -122,6 +122,33 @@ class NoteCode(Enum):
 
 
 Code = StopReason | WarningCode | NoteCode
+
+DETAIL_CODES = frozenset[Code](
+    {
+        NoteCode.COUNT_OVERFLOW,
+        NoteCode.CROSS_CHECKED,
+        NoteCode.K_INDUCTION_FAILED,
+        NoteCode.SEED,
+        NoteCode.SHORTENED_TRACE,
+        NoteCode.SHORTENED_WALK,
+        NoteCode.SOMETIMES_SKIPPED,
+    }
+)
+"""Notes that only a verbose report shows. A limit that can hide a bug must never be among them."""
+
+SPEED_CODES = frozenset[Code]({NoteCode.COROUTINES_RUN, NoteCode.NO_SYMMETRY, NoteCode.PYTHON_FALLBACK})
+"""Notes that say why a search was slow. A short report shows them if it did not finish."""
+
+PASS_CODES = frozenset[Code](
+    {
+        WarningCode.NO_SOMETIMES,
+        NoteCode.BOUNDED_NETWORK,
+        NoteCode.LINES_NOT_REPLAYED,
+        NoteCode.PROPERTIES_SKIPPED,
+        NoteCode.SERVICE_LIMIT,
+    }
+)
+"""Limits that can hide a bug, but cannot explain one. The short report of a violation omits them."""
 
 _SEVERITIES: dict[type[Code], Severity | Literal["stop"]] = {
     StopReason: "stop",

@@ -240,7 +240,7 @@ def select_checkable(declaration: Declaration, options: CheckOptions) -> Selecti
     # The clients of the library were released without liveness, and a subclass that is run must still pass.
     is_inherited = all(as_written(prop.function).__module__.startswith(CLIENTS) for prop in chosen.temporal)
     if declaration.tabulation is not None and options.properties is None and is_inherited:
-        chosen = only_safety(chosen, None, "that needs processes that can be lowered")
+        chosen = only_safety(chosen, None, "these processes cannot be compiled (--verbose says why)")
     if not options.temporal:
         why = NOT_ASKED
         chosen = without_temporal(chosen, options.properties)

@@ -34,7 +34,7 @@ def list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnost
     # The code has just run, so whatever name the translation has missed does exist.
     is_doubtful = first.code in ("process/name", "process/arguments", "process/await")
     what = "the translation cannot resolve this" if is_doubtful else first.what
-    reason = f"as {first.what}" if first is REQUESTED else f"not lowered to actions{where}: {what}"
+    reason = f"as {first.what}" if first is REQUESTED else f"not compiled{where}: {what}"
     yield Diagnostic(NoteCode.COROUTINES_RUN, f"the processes were run as they are, {reason}.", first.at)
     if (sharing := context.facts.sharing) and (sharing.code is NoteCode.ONE_HEAP or has_failed):
         yield Diagnostic(NoteCode.ONE_HEAP, sharing)

@@ -23,7 +23,7 @@ from checker.lang.errors import SpecError
 WIDENING_WORK = 40_000
 """The budget of a search with raised caps, in steps that are rerun: a few seconds."""
 
-NOT_CHECKED = "not checked: liveness and refinement need processes that can be lowered"
+NOT_CHECKED = "not checked: liveness and refinement need processes that can be compiled"
 
 
 def search_tables(task: Task) -> Explored:

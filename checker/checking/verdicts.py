@@ -173,8 +173,7 @@ class _VerdictBuilder:
         """Summarise what the search covered, such as "all 288 states, depth 11", or why it stopped."""
         exploration = self.exploration
         number = exploration.distinct if exploration.represented is None else exploration.represented
-        orbits = "" if exploration.represented is None else f" in {counted(exploration.distinct, 'orbit')}"
-        seen = f"{counted(number, 'state')}{orbits}, depth {exploration.depth}"
+        seen = f"{counted(number, 'state')}, depth {exploration.depth}"
         if exploration.counts_boxes:
             seen = f"{counted(number, 'set')} of states, on an unbounded network"
         if exploration.compaction is not None:

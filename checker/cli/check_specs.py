@@ -49,7 +49,6 @@ OUTPUT_OPTIONS = (
     "reports",
     "trace_file",
     "witnesses",
-    "brief",
     "verbose",
     "strict",
     "strict_bounds",
@@ -66,13 +65,18 @@ def run(requests: Sequence[Request], began: float) -> int:
     if len(requests) == 1 and not options["reports"]:
         with separate_modules() as dependencies:
             result, _ = check_one(*requests[0], dependencies, before=destination.prepare)
-            return destination.write(result, began)
+            return destination.write(result, began, _list_arguments(*requests[0]))
     destination.prepare()
     return _check_all(requests, destination, began)
 
 
 def _destination(options: Mapping[str, Any]) -> Destination:
     return Destination(**{name: options[name] for name in OUTPUT_OPTIONS})
+
+
+def _list_arguments(spec: str, options: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return what another command needs to load the same model. No other command has --without."""
+    return () if options["without"] else (spec, *options["constants"])
 
 
 def _check_all(requests: Sequence[Request], destination: Destination, began: float) -> int:
@@ -83,7 +87,7 @@ def _check_all(requests: Sequence[Request], destination: Destination, began: flo
             outcome, pressed = (
                 (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies, began)
             )
-            outcomes.append(destination.add(outcome))
+            outcomes.append(destination.add(outcome, is_alone=len(requests) == 1))
         began = time.monotonic()
     return destination.finish(outcomes)
 
@@ -103,7 +107,7 @@ def _outcome(
         click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
-    return _destination(options).with_exit_code(result, began), pressed
+    return _destination(options).with_exit_code(result, began, _list_arguments(spec, options)), pressed
 
 
 def _not_begun(spec: str) -> Outcome:
@@ -191,9 +195,9 @@ def _load_and_check(
 
 
 def _show_main_result(pin: Callable[[str], None], result: Result) -> None:
-    from checker.report.text import render
+    from checker.report.text import render_brief
 
-    report = render(result, width=width_of(sys.stderr), verbose=False)
+    report = render_brief(result, width=width_of(sys.stderr))
     pin(f"The main search has passed. Ctrl-C skips the recheck and keeps this result.\n\n{report}")
 
 
@@ -224,7 +228,9 @@ def _search_past_violation(
 
 
 def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
-    relevant = {name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "no_cache")}
+    relevant = {
+        name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "brief", "no_cache")
+    }
     return VerdictCache(spec, model, relevant, dependencies)
 
 

@@ -55,9 +55,10 @@ from checker.cli.streams import Command
 )
 @options.ray
 @options.report
+@click.option("--verbose", is_flag=True, help="In text reports, also list the killed and accepted mutants.")
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
-    """Make small changes to the actions of SPEC, one at a time, and show which property kills each mutant.
+    """Make small changes to the actions of SPEC, one at a time, and show the mutants that no property kills.
 
     A mutant drops a condition, counts half as a majority, shifts a comparison by one, drops a `min` or `max`,
     loses a durable field in a crash, or reuses a term or ballot. --timeout applies to all mutants together.
@@ -85,6 +86,7 @@ def run(
     form: str,
     output: str | None,
     reports: tuple[tuple[str, str], ...],
+    verbose: bool = False,
 ) -> int:
     """Check the mutants, write the report and return the exit code."""
     from checker.changes.mutation_run import MutationRequest, mutate
@@ -111,7 +113,7 @@ def run(
     with on_cluster(ray), listening() as watch:
         mutation = (check_vacuity if weaker else mutate)(request, _make_progress_callback(), watch.stopped)
     _clear_progress()
-    files.write(MutationReport(mutation), f"{spec}: {summary(mutation)}")
+    files.write(MutationReport(mutation, verbose), f"{spec}: {summary(mutation)}")
     return mutation.exit_code
 
 

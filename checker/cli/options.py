@@ -236,13 +236,13 @@ witnesses: Callable[[F], F] = click.option(
 )
 
 brief: Callable[[F], F] = click.option(
-    "--brief", is_flag=True, help="In text reports, show only the violations, with their reasons and steps."
+    "--brief", is_flag=True, help="Show the short report, which is the default."
 )
 
 verbose: Callable[[F], F] = click.option(
     "--verbose",
     is_flag=True,
-    help="In text reports, show the full tables of properties, actions, bounds and proof obligations.",
+    help="In text reports, show everything: whole states, statistics, all notes, and tables of properties, actions, bounds and proof obligations.",
 )
 
 states_each: Callable[[F], F] = click.option(

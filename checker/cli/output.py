@@ -34,7 +34,6 @@ class Destination:
     output: str | None = None
     trace_file: str | None = None
     witnesses: bool = False
-    brief: bool = False
     picture: str | None = None
     strict: bool = False
     strict_bounds: bool = False
@@ -53,17 +52,17 @@ class Destination:
             if file is not None:
                 check_writable(option, file)
 
-    def write(self, result: Result, began: float | None = None) -> int:
+    def write(self, result: Result, began: float | None = None, arguments: tuple[str, ...] = ()) -> int:
         """Write the whole report of one result, and return the exit code."""
-        return self.finish([self.add(self.with_exit_code(result, began))])
+        return self.finish([self.add(self.with_exit_code(result, began, arguments))])
 
-    def add(self, outcome: Outcome) -> Outcome:
+    def add(self, outcome: Outcome, *, is_alone: bool = True) -> Outcome:
         """Print the result of one spec immediately, so that a run over several specs reports incrementally."""
         from checker.report.checks import Checked
 
         if self._prints_text:
             width, colour = self._terminal_settings()
-            self.echo(self._report([outcome]).text_of(outcome, width, colour=colour) + "\n")
+            self.echo(self._report([outcome]).text_of(outcome, width, colour=colour, is_alone=is_alone))
         if isinstance(outcome, Checked):
             self.write_counterexample(outcome.result)
             if outcome.exit_code != outcome.result.exit_code:
@@ -92,9 +91,11 @@ class Destination:
     def _report(self, outcomes: Sequence[Outcome]) -> CheckReport:
         from checker.report.checks import CheckReport
 
-        return CheckReport(tuple(outcomes), self.witnesses, self.brief, self.verbose)
+        return CheckReport(tuple(outcomes), self.witnesses, self.verbose)
 
-    def with_exit_code(self, result: Result, began: float | None = None) -> Checked:
+    def with_exit_code(
+        self, result: Result, began: float | None = None, arguments: tuple[str, ...] = ()
+    ) -> Checked:
         """Pair a result with its exit code under --strict and --strict-bounds.
 
         `began` is the value of `time.monotonic` when the wait for this result began.
@@ -103,7 +104,7 @@ class Destination:
         from checker.result.strictness import exit_code
 
         code = exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds)
-        return Checked(result, code, None if began is None else time.monotonic() - began)
+        return Checked(result, code, None if began is None else time.monotonic() - began, arguments)
 
     def write_counterexample(self, result: Result) -> None:
         """Write the first counterexample to the file of --save-trace, if that option was given."""

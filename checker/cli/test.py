@@ -237,8 +237,7 @@ def _run(
         result = outcome.result
         if save is not None:
             _save(outcome, save)
-        is_brief = bool(result.violated) and not verbose
-        report = ImplementationReport((Checked(result, result.exit_code),), brief=is_brief)
+        report = ImplementationReport((Checked(result, result.exit_code),), verbose=verbose)
         files.write(report, report.verdict_line)
         if explore or page is not None:
             from checker.cli.explore import show_real_nodes

@@ -83,7 +83,7 @@ class VerdictCache:
             return None  # treat any bad entry as a cache miss
         for source, fingerprint in inputs.items():  # the result also depends on what its search read
             self.dependencies.add_fingerprint(source, fingerprint)
-        message = f"nothing has changed since this result of {when} UTC. --no-cache checks again."
+        message = f"nothing has changed since {when} UTC. --no-cache checks again."
         cached: Result = evolve(result, from_cache=message)
         return cached
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from checker.frontend.declarations import FAIRNESS, STEPS
+from checker.lang.errors import counted
 from checker.report.limits import more_of
 from checker.result.proof import Proof
 from checker.result.result import Evidence, Result
@@ -20,13 +21,6 @@ def advice(result: Result, proof: Proof) -> list[str]:
 
 def _names(names: Iterable[str]) -> str:
     return ", ".join(dict.fromkeys(names))
-
-
-def _false_properties(result: Result, proof: Proof) -> str | None:
-    names = _names(prop.name for prop in result.violated if prop.kind not in ("lemma", "sometimes"))
-    return (
-        f"{names}: a behaviour violates this property. Fix the protocol or the property." if names else None
-    )
 
 
 def _false_lemmas(result: Result, proof: Proof) -> str | None:
@@ -117,13 +111,12 @@ def _fairness(result: Result, proof: Proof) -> str | None:
 
 
 def _paste(result: Result, proof: Proof) -> str | None:
-    if not any(lemma.source for lemma in proof.found):
+    if not (count := sum(bool(lemma.source) for lemma in proof.found)):
         return None
-    return "paste the lemmas that were found into the spec: the next proof can then skip the search."
+    return f"keep the {counted(count, 'lemma')} found, to skip the search: `--save-lemmas FILE`, or copy from `--verbose`."
 
 
 _RULES: list[Callable[[Result, Proof], str | None]] = [
-    _false_properties,
     _false_lemmas,
     _missing_lemmas,
     _undecided_failures,

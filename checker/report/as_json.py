@@ -15,8 +15,7 @@ from checker.diagnostics import Diagnostic
 from checker.display.changes import ABSENT, Change, changes
 from checker.display.show import show
 from checker.lang.former_names import with_stable_names
-from checker.report.cluster import cluster_data
-from checker.report.larger import larger_data
+from checker.report.larger import cluster_data, larger_data
 from checker.report.limits import stop_code
 from checker.result.codec import encode, encode_plain
 from checker.result.proof import InductionFailure, Obligation, Proof

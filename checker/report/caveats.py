@@ -1,45 +1,62 @@
-"""The caveats of a verdict that even a short report must show: warnings, reached bounds and engine fallbacks."""
+"""Selects the caveats of a verdict that even a short report must show."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from checker.diagnostics import NoteCode
-from checker.report.cluster import describe_coverage, describe_unfinished_claims
-from checker.report.larger import describe_larger_bounds
+from checker.diagnostics import DETAIL_CODES, PASS_CODES, SPEED_CODES, Diagnostic, NoteCode, with_code
+from checker.report.larger import describe_coverage, describe_larger_bounds
 from checker.report.unfinished import outlook
 from checker.result.result import Result
 
-NETWORK_NOTES = (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION, NoteCode.BEYOND_CLAIMS)
+MAX_BOUNDS = 2
+"""Maximum number of bounds that a short report describes. Of more, it names only the fields."""
 
 
-def list_caveats(result: Result) -> list[tuple[str, str]]:
-    """Return the caveats of a result as (label, text) pairs, with warnings before notes."""
-    notes: list[tuple[str, str]] = [*cache_note(result), *(("warning", text) for text in result.warnings)]
-    notes += list_bounds(result.limits)
-    if result.compaction is not None:  # --compact skips these properties without the user asking for that
-        notes += [("note", note) for note in result.notes if note.code is NoteCode.PROPERTIES_SKIPPED]
-    notes += describe_larger_bounds(result)
-    notes += [("note", note) for note in result.notes if note.code in NETWORK_NOTES]
-    notes += [("note", note) for note in result.notes if note.code is NoteCode.RECHECK_CUT_SHORT]
-    notes += [("note", note) for note in result.notes if note.code is NoteCode.PYTHON_FALLBACK and note.at]
-    notes += outlook(result)
-    if result.not_native is not None:
-        notes.append(("note", result.not_native))
-    return notes
+def label_notes(
+    notes: Sequence[str], *, verbose: bool = False, has_failed: bool = False, is_unfinished: bool = False
+) -> list[tuple[str, str]]:
+    """Return the notes that a user can act on as (label, text) pairs, warnings first; with `verbose`, all.
+
+    A note is shown unless its code is known not to matter. A plain string is always shown.
+    """
+    hidden = DETAIL_CODES | (PASS_CODES if has_failed else set()) | (set() if is_unfinished else SPEED_CODES)
+
+    def matters(note: Diagnostic) -> bool:
+        return note.code not in hidden or (note.code is NoteCode.PYTHON_FALLBACK and note.at is not None)
+
+    coded = dict.fromkeys(with_code(NoteCode.OTHER, note) for note in notes)
+    shown = [note for note in coded if verbose or matters(note)]
+    pairs = [("note" if isinstance(note.code, NoteCode) else "warning", note) for note in shown]
+    return sorted(pairs, key=lambda pair: pair[0] == "note")
+
+
+def list_caveats(result: Result, *, verbose: bool = False) -> list[tuple[str, str]]:
+    """Return the caveats of a result as (label, text) pairs, apart from its bounds and its table of instances."""
+    notes = [*result.warnings, *result.notes, *filter(None, [result.not_native])]
+    caveats = [*cache_note(result), *describe_larger_bounds(result)]
+    if (used := result.compaction) is not None and (verbose or not result.violated):
+        risk = f"the probability that a state was missed is at most {used.missed:.1g}"
+        caveats.append((f"hash compaction to {used.bits} bits", risk))
+    caveats += label_notes(
+        notes, verbose=verbose, has_failed=bool(result.violated), is_unfinished=bool(result.stopped)
+    )
+    return caveats + outlook(result)
 
 
 def list_caveats_with_coverage(result: Result) -> list[tuple[str, str]]:
-    """Return the caveats for a report that has no verdict line to give the size of a cluster."""
-    coverage = ("cluster", describe_coverage(result)), ("note", describe_unfinished_claims(result))
-    return list_caveats(result) + [(label, text) for label, text in coverage if text]
+    """Return all caveats, for a format that has no tables."""
+    bounds = "; ".join(result.limits)
+    bounds = bounds and f"{bounds}. States beyond them were not explored."
+    scope = ("bounds reached", bounds), ("covered", describe_coverage(result))
+    return list_caveats(result) + [(label, text) for label, text in scope if text]
 
 
-def list_bounds(bounds: Sequence[str]) -> list[tuple[str, str]]:
-    """Return one (label, text) pair that names the bounds that were reached, or nothing if there are none."""
-    return (
-        [("bounds reached", f"{'; '.join(bounds)}. States beyond them were not explored.")] if bounds else []
-    )
+def summarise_bounds(result: Result) -> list[tuple[str, str]]:
+    """Return the bounds that a search has reached, in about one line."""
+    bounds = result.bounds_reached
+    names = dict.fromkeys((len(bounds) > MAX_BOUNDS and bound.path) or bound.bound for bound in bounds)
+    return [("bounds reached", "; ".join(names))] if names else []
 
 
 def cache_note(result: Result) -> list[tuple[str, str]]:

@@ -13,9 +13,10 @@ from checker.lang.errors import Location, Problem, QuorateError, counted
 from checker.report import junit, text
 from checker.report.behaviour import size_of
 from checker.report.caveats import cache_note, list_caveats_with_coverage
-from checker.report.evidence import summarise_evidence, summarise_limits
+from checker.report.evidence import list_wordings, summarise_limits
 from checker.report.findings import WIDTH, Finding, Level, Report, build_junit_suite, place
-from checker.report.verdict_line import format_verdict_line
+from checker.report.trace import wrapped
+from checker.report.verdict_line import fit_verdict_line
 from checker.result.result import Evidence, PropertyResult, Result
 
 if TYPE_CHECKING:
@@ -44,6 +45,8 @@ class Checked:
     exit_code: int
     elapsed_s: float | None = None
     """The time that the user waited for the result, if known. Text reports show it instead of the search time."""
+    arguments: tuple[str, ...] = ()
+    """The spec and the assignments of -c, if another command can load the same model from them."""
 
     @property
     def spec(self) -> str:
@@ -63,11 +66,7 @@ class NotChecked:
     spec: str
     error: QuorateError
     exit_code: int = ERROR_EXIT_CODE
-
-    @property
-    def verdict(self) -> str:
-        """The text that reports show instead of a verdict."""
-        return "not checked"
+    verdict = "not checked"
 
 
 Outcome = Checked | NotChecked
@@ -87,7 +86,6 @@ class CheckReport(Report):
 
     outcomes: tuple[Outcome, ...]
     witnesses: bool = False
-    brief: bool = False
     verbose: bool = False
 
     @property
@@ -97,33 +95,46 @@ class CheckReport(Report):
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """Return the report of each spec, followed by the verdict line."""
-        reports = [self.text_of(outcome, width, colour=colour) for outcome in self.outcomes]
-        return "\n".join([*reports, f"{self.verdict_line}\n"])
+        is_alone = len(self.outcomes) == 1
+        reports = [self.text_of(each, width, colour=colour, is_alone=is_alone) for each in self.outcomes]
+        return "".join([*reports, f"{self.verdict_line}\n"])
 
     @property
     def verdict_line(self) -> str:
         """The PASS, FAIL or INCONCLUSIVE line for the exit code of the whole run."""
         code, first = exit_code(self.outcomes), self.outcomes[0]
         if len(self.outcomes) == 1 and isinstance(first, Checked):
-            return escape(format_verdict_line(code, summarise_evidence(first.result, code)))
-        results = [outcome.result for outcome in self.outcomes if isinstance(outcome, Checked)]
-        limits = summarise_limits(
-            text for result in results if not result.violated for text in result.warnings
-        )
-        return format_verdict_line(code, "; ".join(filter(None, (headline(self.outcomes), escape(limits)))))
+            return fit_verdict_line(code, *map(escape, list_wordings(first.result, code)))
+        results = [each.result for each in self.outcomes if isinstance(each, Checked)]
+        warnings = [text for result in results if not result.violated for text in result.warnings]
+        caveats = "; bounds apply" * any(result.limits and not result.violated for result in results)
+        caveats += f"; {counted(len(warnings), 'warning')}" * bool(warnings)
+        named, limits = headline(self.outcomes) + caveats, escape(summarise_limits(warnings))
+        counts = headline(self.outcomes, with_names=False) + caveats
+        least = counted(len(self.outcomes), "spec") + caveats
+        return fit_verdict_line(code, named + f" ({limits})" * bool(limits), named, counts, least)
 
-    def text_of(self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
-        """Return the text report of one spec, without the verdict line."""
+    def text_of(
+        self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
+    ) -> str:
+        """Return the text report of one spec. Unless it `is_alone`, the verdict line will not give its evidence."""
         if isinstance(outcome, NotChecked):
-            return f"{outcome.spec}\n" + "".join(f"not checked: {p.what}\n" for p in outcome.error.problems)
+            reasons = "".join(f"not checked: {problem.what}\n" for problem in outcome.error.problems)
+            return f"{outcome.spec}\n{reasons}\n"
         result = outcome.result
         if outcome.elapsed_s is not None:
             loading_s = max(0.0, outcome.elapsed_s - sum(seconds for _, seconds in result.phases))
             phases = (("loading", loading_s), *result.phases) if result.phases else ()
             result = evolve(result, seconds=outcome.elapsed_s, phases=phases)
-        if self.brief:
-            return text.render_brief(result, width=width, colour=colour, witnesses=self.witnesses)
-        return text.render(result, width=width, colour=colour, witnesses=self.witnesses, verbose=self.verbose)
+        if self.verbose:
+            return text.render(result, width=width, colour=colour, witnesses=self.witnesses) + "\n"
+        report = text.render_brief(
+            result, width=width, colour=colour, witnesses=self.witnesses, arguments=outcome.arguments
+        )
+        if is_alone:
+            return report
+        evidence = wrapped(list_wordings(result, outcome.exit_code)[0], width, 0, text.verdict_style(result))
+        return report + text.render_lines(evidence, width=width, colour=colour) + "\n"
 
     @property
     def runs(self) -> Sequence[Run]:
@@ -263,13 +274,15 @@ def _caveats(checked: Checked) -> Iterator[Finding]:
         yield Finding(_subject(result), label, level, label, message, file, line, about_run=about_run)
 
 
-def headline(outcomes: Sequence[Outcome]) -> str:
+def headline(outcomes: Sequence[Outcome], *, with_names: bool = True) -> str:
     """Summarise the outcomes of several specs in one line, naming those that did not pass."""
     groups = []
     for code, label in OUTCOME_LABELS.items():
         specs = [outcome.spec for outcome in outcomes if outcome.exit_code == code]
         if specs:
-            groups.append(f"{len(specs)} {label}" + (f" ({_list_specs(specs)})" if code else ""))
+            groups.append(
+                f"{len(specs)} {label}" + (f" ({_list_specs(specs)})" if code and with_names else "")
+            )
     summary = ", ".join(groups)
     return f"{counted(len(outcomes), 'spec')}: {summary}"
 

@@ -2,56 +2,58 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from checker.diagnostics import LIMIT_CODES, Diagnostic, NoteCode
-from checker.display.show import show
 from checker.frontend.declarations import FAIRNESS
 from checker.lang.errors import counted
 from checker.report.behaviour import size_of
-from checker.report.cluster import describe_coverage, describe_unfinished_claims
 from checker.result.result import Evidence, PropertyResult, Result
 
 MAX_NAMES = 3
 """Maximum number of properties that the line names."""
 
 
-def summarise_evidence(result: Result, exit_code: int) -> str:
-    """Return the evidence for an exit code, which --strict or --strict-bounds may have changed from 0 to 3."""
+def list_wordings(result: Result, exit_code: int) -> list[str]:
+    """Return wordings of the evidence, from the fullest to one that always fits the verdict line.
+
+    Each says whether bounds or warnings apply. --strict or --strict-bounds may have changed the exit code to 3.
+    """
     if result.violated:
-        return _describe_violations(result)
-    clauses = [_describe_pass(result) if result.holds else _describe_undecided(result)]
-    clauses += filter(None, (describe_coverage(result), describe_unfinished_claims(result)))
-    clauses += ["progress is sampled"] * (bool(result.goals) and all(result.goals))
-    if any(note.code is NoteCode.BEYOND_CLAIMS for note in result.notes):
-        clauses.append("it fails beyond what it claims (see the note)")
-    if _skips_temporal(result):
-        is_proof = result.proof is not None
-        clauses.append("liveness was not attempted" if is_proof else "temporal properties were not checked")
-    if result.warnings:
-        limits = summarise_limits(result.warnings)
-        clauses.append(counted(len(result.warnings), "warning") + (f" ({limits})" if limits else ""))
+        violations = [_describe_violation(prop) for prop in result.violated]
+        names = _join([prop.name for prop in result.violated], ", ")
+        count = counted(len(violations), "property")
+        return [_join(violations, "; "), f"violated: {names}", f"violated: {count}"]
+    head = _describe_pass(result) if result.holds else _describe_undecided(result)
+    brief = str(result.verdict) if result.holds else "no violation was found"
+    if result.holds and result.limits and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
+        head, brief = f"{head} within bounds", f"{brief} within bounds"
     if exit_code != result.exit_code:
-        clauses.insert(0, "rejected by --strict or --strict-bounds")
-    return "; ".join(clauses)
+        head, brief = f"rejected by --strict or --strict-bounds; {head}", f"too weak for --strict: {brief}"
+    notes = "".join(f"; {text}" for text in _list_limits(result))
+    warnings = f"; {counted(len(result.warnings), 'warning')}" * bool(result.warnings)
+    limits = summarise_limits(result.warnings)
+    named, above = warnings + f" ({limits})" * bool(limits), "; limits above" * bool(notes)
+    heads = head + _count_states(result), head, brief if limits and result.holds else head
+    shorter = head + notes, head + above, brief + above
+    return [*(text + notes + named for text in heads), *(text + warnings for text in shorter)]
+
+
+def _list_limits(result: Result) -> Iterator[str]:
+    if any(note.code is NoteCode.BEYOND_CLAIMS for note in result.notes):
+        yield "it fails beyond what it claims"
+    if result.unfinished_claims:
+        yield f"{counted(len(result.unfinished_claims), 'declared instance')} not finished"
+    if _skips_temporal(result):
+        yield "temporal properties were not checked" if result.proof is None else "liveness was not attempted"
+    if result.goals and all(result.goals):
+        yield "progress is sampled"
 
 
 def summarise_limits(warnings: Iterable[Diagnostic]) -> str:
     """Return the first sentence of each warning that a limit of the checker may hide a bug."""
     sentences = (text.partition(". ")[0].removesuffix(".") for text in warnings if text.code in LIMIT_CODES)
     return _join(list(dict.fromkeys(sentences)), "; ")
-
-
-def _describe_violations(result: Result) -> str:
-    text = _join([_describe_violation(prop) for prop in result.violated], "; ")
-    if not result.larger_bounds:
-        return text
-    constants = " ".join(f"{name}={show(value)}" for name, value in result.larger_bounds[-1].constants)
-    if result.larger_bounds[-1].sample:
-        return f"{text}; found by simulation" + f" with {constants}" * bool(constants)
-    return f"{text}; found " + (
-        f"with the larger bounds {constants}" if constants else "on an unbounded network"
-    )
 
 
 def _describe_violation(prop: PropertyResult) -> str:
@@ -64,17 +66,11 @@ def _describe_violation(prop: PropertyResult) -> str:
 def _describe_pass(result: Result) -> str:
     count = len(result.properties)
     holding = f"{counted(count, 'property')} {'holds' if count == 1 else 'hold'}"
-    parts = [holding if count else "no property was checked", str(result.verdict)]
     if result.goals and not count:
         return f"{counted(len(result.goals), 'goal')} checked"
-    if result.proof is not None:
-        if result.proof.bounds and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
-            parts[-1] += " within bounds"
-        if _skips_temporal(result) and _proves_safety(result):
-            return f"safety is {parts[-1]} ({counted(count, 'property')})"
-    elif result.states is not None and result.mode == "check":
-        parts.append(_count_states(result))
-    return ", ".join(parts)
+    if result.proof is not None and _skips_temporal(result) and _proves_safety(result):
+        return f"safety is {result.verdict}"
+    return f"{holding if count else 'no property was checked'}, {result.verdict}"
 
 
 def _describe_undecided(result: Result) -> str:
@@ -94,12 +90,12 @@ def _describe_undecided(result: Result) -> str:
 
 
 def _count_states(result: Result) -> str:
-    assert result.states is not None
-    if result.cluster is not None and result.cluster.in_flight is None:
-        return f"{counted(result.states.distinct, 'set')} of states"
-    if result.states.represented is not None:
-        return counted(result.states.represented, "state")
-    return counted(result.states.distinct, "state" if result.symmetry is None else "orbit")
+    """Return a clause with the number of states of a pass, if that is known."""
+    is_unbounded = result.cluster is not None and result.cluster.in_flight is None
+    if result.states is None or result.mode != "check" or is_unbounded or not result.holds:
+        return ""
+    count = result.states.distinct if result.symmetry is None else result.states.represented
+    return "" if count is None else f", {counted(count, 'state')}"
 
 
 def _is_fairness(prop: PropertyResult) -> bool:

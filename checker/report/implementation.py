@@ -17,17 +17,18 @@ from checker.result.result import Evidence, Result
 class ImplementationReport(CheckReport):
     """The report of a check, except that it says what was covered instead of saying that properties hold."""
 
-    def text_of(self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False) -> str:
+    def text_of(
+        self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
+    ) -> str:
         """Return the report. It always has the notes, because the network and the fakes qualify every verdict."""
         assert isinstance(outcome, Checked)
         result = outcome.result
+        if result.violated:
+            return super().text_of(outcome, width, colour=colour)
         notes = [each for note in result.notes for each in wrapped(f"note: {note}", width, 0, "yellow")]
-        if not result.violated:
-            hints = dict.fromkeys(hint for prop in result.properties for hint in prop.hints)
-            notes += [each for hint in hints for each in wrapped(f"try: {hint}", width, 0, "bold")]
-            return render_lines([*_summarise(result, width), line(), *notes], width=width, colour=colour)
-        report = super().text_of(outcome, width, colour=colour)
-        return f"{report}\n{render_lines(notes, width=width, colour=colour)}" if self.brief else report
+        hints = dict.fromkeys(hint for prop in result.properties for hint in prop.hints)
+        notes += [each for hint in hints for each in wrapped(f"try: {hint}", width, 0, "bold")]
+        return render_lines([*_summarise(result, width), line(), *notes], width=width, colour=colour) + "\n"
 
     @property
     def verdict_line(self) -> str:
@@ -47,11 +48,6 @@ class ImplementationReport(CheckReport):
             has_goals = any(prop.kind == "temporal" for prop in decisive)
             evidence += "; not all faults" if has_goals else "; safety only, not all faults"
         return escape(format_verdict_line(outcome.exit_code, evidence))
-
-
-def render_brief(result: Result, width: int = WIDTH) -> str:
-    """Return the text that `quorate test` prints by default."""
-    return ImplementationReport((Checked(result, result.exit_code),), brief=True).text(width)
 
 
 def _summarise(result: Result, width: int) -> list[Line]:

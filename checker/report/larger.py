@@ -1,77 +1,167 @@
-"""Reports the checks with larger bounds, as one sentence and as data."""
+"""Reports the instances that a check covered: as a table, as one sentence and as data."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import shlex
+from collections.abc import Iterable, Sequence
 from typing import Any
 
-from attrs import asdict
+from attrs import asdict, frozen
 
 from checker.display.show import show
 from checker.lang.errors import counted
-from checker.report.cluster import cluster_data
 from checker.report.limits import stop_code
-from checker.result.larger import Sample, WithLarger
+from checker.report.trace import Line, line, wrapped
+from checker.result.cluster import ClusterSize
+from checker.result.larger import WithLarger
 from checker.result.result import Result
 
-_WORDS = {
-    "violated": "smaller bounds hide this violation, which appears with",
-    "holds": "also holds with",
-    "not finished": "not finished (use -c NAME=VALUE for a full check) with",
-    "refused": "cannot be checked with",
-    "sampled": "no violation in",
-}
+IN_FLIGHT = "max_in_flight"
 
-_UNBOUNDED_WORDS = _WORDS | {
-    "holds": "safe with",
-    "not finished": "not finished (use --unbounded-network for a full check) with",
-}
+
+@frozen
+class Row:
+    """An instance, as the values of the constants that matter, and its outcome."""
+
+    values: dict[str, str]
+    outcome: str
+
+
+def list_instances(result: Result) -> list[Row]:
+    """Return the first search and each recheck of a result without a violation; empty if the constants say all."""
+    attempts = [attempt for attempt in result.larger_bounds if attempt.outcome != "skipped"]
+    cluster = result.cluster if result.mode == "check" and not result.of_real_nodes else None
+    if result.violated or not (attempts or cluster):
+        return []
+    varied = {name for attempt in attempts for name, _ in attempt.constants} | {"nodes"}
+    faults = {name: show(value) for name, value in result.constants if name in _format_faults(cluster)}
+    own = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
+    outcome = "not finished" if result.stopped else "holds" if result.holds else "no violation"
+    rows = [Row(own | _format_faults(cluster), outcome + _format_exceptions(cluster))]
+    rows += [Row(own, outcome)] if cluster and cluster.bounded else []  # a bounded search took the exceptions
+    simulated = [attempt for attempt in attempts if attempt.sample and attempt.sample.nodes]
+    for attempt in (attempt for attempt in attempts if attempt not in simulated):
+        values = own | {name: show(value) for name, value in attempt.constants}
+        values |= {IN_FLIGHT: "any"} if attempt.unbounded else {}
+        row = Row(values | _format_faults(attempt.cluster), _format_outcome(attempt))
+        rows += [row] * (row not in rows)
+    return rows + ([_merge_simulated(simulated, result)] if simulated else [])
+
+
+def _format_faults(size: ClusterSize | None) -> dict[str, str]:
+    counts = {} if size is None else {"crashes": size.crashes, IN_FLIGHT: size.in_flight}
+    return {name: "any" if count is None else str(count) for name, count in counts.items()}
+
+
+def _format_exceptions(size: ClusterSize | None) -> str:
+    return f" (not checked: {', '.join(size.bounded)})" if size and size.bounded else ""
+
+
+def _format_outcome(attempt: WithLarger) -> str:
+    """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
+    if (sample := attempt.sample) is not None:
+        remarks = [f"{sample.abandoned:,} abandoned"] * bool(sample.abandoned) + [attempt.said]
+        text = ", ".join(filter(None, [f"sampled: {counted(sample.walks, 'random walk')}", *remarks]))
+    else:
+        text = "cannot be checked" if attempt.outcome == "refused" else attempt.outcome
+        text += _format_exceptions(attempt.cluster)
+        text += f" for {', '.join(attempt.only)}" * bool(attempt.only and attempt.outcome == "not finished")
+    return text + f", reaches {', '.join(attempt.reached)}" * bool(attempt.reached)
+
+
+def _merge_simulated(attempts: Sequence[WithLarger], result: Result) -> Row:
+    """Give the simulator's settings one row. It lifts the bounds, so their columns stay empty."""
+    settings = [dict(result.constants) | dict(attempt.constants) for attempt in attempts]
+    names = dict.fromkeys(name for attempt in attempts for name, _ in attempt.constants)
+    values = {name: ",".join(map(show, sorted({each[name] for each in settings}))) for name in names}
+    runs = sum(attempt.sample.walks for attempt in attempts if attempt.sample)
+    return Row(values, f"sampled: {counted(runs, 'run')} beyond the bounds")
+
+
+def table_lines(rows: Sequence[Row], width: int) -> list[Line]:
+    """Lay out instances under the names of their constants, or each as a sentence if that is too wide."""
+    names = dict.fromkeys(name for row in rows for name in row.values)
+    widths = {name: max(len(name), *(len(row.values.get(name, "")) for row in rows)) for name in names}
+    indent = sum(widths.values()) + 2 * len(widths)
+    if not rows or indent + len("cannot be checked") > width:
+        return [each for row in rows for each in wrapped(_format_row(row), width)]
+    lines = [line("  ".join(name.rjust(widths[name]) for name in names), "dim")]
+    for row in rows:
+        first, *rest = wrapped(row.outcome, width, indent)
+        cells = "".join(row.values.get(name, "").rjust(widths[name]) + "  " for name in names)
+        lines += [line(cells + first.text.lstrip()), *rest]
+    return lines
+
+
+def _format_row(row: Row) -> str:
+    return f"{_format_constants(row.values.items()) or 'these constants'}: {row.outcome}"
+
+
+def _format_constants(constants: Iterable[tuple[str, Any]]) -> str:
+    return " ".join(f"{name}={value if isinstance(value, str) else show(value)}" for name, value in constants)
+
+
+def describe_coverage(result: Result) -> str:
+    """Return the table of instances as one sentence, for formats that have no tables."""
+    return "; ".join(map(_format_row, list_instances(result)))
 
 
 def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
-    """Summarise the checks after a pass as (label, text) pairs: on an unbounded network, and with larger bounds."""
+    """Return what the table of instances does not say, as (label, text) pairs."""
     if result.violated:
-        needed = [attempt for attempt in result.larger_bounds[-1:] if attempt.constants or not attempt.sample]
-        return [("larger bounds", _summarise(needed))] if needed else []
-    simulated = [attempt for attempt in result.larger_bounds if attempt.sample and attempt.sample.nodes]
-    searched = [attempt for attempt in result.larger_bounds if attempt not in simulated]
-    texts = {
-        "unbounded network": _summarise([attempt for attempt in searched if attempt.unbounded]),
-        "larger bounds": _summarise([attempt for attempt in searched if not attempt.unbounded]),
-        "simulation": _describe_simulation([attempt.sample for attempt in simulated if attempt.sample]),
-        "progress": _describe_progress(result, is_simulated=bool(simulated)),
-    }
+        return [("found", origin) for attempt in result.larger_bounds[-1:] if (origin := _origin(attempt))]
+    claims = ", or ".join(map(_format_constants, result.unfinished_claims))
+    texts = {"declared, but not searched to the end": claims, "progress": _describe_progress(result)}
     return [(label, text) for label, text in texts.items() if text]
 
 
-def _describe_simulation(samples: Sequence[Sample]) -> str:
-    if not samples:
-        return ""
-    *smaller, largest = sorted({sample.nodes or 0 for sample in samples})
-    sizes = f"{', '.join(map(str, smaller))} or " * bool(smaller) + counted(largest, "node")
-    runs, steps = sum(sample.walks for sample in samples), sum(sample.steps for sample in samples)
-    return f"no violation in {counted(runs, 'sampled run')} ({counted(steps, 'step')}) beyond the bounds, with {sizes}"
+def _origin(attempt: WithLarger) -> str:
+    constants = _format_constants(attempt.constants)
+    if attempt.sample:
+        return "by simulation" + f" with {constants}" * bool(constants)
+    return f"with the larger bounds {constants}" if constants else "on an unbounded network"
 
 
-def _describe_progress(result: Result, *, is_simulated: bool) -> str:
+def _describe_progress(result: Result) -> str:
     """A cluster that stands still is safe, so a pass must say whether anything excludes that."""
     if result.goals:
-        return "; ".join(f"{goal.name} is sampled: {goal.evidence}" for goal in result.goals if goal.holds)
+        names = ", ".join(goal.name for goal in result.goals if goal.holds)
+        return names and f"reached in sampled runs: {names}"
     has_liveness = any(prop.kind == "temporal" for prop in result.properties)
     if result.cluster is None or result.mode != "check" or result.of_real_nodes or has_liveness:
         return ""
-    return (
-        "not checked" + ". No goal, such as `serves = Goal.answers()`, is declared or selected" * is_simulated
-    )
+    is_simulated = any(attempt.sample and attempt.sample.nodes for attempt in result.larger_bounds)
+    return "not checked" + ". Declare or select a goal, such as `serves = Goal.answers()`" * is_simulated
 
 
-def _summarise(attempts: Sequence[WithLarger]) -> str:
-    clauses = []
-    for outcome, words in (_UNBOUNDED_WORDS if any(a.unbounded for a in attempts) else _WORDS).items():
-        largest = {_names(attempt): attempt for attempt in attempts if _shown_as(attempt) == outcome}
-        if largest:
-            clauses.append(f"{words} {', or '.join(map(_constants, largest.values()))}")
-    return "; ".join(clauses)
+def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str, str]]:
+    """Return the command that shows a counterexample or finishes a recheck. `arguments` select the instance."""
+
+    def format_command(name: str, attempts: Sequence[WithLarger], *options: str) -> str:
+        raised = {name: show(value) for attempt in attempts for name, value in attempt.constants}
+        spec, *given = arguments
+        kept = [text for text in given if text.partition("=")[0].strip() not in raised]
+        constants = (word for text in (*kept, *map("=".join, raised.items())) for word in ("-c", text))
+        return shlex.join(["quorate", name, spec, *constants, *options])
+
+    for prop in (prop for prop in result.violated if prop.trace is not None):
+        last = result.larger_bounds[-1:]
+        is_unbounded = result.cluster is not None and result.cluster.in_flight is None
+        if is_unbounded or any(attempt.sample or attempt.unbounded for attempt in last):
+            # The explorer's own search is breadth first and bounded, so it may not find this trace.
+            command = shlex.join(["quorate", "explore", arguments[0], "--load-trace", "t.json"])
+            return [("See it", f"add --save-trace t.json, then {command}")]
+        return [("See it", format_command("explore", last, "--property", prop.title))]
+    for attempt in () if result.violated else result.larger_bounds:
+        if attempt.outcome == "not finished" and attempt.sample is None:
+            options = ["--unbounded-network"] * attempt.unbounded
+            return [("To finish", format_command("check", [attempt], *options))]
+    return []
+
+
+def cluster_data(size: ClusterSize | None) -> dict[str, Any] | None:
+    """Convert the size of a cluster to JSON data."""
+    return None if size is None else asdict(size) | {"bounded": list(size.bounded)}
 
 
 def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
@@ -90,30 +180,3 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
         }
         for attempt in tried
     ]
-
-
-def _shown_as(attempt: WithLarger) -> str:
-    """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
-    return attempt.outcome if attempt.sample is None or attempt.outcome == "violated" else "sampled"
-
-
-def _names(attempt: WithLarger) -> tuple[str, ...]:
-    return tuple(name for name, _ in attempt.constants)
-
-
-def _constants(attempt: WithLarger) -> str:
-    constants = " ".join(f"{name}={show(value)}" for name, value in attempt.constants)
-    constants = constants or (
-        "more messages in flight" if attempt.outcome == "violated" else "these constants"
-    )
-    if attempt.outcome == "not finished" and attempt.only:
-        constants += f" (only for {', '.join(attempt.only)})"
-    if _shown_as(attempt) == "sampled" and attempt.sample is not None:
-        sample = attempt.sample
-        abandoned = f", {sample.abandoned:,} abandoned" if sample.abandoned else ""
-        stopped = f"; {attempt.said}" if attempt.said else ""
-        walks = (
-            f"{counted(sample.walks, 'random walk')} ({counted(sample.steps, 'step')}{abandoned}{stopped})"
-        )
-        constants = f"{walks} with {constants}"
-    return constants + (f", which reaches {', '.join(attempt.reached)}" if attempt.reached else "")

@@ -8,15 +8,14 @@ from pathlib import Path
 
 import attrs
 from attrs import frozen
-from rich.text import Text
 
 from checker.display.show import show
 from checker.lang.errors import Location
 from checker.report.as_json import dump
 from checker.report.findings import WIDTH, Finding, Report, place
-from checker.report.layout import lines_of, to_text
+from checker.report.text import render_lines
 from checker.report.trace import Line, line, wrapped
-from checker.report.verdict_line import format_verdict_line
+from checker.report.verdict_line import fit_verdict_line
 from checker.result.codec import encode_plain
 from checker.result.mutation import SURVIVES, Fate, MutantResult, Mutation, describe_survivor
 
@@ -35,6 +34,7 @@ class MutationReport(Report):
     """The report of `quorate mutate`, in every format."""
 
     mutation: Mutation
+    verbose: bool = False
 
     @property
     def findings(self) -> Sequence[Finding]:
@@ -58,35 +58,33 @@ class MutationReport(Report):
         return survivors or [overall]
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
-        """Format all mutants, grouped by outcome."""
-        return render(self.mutation, width=width, colour=colour)
+        """Format the mutants that need attention, or all if `verbose`."""
+        return render(self.mutation, width=width, colour=colour, verbose=self.verbose)
 
     def json(self) -> str:
         """Format all mutants as JSON."""
         return render_json(self.mutation)
 
 
-def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False) -> str:
-    """Format the mutants grouped by outcome, with the survivors last, followed by the verdict line."""
-    head = wrapped(mutation.spec, width, 0, "bold")
-    parts = [
-        lines_of([*head, *(each for item in _describe_scope(mutation) for each in wrapped(item, width))])
-    ]
-    for title, mutants in _group_by_outcome(mutation):
-        if mutants:
-            lines = [line(f"{title} ({len(mutants)})", "bold")]
-            lines += [each for item in mutants for each in _format_mutant(item, mutation, width)]
-            parts += [Text(), lines_of(lines)]
+def render(mutation: Mutation, *, width: int = WIDTH, colour: bool = False, verbose: bool = False) -> str:
+    """Format the undecided and surviving mutants, after all others if `verbose`, and then the verdict line."""
+    lines = wrapped(mutation.spec + f"  {mutation.seconds:.0f} s" * verbose, width, 0, "bold")
+    lines += [each for item in _describe_scope(mutation) for each in wrapped(item, width)]
+    for title, mutants in _group_by_outcome(mutation, verbose=verbose):
+        lines += [line(), line(f"{title} ({len(mutants)})", "bold")] if mutants else []
+        lines += [each for item in mutants for each in _format_mutant(item, mutation, width, verbose=verbose)]
     if mutation.stale:
-        entries = [each for item in mutation.stale for each in wrapped(item, width, 2, "yellow")]
-        parts += [Text(), lines_of([line("baseline entries that match no mutant", "bold"), *entries])]
-    verdict = format_verdict_line(mutation.exit_code, _count_outcomes(mutation))
-    return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)
+        lines += [line(), line("baseline entries that match no mutant", "bold")]
+        lines += [each for item in mutation.stale for each in wrapped(item, width, 2, "yellow")]
+    lines += wrapped(f"stopped: {mutation.stopped}", width, 0, "yellow") if mutation.stopped else []
+    lines.append(line(fit_verdict_line(mutation.exit_code, _count_outcomes(mutation)), "bold"))
+    return render_lines(lines, width=width, colour=colour)
 
 
 def summary(mutation: Mutation) -> str:
     """Summarise on one line how many mutants had each outcome, and where inherited methods are tested."""
-    return _count_outcomes(mutation) + _describe_inherited(mutation)
+    stopped = f" ({mutation.stopped})" if mutation.stopped else ""
+    return _count_outcomes(mutation) + stopped + _describe_inherited(mutation)
 
 
 def _count_outcomes(mutation: Mutation) -> str:
@@ -108,8 +106,7 @@ def _count_outcomes(mutation: Mutation) -> str:
     parts = [f"{mutation.total} {item if mutation.total == 1 else several}"]
     parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
-    stopped = f" ({mutation.stopped})" if mutation.stopped else ""
-    return ", ".join(parts) + f"{_count_unmutated(mutation)}; {mutation.seconds:.0f} s{stopped}"
+    return ", ".join(parts) + _count_unmutated(mutation)
 
 
 def _count_unmutated(mutation: Mutation) -> str:
@@ -142,8 +139,12 @@ def _describe_scope(mutation: Mutation) -> Iterator[str]:
     yield f"`quorate mutate {most.spec}{option}` tests those of {most.spec}; --inherited mutates them here too"
 
 
-def _group_by_outcome(mutation: Mutation) -> Iterator[tuple[str, list[MutantResult]]]:
-    mutants = mutation.tried
+def _group_by_outcome(mutation: Mutation, *, verbose: bool) -> Iterator[tuple[str, list[MutantResult]]]:
+    mutants = [
+        mutant
+        for mutant in mutation.tried
+        if verbose or mutant.survives or (mutant.fate == "undecided" and mutant.accepted is None)
+    ]
     yield (
         "killed" if mutation.about == "steps" else "needed",
         [mutant for mutant in mutants if mutant.fate == "noticed"],
@@ -157,7 +158,7 @@ def _group_by_outcome(mutation: Mutation) -> Iterator[tuple[str, list[MutantResu
     yield "survived", [mutant for mutant in mutants if mutant.survives]
 
 
-def _format_mutant(mutant: MutantResult, mutation: Mutation, width: int) -> Iterator[Line]:
+def _format_mutant(mutant: MutantResult, mutation: Mutation, width: int, *, verbose: bool) -> Iterator[Line]:
     location = "" if mutant.file is None else f"{Path(mutant.file).name}:{mutant.line} "
     yield from wrapped(f"{location}{mutant.method}: `{mutant.text}` → `{mutant.instead}`", width, 2, hang=2)
     outcome = f"killed by {', '.join(mutant.by)}" if mutant.fate == "noticed" else _OUTCOMES[mutant.fate]
@@ -166,7 +167,7 @@ def _format_mutant(mutant: MutantResult, mutation: Mutation, width: int) -> Iter
     if mutant.accepted is not None:
         outcome = mutant.accepted
     if mutant.note:
-        outcome += f" ({mutant.note})"
+        outcome = f"{outcome} ({mutant.note})" if verbose else mutant.note
     yield from wrapped(outcome, width, 6, "dim" if mutant.fate not in SURVIVES else "yellow", hang=0)
 
 

@@ -14,7 +14,7 @@ from rich.text import Text
 
 from checker.lang.errors import counted
 from checker.report.advice import advice
-from checker.report.behaviour import trace_lines
+from checker.report.behaviour import outline, trace_lines
 from checker.report.layout import lines_of
 from checker.report.obligations import OUTCOMES, obligations_table
 from checker.report.trace import Line, line, wrapped
@@ -25,13 +25,26 @@ FIRST: dict[Method, str] = {"induction": "initial", "k-induction": "first steps"
 """The title of the base-case column for each method."""
 
 
-def proof_parts(result: Result, proof: Proof, width: int, *, verbose: bool) -> list[RenderableType]:
-    """Return the summary of a proof, the lemmas found and, if `verbose`, the table of obligations."""
+def proof_parts(result: Result, proof: Proof, width: int) -> list[RenderableType]:
+    """Return the summary of a proof, the lemmas found and the table of obligations."""
     parts: list[RenderableType] = [lines_of(_summary(result, proof, width))]
-    if proof.obligations and verbose:
+    if proof.obligations:
         parts += [Text(), obligations_table(_merge_unprintable(proof), FIRST[proof.method], width)]
     rest = [*_open(proof.obligations, width), *_bounds(proof, width), *_found(proof)]
     return [*parts, lines_of(rest)] if rest else parts
+
+
+def brief_proof_lines(result: Result, proof: Proof, width: int) -> list[Line]:
+    """Format the limits of a proof, its first counterexample to induction unless a property is false, and the advice."""
+    lines = [*_bounds(proof, width)[1:], *_cross_checks(proof, width)]
+    if proof.failures and not result.violated:
+        first, others = proof.failures[0], len(proof.failures) - 1
+        more = f" ({others} more with --verbose)" * bool(others)
+        lines += [line(), *wrapped(f"{first.trace.kind}: {_claim(first)}{more}", width, 0, "bold yellow")]
+        lines += [*_trace_lines(first, width), line()]
+        lines += [each for text in outline(first.why) for each in wrapped(text, width, hang=4)]
+        lines += wrapped(_describe_reachability(first), width)
+    return lines + next_lines(result, proof, width)
 
 
 def failures_of(result: Result, proof: Proof, width: int) -> list[Line]:
@@ -45,14 +58,7 @@ def failures_of(result: Result, proof: Proof, width: int) -> list[Line]:
 
 def next_lines(result: Result, proof: Proof, width: int) -> list[Line]:
     """Format the suggested next steps."""
-    suggestions = advice(result, proof)
-    if not suggestions:
-        return []
-    return [
-        line(),
-        line("what to do next", "bold"),
-        *(each for text in suggestions for each in wrapped(text, width, 2)),
-    ]
+    return [each for text in advice(result, proof) for each in wrapped(f"Next: {text}", width)]
 
 
 # -- what was done --
@@ -77,14 +83,17 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
         names = [name for name in proof.invariant if name not in internal]
         names += [f"{counted(len(internal), 'lemma')} that a spec cannot write"] * bool(internal)
         lines += wrapped(f"inductive invariant: {', '.join(names)}", width)
-    lines += [each for agreement in _agreed(proof.obligations) for each in wrapped(agreement, width)]
     if proof.candidates:
         lines += wrapped(
             f"lemmas: {counted(proof.candidates, 'candidate')} tried, {len(proof.found)} kept", width
         )
-    if proof.emitted is not None:
-        lines += wrapped(f"verification conditions: {proof.emitted}", width)
-    return lines
+    return lines + _cross_checks(proof, width)
+
+
+def _cross_checks(proof: Proof, width: int) -> list[Line]:
+    """Format the outcomes of --recheck and --emit."""
+    emitted = [] if proof.emitted is None else [f"verification conditions: {proof.emitted}"]
+    return [each for text in (*_agreed(proof.obligations), *emitted) for each in wrapped(text, width)]
 
 
 def _merge_unprintable(proof: Proof) -> list[Obligation]:
@@ -153,13 +162,19 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
     if repeated:
         lines += wrapped("it is the last state of the counterexample below", width, 2)
     else:
-        start = "a state that satisfies the invariant" if failure.action else "an initial state"
-        lines += trace_lines(failure.trace, width, start, verbose=True)
+        lines += _trace_lines(failure, width)
         lines += [line(), *wrapped(_size(failure), width, 2)] if failure.action else [line()]
-    reachability = {True: "reachable: yes", False: "reachable: no", None: "reachable: not known"}[
-        failure.reachable
-    ]
-    return [*lines, *wrapped(f"{reachability}. {failure.explanation}".rstrip(". ") + ".", width, 2, "bold")]
+    return [*lines, *wrapped(_describe_reachability(failure), width, 2, "bold")]
+
+
+def _trace_lines(failure: InductionFailure, width: int) -> list[Line]:
+    start = "a state that satisfies the invariant" if failure.action else "an initial state"
+    return trace_lines(failure.trace, width, start, verbose=True)
+
+
+def _describe_reachability(failure: InductionFailure) -> str:
+    answer = {True: "yes", False: "no", None: "not known"}[failure.reachable]
+    return f"reachable: {answer}. {failure.explanation}".rstrip(". ") + "."
 
 
 def _claim(failure: InductionFailure) -> str:

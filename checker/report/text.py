@@ -1,11 +1,11 @@
-"""Renders a result as text: the verdict first, then the evidence, then the violations.
+"""Renders a result as text, without its verdict line: in a short form, which is the default, and in full.
 
 The same layout serves terminals, with colours, and files, without. It fits the given width.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from math import factorial, prod
 from typing import Any
 
@@ -15,16 +15,15 @@ from rich.padding import Padding
 from rich.table import Table
 from rich.text import Text
 
-from checker.diagnostics import WarningCode
+from checker.display.escaping import escape
 from checker.display.show import show
 from checker.lang.errors import counted
-from checker.report.behaviour import trace_lines, violation_lines
-from checker.report.caveats import cache_note, list_bounds, list_caveats
-from checker.report.larger import describe_larger_bounds
+from checker.report.behaviour import reason_lines, trace_lines, violation_lines
+from checker.report.caveats import list_caveats, summarise_bounds
+from checker.report.larger import list_instances, suggest_command, table_lines
 from checker.report.layout import GAP, lines_of, table_of, to_text
-from checker.report.proof import failures_of, next_lines, proof_parts
+from checker.report.proof import brief_proof_lines, failures_of, next_lines, proof_parts
 from checker.report.trace import Line, line, wrapped
-from checker.report.unfinished import outlook
 from checker.result.result import Counts, Evidence, PropertyResult, Result
 from checker.result.trace import Trace
 
@@ -42,51 +41,60 @@ _COMPLETE = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
 def render(
     result: Result, *, width: int = WIDTH, colour: bool = False, witnesses: bool = False, verbose: bool = True
 ) -> str:
-    """Render a result. `witnesses` adds the trace that reaches each `sometimes`.
+    """Render a result, with tables of properties, actions, bounds and proof obligations if `verbose`.
 
-    With `verbose`, properties, actions, bounds and proof obligations get a table each. Without it they are summarised.
+    `witnesses` adds the trace that reaches each `sometimes`.
     """
-    parts: list[RenderableType] = [*_headline(result, width), Text()]
-    parts += _tables(result, width) if verbose else _summary(result, width)
+    if not verbose:
+        return render_brief(result, width=width, colour=colour, witnesses=witnesses)
+    verdict = wrapped(_describe_verdict(result), width, 0, verdict_style(result))
+    parts = [lines_of([*_heading(result, width), *verdict]), Text(), *_tables(result, width)]
     if result.proof is not None:
-        parts += proof_parts(result, result.proof, width, verbose=verbose)
-    if verbose:
-        parts += _bounds(result, width)
-    parts += _notes(result, width, verbose=verbose)
-    if result.proof is not None and result.proof.failures:
-        parts.append(lines_of(failures_of(result, result.proof, width)))
+        parts += proof_parts(result, result.proof, width)
+    notes = [*_stopped(result), *list_caveats(result, verbose=True)]
+    blocks = [_bounds(result, width), table_lines(list_instances(result), width), label_lines(notes, width)]
+    lines = [each for block in blocks if block for each in (line(), *block)]
+    if result.proof is not None:
+        lines += failures_of(result, result.proof, width)
     for prop in result.properties:
         if prop.verdict.evidence is Evidence.VIOLATED:
-            parts.append(lines_of([line(), *violation_lines(prop, width, verbose=True)]))
+            lines += [line(), *violation_lines(prop, width, verbose=True)]
         elif witnesses and prop.trace is not None:
-            parts.append(lines_of(_witness(prop, prop.trace, width)))
-    if result.proof is not None and (what_next := next_lines(result, result.proof, width)):
-        parts.append(lines_of(what_next))
-    return to_text(parts, width, colour)
+            lines += _witness(prop, prop.trace, width, verbose=True)
+    if result.proof is not None:
+        lines += [line(), *next_lines(result, result.proof, width)]
+    return to_text([*parts, lines_of(lines)], width, colour)
 
 
-def render_brief(result: Result, *, width: int = WIDTH, colour: bool = False, witnesses: bool = False) -> str:
-    """Render the verdict, and the reason and steps of each violation. `witnesses` adds the witness traces.
+def render_brief(
+    result: Result,
+    *,
+    width: int = WIDTH,
+    colour: bool = False,
+    witnesses: bool = False,
+    arguments: Sequence[str] = (),
+) -> str:
+    """Render the violations, or else what was checked and within which limits.
 
-    Without a violation, the caveats of the verdict follow. With one, the warnings come last, since they may
-    point to its cause.
+    `arguments` are the spec and the assignments of the command line. With them, the next command is suggested.
     """
-    parts = _headline(result, width, brief=True)
-    notes = (
-        [*cache_note(result), *describe_larger_bounds(result)] if result.violated else list_caveats(result)
-    )
-    if result.violated and result.not_native is not None:
-        notes.append(("note", result.not_native))
-    parts.append(lines_of(_labelled(notes, width)))
-    for prop in result.violated:
-        parts.append(lines_of([line(), *violation_lines(prop, width)]))
+    rows = list_instances(result)
+    lines = _heading(result, width, omitted=rows[0].values if rows else ())
+    if result.violated:
+        lines += _violations(result, width)
+    else:
+        lines += _summary(result, width)
+        lines += [line(), *table_lines(rows, width), line()] if rows else []
+        lines += label_lines(summarise_bounds(result), width)
     for prop in result.properties if witnesses else ():
         if prop.trace is not None and prop.verdict.evidence is not Evidence.VIOLATED:
-            parts.append(lines_of(_witness(prop, prop.trace, width, brief=True)))
-    warnings = [("warning", text) for text in result.warnings if text.code is not WarningCode.NO_SOMETIMES]
-    if result.violated and warnings:
-        parts += [Text(), lines_of(_labelled(warnings, width))]
-    return to_text(parts, width, colour)
+            lines += _witness(prop, prop.trace, width, verbose=False)
+    lines += label_lines([*_stopped(result), *list_caveats(result)], width)
+    if result.proof is not None:
+        lines += brief_proof_lines(result, result.proof, width)
+    if arguments:  # not wrapped, so that it can be pasted
+        lines += [line(escape(f"{label}: {text}")) for label, text in suggest_command(result, arguments)]
+    return render_lines(lines, width=width, colour=colour)
 
 
 def render_trace(trace: Trace, *, title: str, width: int = WIDTH, colour: bool = False) -> str:
@@ -111,50 +119,32 @@ def verdict_style(result: PropertyResult | Result) -> str:
 # -- parts of the report --
 
 
-def _headline(result: Result, width: int, *, brief: bool = False) -> list[RenderableType]:
-    """Return the spec with its constants, and the verdict. A brief report also names the undecided properties here."""
-    constants = _constants(result)
-    style = verdict_style(result)
-    names = ", ".join(prop.name for prop in result.violated)
-    verdict = f"violated: {names}" if names else str(result.verdict)
-    if (
-        result.verdict.evidence in (Evidence.PROVED, Evidence.PROVED_ANY)
-        and result.proof
-        and result.proof.bounds
-    ):
-        verdict += ", but only within bounds that some steps exceed"
-    if result.stopped and not names:
-        verdict += f" ({result.stopped})"
-    elif brief and not names:
-        verdict += _format_undecided(result)
-    first, *rest = wrapped(result.spec + constants, width, 0, hang=len(result.spec) + 2)
-    name, others = first.text[: len(result.spec)], first.text[len(result.spec) :]
-    return [lines_of([Line(((name, "bold"), (others, ""))), *rest, *wrapped(verdict, width, 0, style)])]
-
-
-def _constants(result: Result) -> str:
-    """Format the constants for the headline. Those that a proof covers for any value come first."""
+def _heading(result: Result, width: int, omitted: Collection[str] = ()) -> list[Line]:
+    """Return the spec with its constants, except the `omitted`. Those that a proof leaves free come first."""
     proof = result.proof
     sizes, bounds = ((), ()) if proof is None else (proof.any_size, proof.any_bound)
     free = [f"any number of {join_names(sizes)}"] if sizes else []
     free += [f"any {name}" for name in bounds]
     free += [] if proof is None or not free else [f"provided {condition}" for condition in proof.provided]
-    fixed = [f"{name}={show(value)}" for name, value in result.constants if name not in (*sizes, *bounds)]
-    return "".join(f"  {part}" for part in [*([", ".join(free)] if free else []), *fixed])
+    hidden = (*sizes, *bounds, *omitted)
+    fixed = [f"{name}={show(value)}" for name, value in result.constants if name not in hidden]
+    text = "  ".join(filter(None, [result.spec, ", ".join(free), *fixed]))
+    first, *rest = wrapped(text, width, 0, hang=len(result.spec) + 2)
+    name, others = first.text[: len(result.spec)], first.text[len(result.spec) :]
+    return [Line(((name, "bold"), (others, ""))), *rest]
+
+
+def _describe_verdict(result: Result) -> str:
+    if result.violated:
+        return f"violated: {', '.join(prop.name for prop in result.violated)}"
+    is_proved = result.verdict.evidence in (Evidence.PROVED, Evidence.PROVED_ANY)
+    bounded = ", but only within bounds that some steps exceed" * bool(is_proved and result.limits)
+    return f"{result.verdict}{bounded}" + f" ({result.stopped})" * bool(result.stopped)
 
 
 def join_names(names: Sequence[str]) -> str:
     """Join names for use in a sentence: `nodes, values and clients`."""
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
-
-
-def _format_undecided(result: Result) -> str:
-    """List the undecided properties with the reasons."""
-    left = [prop for prop in result.properties if prop.verdict.evidence is Evidence.UNKNOWN]
-    if not left:
-        return ""
-    reasons = dict.fromkeys(prop.evidence for prop in left)
-    return f": {', '.join(prop.name for prop in left)} ({'; '.join(reasons)})"
 
 
 def _tables(result: Result, width: int) -> list[RenderableType]:
@@ -169,27 +159,35 @@ def _tables(result: Result, width: int) -> list[RenderableType]:
     return parts
 
 
-def _summary(result: Result, width: int) -> list[RenderableType]:
-    """Return the properties grouped by outcome, so that shared evidence appears once, and the state counts."""
+def _summary(result: Result, width: int) -> list[Line]:
+    """Return the properties grouped by outcome. A group that holds gets one line, however many it has."""
     groups: dict[tuple[str, str], list[str]] = {}
-    for prop in result.properties:
-        if (
-            prop.verdict.evidence is not Evidence.VIOLATED or prop.trace is None
-        ):  # counterexamples follow below
-            groups.setdefault((_outcome(prop, result), verdict_style(prop)), []).append(prop.name)
-    lines = [
-        each
-        for (outcome, style), names in groups.items()
-        for each in wrapped(f"{outcome}: {', '.join(names)}", width, 0, style)
-    ]
-    parts: list[RenderableType] = [lines_of(lines), Text()] if lines else []
-    if result.states is not None:
-        parts.append(lines_of(_counts(result, result.states, width)))
-    return parts
+    for prop in sorted(result.properties, key=lambda prop: prop.kind == "lemma"):
+        groups.setdefault((_outcome(prop, result), verdict_style(prop)), []).append(prop.name)
+    lines = []
+    for (outcome, style), names in groups.items():
+        text, count = f"{outcome}: {', '.join(names)}", len(names)
+        while style == _GOOD and len(text) > width and (count := count - 1):
+            text = f"{outcome}: {', '.join(names[:count])} and {len(names) - count} more"
+        lines += wrapped(text, width, 0, style)
+    return lines
+
+
+def _violations(result: Result, width: int) -> list[Line]:
+    """Return each counterexample once, with the reasons of all properties that it violates."""
+    lines, traces = [], []
+    for prop in result.violated:
+        is_repeated = prop.trace is not None and (prop.trace.steps, prop.trace.loop) in traces
+        traces += [] if prop.trace is None else [(prop.trace.steps, prop.trace.loop)]
+        lines.append(line())
+        if len(result.violated) > 1:
+            lines += wrapped(f"{prop.name}{', by the same steps' * is_repeated}:", width, 0, _BAD)
+        lines += reason_lines(prop, width) if is_repeated else violation_lines(prop, width)
+    return lines
 
 
 def _outcome(prop: PropertyResult, result: Result) -> str:
-    """Return a property's outcome for the summary, such as "holds". Evidence from the headline is not repeated."""
+    """Return a property's outcome for the summary, such as "holds". The verdict line has the weakest evidence."""
     if not prop.holds:
         is_explained = result.stopped is not None and prop.verdict.evidence is not Evidence.VIOLATED
         return str(prop.verdict) if is_explained or not prop.evidence else f"{prop.verdict} ({prop.evidence})"
@@ -229,7 +227,7 @@ def _counts(result: Result, states: Counts, width: int) -> list[Line]:
     )
     phases = ", ".join(f"{name} {seconds:.1f} s" for name, seconds in result.phases)
     times = wrapped(f"time: {phases}", width) if phases else []
-    return [*wrapped(text, width), *times, *_symmetry(result, states, width), *_compaction(result, width)]
+    return [*wrapped(text, width), *times, *_symmetry(result, states, width)]
 
 
 def _count_sets(result: Result, states: Counts, width: int) -> list[Line]:
@@ -250,18 +248,6 @@ def _count_sets(result: Result, states: Counts, width: int) -> list[Line]:
 def _engine(result: Result) -> str:
     threads = f", {result.workers} workers" if result.workers > 1 else ""
     return f"{result.engine}{threads}"
-
-
-def _compaction(result: Result, width: int) -> list[Line]:
-    """Return the line about hash compaction and its risk of missing a state, if it was used."""
-    used = result.compaction
-    if used is None:
-        return []
-    text = (
-        f"hash compaction to {used.bits} bits: the probability that a state was missed is at most "
-        f"{used.missed:.1g}"
-    )
-    return wrapped(text, width)
 
 
 def _symmetry(result: Result, states: Counts, width: int) -> list[Line]:
@@ -297,7 +283,7 @@ def _actions(result: Result) -> Table:
     return table
 
 
-def _bounds(result: Result, width: int) -> list[RenderableType]:
+def _bounds(result: Result, width: int) -> list[Line]:
     if not result.bounds_reached:
         return []
     lines = [line("bounds reached: states beyond them were not explored", "bold yellow")]
@@ -305,19 +291,14 @@ def _bounds(result: Result, width: int) -> list[RenderableType]:
         times = "once" if bound.times == 1 else f"{bound.times:,} times"
         where = f"   {times}, first at depth {bound.first_depth} by {bound.first}" if bound.times else ""
         lines += wrapped(bound.bound + where, width, 2)
-    return [Text(), lines_of(lines)]
+    return lines
 
 
-def _notes(result: Result, width: int, *, verbose: bool) -> list[RenderableType]:
-    notes: list[tuple[str, str]] = [("stopped", result.stopped)] if result.stopped else []
-    if not verbose:
-        notes += list_bounds([bound.bound for bound in result.bounds_reached])
-    notes += [*cache_note(result), *describe_larger_bounds(result), *outlook(result)]
-    notes += [("warning" if note in result.warnings else "note", note) for note in result.notes]
-    return [Text(), lines_of(_labelled(notes, width))] if notes else []
+def _stopped(result: Result) -> list[tuple[str, str]]:
+    return [("stopped", result.stopped)] if result.stopped else []
 
 
-def _labelled(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
+def label_lines(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     """Format (label, text) pairs as lines, with warnings in bold."""
     return [
         each
@@ -326,9 +307,9 @@ def _labelled(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     ]
 
 
-def _witness(prop: PropertyResult, trace: Trace, width: int, *, brief: bool = False) -> list[Line]:
+def _witness(prop: PropertyResult, trace: Trace, width: int, *, verbose: bool) -> list[Line]:
     title = f"{prop.name} is reached at depth {len(trace.steps)}"
-    return [line(), line(title, "bold"), *trace_lines(trace, width, verbose=not brief)]
+    return [line(), line(title, "bold"), *trace_lines(trace, width, verbose=verbose)]
 
 
 # -- specs --

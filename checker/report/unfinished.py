@@ -53,7 +53,7 @@ def _growth(result: Result, progress: Unfinished) -> str:
 
 
 def _kind(result: Result) -> str:
-    return "states" if result.symmetry is None else "orbits"
+    return "states" if result.symmetry is None else "states up to symmetry"
 
 
 def _constants(progress: Unfinished) -> list[str]:

@@ -70,12 +70,11 @@ def _add(report: pytest.TestReport, title: str, text: str) -> None:
 
 
 def _text(result: Result) -> str:
-    """Render the command-line report (brief for a pass), or a plain list if the report module cannot be imported."""
+    """Render the command-line report, or a plain list if the report module cannot be imported."""
     try:
-        if result.of_real_nodes:
-            return str(import_module("checker.report.implementation").render_brief(result, WIDTH))
-        report = import_module("checker.report.text")
-        return str((report.render_brief if result.holds else report.render)(result, width=WIDTH))
+        checks, real = import_module("checker.report.checks"), import_module("checker.report.implementation")
+        report = real.ImplementationReport if result.of_real_nodes else checks.CheckReport
+        return str(report((checks.Checked(result, result.exit_code),)).text(WIDTH))
     except ImportError:
         lines = [repr(result), *(f"warning: {text}" for text in result.warnings)]
         for prop in result.properties:
