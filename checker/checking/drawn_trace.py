@@ -6,12 +6,14 @@ reason.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeVar, cast
 
 from attrs import evolve
 
 from checker.checking.message_origins import MessageTracker
+from checker.checking.step_statements import statement_at, watch_step
+from checker.display.changes import changes
 from checker.display.drawing import draw_event, draw_lane_state
 from checker.display.process_view import ProcessView
 from checker.display.show import show
@@ -19,10 +21,17 @@ from checker.explore.exploration import Move
 from checker.explore.reference.faults import describe_exception
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
+from checker.lang import source
+from checker.lang.cluster import Cluster
 from checker.lang.model import Label, Model
-from checker.result.trace import Event, LaneState, Step, Trace
+from checker.lang.plain import python_class
+from checker.lang.world import World
+from checker.result.trace import Event, LaneState, Statement, Step, Trace
 
 R = TypeVar("R")
+
+MAX_WATCHED = 200
+"""Number of steps, at the end of a trace, for which the statements that made the changes are found."""
 
 
 def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> Trace:
@@ -33,7 +42,9 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
     hints = _DrawingHints()
     lanes: tuple[Any, ...] = hints.hint("lanes", 0, lambda: tuple(model.lanes(behaviour[0].state))) or ()
     journeys = MessageTracker(behaviour[0].state)
-    steps = []
+    steps: list[Step] = []
+    # Every passing check has witnesses, and hardly any report shows them.
+    first_watched = len(behaviour) if kind == "witness" else len(behaviour) - MAX_WATCHED
     for number, move in enumerate(behaviour):
         held = hints.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
         shown = view.visible(move.state) if declaration.plain or declaration.tabulation else None
@@ -45,8 +56,12 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
         sent = journeys.after(number, move.arguments, move.state)
         event = hints.hint("lane_event", number, lambda: _event(model, name, dict(arguments), move.state))  # noqa: B023
         event = event and evolve(event, sent=sent)
-        steps.append(Step(name, arguments, move.state, event, types[move.action], held, shown))
+        step = Step(name, arguments, move.state, event, types[move.action], held, shown)
+        if number >= first_watched:
+            step = hints.hint(name, number, lambda: _watch(declaration, steps[-1], move, step)) or step  # noqa: B023
+        steps.append(step)
     trace = Trace(kind, tuple(steps), declaration.state, lanes, undrawn=hints.undrawn)
+    trace = evolve(trace, has_chosen_start=_has_several_starts(declaration))
     if declaration.tabulation is not None:
         from checker.checking.tabulated_lanes import add_tabulated_lanes
 
@@ -56,6 +71,36 @@ def trace_of(declaration: Declaration, behaviour: Sequence[Move], kind: str) -> 
     from checker.checking.process_lanes import add_process_lanes  # it imports asyncio, which is slow
 
     return add_process_lanes(declaration, view, behaviour, trace)
+
+
+def _watch(declaration: Declaration, before: Step, move: Move, step: Step) -> Step:
+    """Add the statements that have made a step's changes. The lanes of processes make their own selection."""
+    watcher = watch_step(declaration, before.state, move)
+    statements = watcher.list_statements(before.visible, step.visible)
+    if step.action not in ProcessView(declaration).steps:
+        statements = tuple(each for each in statements if each.paths)
+        if not statements and step.action == "node_crashes" and isinstance(step.state, World):
+            statements = tuple(_list_resets(before.state, step.state, *move.arguments))
+        statements = statements or watcher.list_exit()
+    return evolve(step, statements=statements)
+
+
+def _list_resets(before: Any, after: Any, node: Any) -> Iterator[Statement]:
+    """Yield the declaration of each field that a crash has reset."""
+    for change in changes(before.nodes[node], after.nodes[node]):
+        name = change.path.replace("[", ".").partition(".")[0]
+        if at := source.at_field(python_class(type(after.nodes[node])), name):
+            yield statement_at(at, [f"nodes[{show(node)}].{change.path}"])
+
+
+def _has_several_starts(declaration: Declaration) -> bool:
+    """True if the initial state is a choice. The messages that a cluster loses at its start do not count."""
+    if declaration.tabulation is not None:
+        return len(declaration.tabulation.initial()) > 1
+    names = {parameter.name for each in declaration.initial for parameter in each.parameters}
+    return len(declaration.initial) > 1 or bool(
+        names - {"lost"} if isinstance(declaration.model, Cluster) else names
+    )
 
 
 def _event(model: Model[Any], name: str, arguments: dict[str, Any], after: Any) -> Event | None:

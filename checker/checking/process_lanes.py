@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-import linecache
-from collections.abc import Iterator, Sequence
+import re
+from collections.abc import Collection, Iterator, Sequence
+from itertools import islice
 from typing import Any
 
 import attrs
 from attrs import evolve
 
+from checker.checking.step_statements import statement_at
+from checker.display.changes import is_within
 from checker.display.process_view import (
     FAULTS,
     ProcessView,
@@ -23,8 +26,9 @@ from checker.explore.exploration import Move
 from checker.explore.twin.records import ReplayedCall, ReplayedStep
 from checker.explore.twin.replay import replay_trace
 from checker.frontend.declarations import Declaration
-from checker.frontend.lowering.lowered import Await, Outcome, ProcessStep
-from checker.lang.plain import python_class
+from checker.frontend.lowering.lowered import Outcome, ProcessStep
+from checker.lang.errors import Location
+from checker.lang.plain import field_names, python_class
 from checker.lang.processes import Service
 from checker.lang.values import Map
 from checker.result.trace import Event, Lane, Step, Trace
@@ -34,6 +38,11 @@ Path = tuple[Any, ...]
 
 
 ACTIONS = Lane("actions")
+
+_BARE = re.compile(
+    r"starts|runs on|resumes after .*?(?=, (choosing|in task|giving up)|; in the same turn|$)|resumes"
+)
+"""The beginning of a label that does not say what a process does."""
 
 
 def add_process_lanes(
@@ -95,7 +104,6 @@ def _narrate(
     else:
         event = Event(own, label, service) if start.kind == "reply" else Event(service, label, own)
     at = None if start is None else locate_await(start)
-    line = at and f"{format_place(at)}  {linecache.getline(at.file, at.line).strip()}"
     frame = instance.read(step.state, taken.process.field)
     end, values = view.awaits.get(type(frame)), tuple(view.locals_of(frame))
     if replayed is not None and replayed.end is not None:
@@ -115,21 +123,54 @@ def _narrate(
         where = f"`{end.label}`" if end.label else f"line {end_at.line}"
         is_elsewhere = not end.label and (at is None or at.file != end_at.file)
         after = f"now at {format_place(end_at) if is_elsewhere else where}{format_locals(values)}"
-    return evolve(step, event=event, of_process=True, source=line or "", outcome=after)
+    return describe_step(evolve(step, event=event, outcome=after), own, at, tuple(services.values()))
+
+
+def describe_step(step: Step, process: Lane, at: Location | None, services: Collection[Lane]) -> Step:
+    """Complete the step of a process that begins `at` an await: select its statements, and shorten its label.
+
+    A change of a service is credited to the call. A step that only starts or resumes is labelled by what it then does.
+    """
+    assert step.event is not None
+    own = [each for each in step.statements if each.paths]
+    if step.event.at in services:
+        served = [path for each in own for path in each.paths if is_within(path, step.event.at)]
+        own = [each for each in own if not {*each.paths} <= {*served}] if at else own
+        own = [statement_at(at, served), *own] if at else own
+    state = re.compile(rf"\b\w+\.(?=({'|'.join(field_names(type(step.visible)))})\b)")
+    label = step.event.label
+    if bare := _BARE.match(label):
+        reads = (each for each in step.statements if state.search(each.text) and "await " not in each.text)
+        own = own or [*islice(reads, 1)]
+        text = own[0].text if own else statement_at(at).text if at and bare[0] == "resumes" else ""
+        code = state.sub("", text.partition("  #")[0].removeprefix("await ").removesuffix(":"))
+        rest = label[bare.end() :]
+        label = (code or (bare[0] if rest else "")) + rest
+    else:
+        label = re.sub(r"\(\w+=([\w-]+)\)", r"(\1)", label).replace(" → ", " -> ")
+        label = label.replace(") -> None", ")") if at and _is_statement(at) else label
+    if len(services) == 1:
+        label = label.replace(f"{next(iter(services))}.", "") if not bare else label
+    begins = [statement_at(at)] if at else []
+    source = "".join(f"{each.place}  {each.text}" for each in begins)
+    return evolve(
+        step, of_process=True, source=source, summary=(process, label), statements=tuple(own or begins)
+    )
 
 
 def _format_call(step: ProcessStep, made: ReplayedCall, service: Lane | None) -> str:
     text = call(f"{service or 'service'}.{made.method}", made.arguments)
     if step.start is not None and step.start.kind == "reply":
         text = f"resumes after {text}"
-    if not made.took_effect or (made.raised is None and made.result is None and _is_statement(step.start)):
+    is_unused = made.result is None and step.start is not None and _is_statement(step.start.at)
+    if not made.took_effect or (made.raised is None and is_unused):
         return text
     return f"{text} raises {made.raised}" if made.raised else f"{text} → {show(made.result)}"
 
 
-def _is_statement(point: Await | None) -> bool:
+def _is_statement(at: Location) -> bool:
     """True if an await begins its line, so that the process does not use its result."""
-    return point is not None and linecache.getline(point.at.file, point.at.line).lstrip().startswith("await ")
+    return statement_at(at).text.startswith("await ")
 
 
 def _format_wait(step: ProcessStep) -> str:

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import linecache
 from itertools import pairwise
 
 from attrs import evolve
 
-from checker.checking.process_lanes import ACTIONS, find_service_lanes
+from checker.checking.process_lanes import ACTIONS, describe_step, find_service_lanes
 from checker.coroutines.declaration import Tabulation
 from checker.coroutines.moves import REPLY
 from checker.coroutines.rows import Status
@@ -20,9 +19,12 @@ from checker.result.trace import Event, Lane, Step, Trace
 def add_tabulated_lanes(tabulation: Tabulation, trace: Trace) -> Trace:
     """Give a trace its lanes, and each step its label and notes."""
     view = tabulation.view
-    services = [lane for step in trace.steps for _, lane in find_service_lanes(step.visible, (), "")]
+    services = {lane: None for step in trace.steps for _, lane in find_service_lanes(step.visible, (), "")}
     steps = [evolve(trace.steps[0], lanes=())]
-    steps += [_narrate(tabulation, before, evolve(step, lanes=())) for before, step in pairwise(trace.steps)]
+    steps += [
+        _narrate(tabulation, before, evolve(step, lanes=()), [*services])
+        for before, step in pairwise(trace.steps)
+    ]
     called = [lane for step in steps if step.event for lane in (step.event.at, step.event.sender) if lane]
     lanes = [
         *(Lane(each.name) for each in view.instances),
@@ -33,7 +35,7 @@ def add_tabulated_lanes(tabulation: Tabulation, trace: Trace) -> Trace:
     return evolve(trace, steps=tuple(steps), lanes=tuple(dict.fromkeys(lanes)), has_processes=True)
 
 
-def _narrate(tabulation: Tabulation, before: Step, step: Step) -> Step:
+def _narrate(tabulation: Tabulation, before: Step, step: Step, services: list[Lane]) -> Step:
     view, arguments = tabulation.view, tuple(value for _, value in step.arguments)
     if step.action is None or step.action not in view.steps:
         return evolve(step, event=Event(ACTIONS, " ".join(filter(None, [step.action, *arguments]))))
@@ -48,10 +50,9 @@ def _narrate(tabulation: Tabulation, before: Step, step: Step) -> Step:
             Event(own, str(label), service) if first.template == REPLY else Event(service, str(label), own)
         )
     at = first.at
-    line = at and f"{format_place(at)}  {linecache.getline(at.file, at.line).strip()}"
     old, new = (view.status_of(instance, each.state) for each in (before, step))
     outcome = _describe_outcome(instance.name, old, new, at, is_effect=event.sender == own)
-    return evolve(step, event=event, of_process=True, source=line or "", outcome=outcome)
+    return describe_step(evolve(step, event=event, outcome=outcome), own, at, services)
 
 
 def _describe_outcome(name: str, old: Status, new: Status, start: Location | None, *, is_effect: bool) -> str:

@@ -16,7 +16,7 @@ from checker.coroutines.context import Context
 from checker.coroutines.direct import Call, Outcome
 from checker.coroutines.faults import FaultBudget
 from checker.coroutines.loop import WaitKind
-from checker.coroutines.rows import Heap, Row, Waiting, Writes
+from checker.coroutines.rows import Heap, Origin, Row, Waiting, Writes
 from checker.coroutines.run import MAX_ITERATIONS, Event, EventKind, Reply, Request
 from checker.coroutines.shared_state import View
 from checker.coroutines.snapshots import Path, freeze, to_display
@@ -70,7 +70,10 @@ class Part(NamedTuple):
 
 
 class Move(NamedTuple):
-    """A step of the process with the index `member`, or the first events of one."""
+    """A step of the process with the index `member`, or the first events of one.
+
+    `origin` is its last event that another process could observe.
+    """
 
     member: int
     local: Local
@@ -79,6 +82,7 @@ class Move(NamedTuple):
     parts: tuple[Part, ...] = ()
     is_fault: bool = False
     replaced: frozenset[Path] = frozenset()
+    origin: Origin | None = None
 
 
 class Offer(NamedTuple):
@@ -304,6 +308,7 @@ class Mover:
             parts,
             move.is_fault or offer.is_fault,
             move.replaced | row.replaced,
+            move.origin if is_silent else row.origin,
         )
 
     # -- races --

@@ -145,6 +145,7 @@ class Row(NamedTuple):
     notes: tuple[str, ...]
     samples: tuple[str, ...]
     delays: tuple[float, ...]
+    origin: Origin
 
     @property
     def effect(self) -> tuple[Any, ...]:
@@ -285,6 +286,7 @@ class Machine:
                 tuple(run.notes),
                 tuple(run.samples),
                 delays,
+                origin,
             )
             return row, run.order_site
 

@@ -6,6 +6,7 @@ import copy
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from itertools import combinations
 from typing import Any, ClassVar
@@ -20,6 +21,7 @@ from checker.coroutines.shared_state import Time, Value, View, fill_keys
 from checker.coroutines.snapshots import Freezer, Path, Snapshot, Unstorable, freeze, thaw, to_display
 from checker.coroutines.step import Script
 from checker.display.show import show
+from checker.frontend.confinement.barrier import Abort
 from checker.frontend.declared import Action
 from checker.frontend.parameters import Parameter
 from checker.lang import freezing, source
@@ -264,6 +266,31 @@ class Tables:
             if not move.is_fault:
                 self.edges.add((local, move.local))
         return self._entries.setdefault((local, view, spent), entries)
+
+    def repeat(
+        self,
+        state: Configuration,
+        action: int,
+        arguments: Arguments,
+        after: Configuration,
+        run: Callable[..., None],
+    ) -> None:
+        """Execute the code of a step once more, by passing a function and its arguments to `run`."""
+        if action < len(self.actions):
+            own, view = self.actions[action], self.view_of(state)
+            for values in self._list_arguments(own.parameters, view):
+                if tuple(show(to_display(each)) for each in values) == arguments[:-1]:
+                    step = make_step(self.context, view, Script())
+                    with step.confined(), suppress(Abort):
+                        run(self._act, own, values, step.state.root)
+            return
+        for local, moved in zip(state[2:], after[2:], strict=True):
+            for move in self.mover.list_moves(local, state[0], state[1]):
+                if (move.local, move.view) == (moved, after[0]) and (origin := move.origin):
+                    heap, script = origin.parent, Script(origin.choices)
+                    with heap.machine.rerun(heap) as real:
+                        run(real.take, origin.event, origin.view, script, heap.exposed, origin.callbacks)
+                    return
 
     def _label(self, parts: tuple[Part, ...], number: int) -> Label:
         if (label := self._labels.get((parts, number))) is None:

@@ -69,6 +69,11 @@ def changes(before: Any, after: Any, path: str = "", *, bookkeeping: bool = True
     return [Change(path, before, after)]
 
 
+def is_within(path: str, outer: str) -> bool:
+    """True if a path leads to `outer`, or to a part of it."""
+    return path == outer or path.startswith((f"{outer}.", f"{outer}["))
+
+
 def _diff_sets(path: str, removed: frozenset[Any], added: frozenset[Any]) -> list[Change]:
     removals = [Change(path, member, ABSENT, member=True) for member in sorted(removed, key=order)]
     return removals + [Change(path, ABSENT, member, member=True) for member in sorted(added, key=order)]

@@ -25,7 +25,7 @@ from checker.lang.plain import text_class
 from checker.lang.types import BagType, EnumType, FiniteType, MapType, RecordType, SortType
 from checker.lang.world import Copy
 from checker.result.trace import Event, KeptAssumption, Lane, Step, Trace
-from checker.result.why.explain import format_reason
+from checker.result.why.explain import abridged, format_reason
 from checker.result.why.walker import walk
 from specs.consensus.raft import Node
 
@@ -35,6 +35,8 @@ _FAIRNESS = "among the connected nodes, every message arrives, and every timer t
 @frozen
 class Shown:
     """A state with the views and messages as text, in place of their numbers."""
+
+    __quorate_bookkeeping__ = ("views", "in_flight")  # the summaries of the lanes have the views
 
     views: Map[Node, Any]
     in_flight: Bag[Any]
@@ -139,7 +141,7 @@ def explain(player: Player, prop: Property) -> list[str]:
     if not isinstance(last, Move):
         return [*lines, "already in the initial state"]
     detail = "" if isinstance(last.event, Start) else f": {format_event(last.event)}"
-    return [*lines, f"true until step {len(player.taken)}, at {system.names[last.node]}{detail}"]
+    return [*lines, abridged(f"true until step {len(player.taken)}, at {system.names[last.node]}{detail}")]
 
 
 def _explain_stall(player: Player, stall: Stall, prop: Property) -> list[str]:

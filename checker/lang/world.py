@@ -106,6 +106,9 @@ PROOF_FIELDS = frozenset({"sent", "pending", "repeated"})
 class World(Generic[N, S, M, T, R, H]):
     """The state of a whole cluster: the nodes, the network, the timers and the replies to clients."""
 
+    # Only verbose traces show these.
+    __quorate_bookkeeping__ = ("in_flight", "links", "timers", "down", "crashes", "requests", "history")
+
     nodes: Map[N, S]
     in_flight: Annotated[Bag[Packet[N, M]], Capacity("0 if fifo else max_in_flight")]
     links: Map[tuple[N, N], Annotated[tuple[M, ...], MaxLen("max_in_flight if fifo else 0")]]

@@ -1,64 +1,97 @@
-"""A trace as lanes: one column for each node, one row for each step, messages as arrows.
+"""Lays out the steps of a trace as a table: who takes each step, what it changes, and the line that does so.
 
-           n1      n2      n3                            n1       n2       n3
-      1    ●       │       │     election timeout        candidate t1
-      2    ○──────▶●       │     RequestVote t1          follower t1
-      3    │       ●       │     request c1              leader t1         [c1 t1]
+       client1         client2         changes                         n1  n2                 changes
+    1  get() -> False                                lock.py:25     1  ●   │  request Vote()  voted = n1
+    2                  put(True)       locked = True lock.py:26     2  ○──▶●  Ask()           voted = n1
 
-Next to each label is the state of the acting node after the step and, if there is room, the logs of all nodes.
-A double line marks the start and end of a lasso's loop, and the point of no return.
-
-Labels are never truncated, so they go to the right of the lanes, where they can wrap. The model supplies the content
-through `Step.event` and `Step.lanes`. For a model with processes, the details of each step follow its label.
+Processes get a column each, and nodes a lane, with messages as arrows. If that makes too many rows wrap, each label
+begins with the name of its process or node instead. Labels and values wrap, and are never truncated.
 """
 
 from __future__ import annotations
 
-import textwrap
-from typing import Any
+from collections import Counter
+from collections.abc import Container, Iterable, Iterator, Sequence
+from itertools import accumulate, groupby, zip_longest
+from math import ceil, inf
 
+from attrs import evolve, frozen
+
+from checker.display.changes import changes
 from checker.display.show import show
-from checker.report.lane_states import NONE, StateColumns, lay_out_states
-from checker.report.trace import detail_lines, format_action
+from checker.report.lane_states import format_state
+from checker.report.trace import Line, format_action, format_changes, line, wrapped
 from checker.result.trace import Step, Trace
 
-GUTTER = 5
-"""Width of the column of step numbers."""
+GAP, MIN_LANE, MIN_COLUMN = 2, 4, 16
 
-MIN_LANE, MAX_LANE, MIN_LABEL = 4, 10, 24
+MAX_LOCALS = 30
+"""Maximum length of the locals that stand in for the changes of a step."""
 
-DETAILS = 60
-"""The width that the lanes of a model with processes leave for the details of a step, if they can."""
+MAX_WRAPPING = 1.7
+"""Columns or lanes are drawn if they need at most this multiple of the rows that a plain list does."""
 
 
-def draw(trace: Trace, width: int = 100) -> list[str]:
-    """Return the lines of the diagram; empty if the trace has no lanes or too many for the width."""
-    names = [show(lane) for lane in trace.lanes]
-    room = width - GUTTER - MIN_LABEL
-    if not names or room < MIN_LANE * len(names):
-        return []
-    pitch = min(MAX_LANE, max(MIN_LANE, max(map(len, names)) + 2, 8), room // len(names))
-    if trace.has_processes:
-        pitch = max(MIN_LANE, min(pitch, (width - GUTTER - DETAILS) // len(names)))
-    columns = {lane: GUTTER + 2 + place * pitch for place, lane in enumerate(trace.lanes)}
-    label_at = GUTTER + 2 + len(names) * pitch
-    labels = [step_label(number, step) for number, step in enumerate(trace.steps)]
-    states = lay_out_states(trace, labels, width - label_at)
-    titles = list(zip(columns.values(), names, strict=True))
-    rows = min(len(names), max(map(len, names)) // pitch + 1) if trace.has_processes else 1
-    *lines, header = (_place_all(label_at, titles[row::rows]).rstrip() for row in range(rows))
-    lines.append((header[:label_at].ljust(label_at) + states.header).rstrip() if states.header else header)
-    for number, step in enumerate(trace.steps):
-        if step.action is not None:
-            lines += _row(number, step, columns, label_at, width, labels[number], states)
-        if step.action is not None and trace.has_processes:
-            details = detail_lines(step, trace.steps[number - 1], width - label_at, 2)
-            lines += [_continued(columns, label_at) + detail.text for detail in details]
-        if (marker := loop_marker(trace, number)) is not None:
-            lines += _rule(marker, columns, label_at, width)
-        if (marker := decisive_marker(trace, number)) is not None:
-            lines += _rule(marker, columns, label_at, width)
+@frozen
+class _Row:
+    """A step. Each of its `changes` has a text and the place of its statement. `place` stands in if they have none.
+
+    `numbers` is a range, such as `1-2`, if the row includes steps that have nothing to tell.
+    """
+
+    number: int
+    actor: str
+    label: str
+    changes: tuple[tuple[str, str], ...]
+    place: str
+    numbers: str
+    is_silent: bool
+
+    @property
+    def places(self) -> list[str]:
+        return sorted({self.place, *(place for _, place in self.changes)} - {""})
+
+
+@frozen
+class _Frame:
+    """What precedes the labels: in the header, in each row, and in the continuation of a row, if that is not blank."""
+
+    header: str
+    starts: Sequence[str]
+    below: str = ""
+
+
+def draw(
+    trace: Trace, width: int = 100, *, verbose: bool = False, mark: tuple[int, str] | None = None
+) -> list[Line]:
+    """Return the table. `mark` is a remark for one step number, and `verbose` adds the details of each step."""
+    rows = [_describe(trace, number, verbose=verbose) for number in range(1, len(trace.steps))]
+    title = "changes" * any(row.changes for row in rows)
+    if not title and any(summaries := [format_state(trace, row.number) for row in rows]):  # as for real nodes
+        rows = [evolve(row, changes=((text, ""),)) for row, text in zip(rows, summaries, strict=True)]
+    if not verbose and trace.beside is None:
+        rows = _fold(
+            rows, {trace.loop, trace.decisive.step if trace.decisive else None, mark and mark[0], len(rows)}
+        )
+    table = _lay_out(trace, rows, width, title) if rows else {}
+    lines, indent = table.pop(-1, []), max((len(row.numbers) for row in rows), default=1) + GAP
+    for number in range(len(trace.steps)):
+        lines += table.get(number, [])
+        markers = [loop_marker(trace, number), decisive_marker(trace, number)]
+        if mark and mark[0] == number:
+            if number in table and len(lines[-1].text) + GAP + len(mark[1]) <= width:
+                lines[-1] = Line((*lines[-1].pieces, (" " * GAP + mark[1], "bold yellow")))
+            else:
+                markers.insert(0, f"step {number}: {mark[1]}")
+        for text in _list_details(trace, number) if verbose and number else ():
+            lines += wrapped(text, width, indent + GAP, "dim")
+        lines += _counterpart_lines(trace, number, width, indent + GAP, verbose=verbose)
+        for marker in filter(None, markers):
+            lines += wrapped(f"── {marker}", width, indent, "bold yellow", hang=3)
     return lines
+
+
+# -- contents --
 
 
 def step_label(number: int, step: Step) -> str:
@@ -89,64 +122,211 @@ def decisive_marker(trace: Trace, number: int) -> str | None:
     return f"point of no return at step {number}: {decisive.instead}"
 
 
-def _rule(label: str, columns: dict[Any, int], label_at: int, width: int) -> list[str]:
-    """Draw a labelled double line across all lanes."""
-    crossed = "".join("╪" if place in columns.values() else "═" for place in range(label_at - 1))
-    return _labelled(list(crossed + " "), columns, label_at, width, label)
+def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
+    before, step = trace.steps[number - 1 : number + 1]
+    actor, label = "", step_label(number, step)
+    if step.summary is not None:
+        actor, label = step.summary
+    elif (event := step.event) is not None and event.at is not None:
+        actor = "→".join(dict.fromkeys(show(each) for each in (event.sender, event.at) if each is not None))
+    own = f"nodes[{show(step.event.at)}]." if step.event else ""
+    texts = dict(format_changes(changes(before.visible, step.visible, bookkeeping=False), full=verbose))
+    places = {path: each.place for each in step.statements for path in each.paths}
+    cells = [
+        (texts[path].removeprefix(own), places.get(path, "")) for path in places | texts if path in texts
+    ]
+    where, _, values = step.outcome.partition(", with ")
+    if where.startswith("now at `"):  # properties can test a label
+        cells.append((where.removeprefix("now "), ""))
+    elif 0 < len(values) <= MAX_LOCALS and label and not cells and step.event and step.event.sender is None:
+        cells.append((values, ""))
+    place = step.statements[0].place if step.statements else ""
+    word = "starts" if step_label(number, step) == "starts" else "resumes"
+    return _Row(number, actor, label or word, tuple(cells), place, str(number), not label and not cells)
 
 
-def _row(
-    number: int,
-    step: Step,
-    columns: dict[Any, int],
-    label_at: int,
-    width: int,
-    label: str,
-    states: StateColumns,
-) -> list[str]:
-    row = [" "] * label_at
-    for column in columns.values():
-        row[column] = "│"
-    event = step.event
-    if event is not None and event.at in columns:
-        if event.sender in columns and event.sender != event.at:
-            _arrow(row, columns[event.sender], columns[event.at])
-        row[columns[event.at]] = "●"
-    elif event is not None and event.at is not None:
-        label = f"{show(event.at)}: {label}"
-    for place, digit in enumerate(f"{number:>3}"):
-        row[place] = digit
-    state = states.rows[number] if states is not NONE else ""
-    if not state:
-        return _labelled(row, columns, label_at, width, label)
-    first, *rest = _labelled(row, columns, label_at, label_at + states.label, label)
-    return [first.ljust(label_at + states.label + states.gap) + state, *rest]
+def _fold(rows: Sequence[_Row], marked: Container[int | None]) -> list[_Row]:
+    """Merge each step that has nothing to tell with an adjacent step of its process, unless either is `marked`."""
+    folded: list[_Row] = []
+    for row in rows:
+        last = folded[-1] if folded else None
+        if last is None or last.actor != row.actor or last.number in marked:
+            folded.append(row)
+        elif last.is_silent or (row.is_silent and row.number not in marked):
+            numbers = f"{last.numbers.partition('-')[0]}-{row.number}"
+            folded[-1] = evolve(row if last.is_silent else last, numbers=numbers)
+        else:
+            folded.append(row)
+    return folded
 
 
-def _labelled(row: list[str], columns: dict[Any, int], label_at: int, width: int, label: str) -> list[str]:
-    """Append a label to a row. A long label wraps onto further rows that continue the lanes."""
-    indent = _continued(columns, label_at)
-    first, *rest = textwrap.wrap(label, max(width - label_at, 12), break_on_hyphens=False) or [""]
-    return [("".join(row) + first).rstrip(), *((indent + line).rstrip() for line in rest)]
+def _list_details(trace: Trace, number: int) -> Iterator[str]:
+    before, step = trace.steps[number - 1 : number + 1]
+    if step.summary is not None and step.summary[1] != step_label(number, step):
+        yield step_label(number, step)
+    elif step.event is not None and not step.of_process and step.event.label.split(" ")[0] != step.action:
+        yield f"by {format_action(step)}"
+    yield from dict.fromkeys([step.source, *(f"{each.place}  {each.text}" for each in step.statements)])
+    shown = changes(before.visible, step.visible, bookkeeping=False)
+    found = [] if trace.has_processes else changes(before.visible, step.visible)
+    yield ", ".join(text for _, text in format_changes([c for c in found if c not in shown], full=True))
+    yield step.outcome or format_state(trace, number)
 
 
-def _continued(columns: dict[Any, int], label_at: int) -> str:
-    return "".join("│" if place in columns.values() else " " for place in range(label_at))
+def _counterpart_lines(trace: Trace, number: int, width: int, indent: int, *, verbose: bool) -> list[Line]:
+    """Format what a step does in the abstract model of a refinement."""
+    if trace.beside is None:
+        return []
+    model, steps = trace.beside.model or "the abstract model", trace.beside.steps
+    counterpart = trace.beside.counterparts[number]
+    if counterpart == "none":
+        text = f"no step of {model} does this" if number else f"no initial state of {model}"
+    elif counterpart == "step":
+        text = f"{model}: {format_action(steps[number])}"
+    elif verbose:
+        text = f"{model}: stutters" if number else f"{model} begins in"
+    else:
+        return []
+    if not number:
+        text += f": {show(steps[0].state)}"
+    elif counterpart == "none" or (verbose and counterpart == "step"):
+        found = format_changes(changes(steps[number - 1].state, steps[number].state), full=True)
+        text += f": {', '.join(change for _, change in found)}"
+    return wrapped(f"│ {text}", width, indent, "bold red" if counterpart == "none" else "dim")
 
 
-def _arrow(row: list[str], start: int, end: int) -> None:
-    """Draw an arrow between two columns, with a circle at the sender."""
-    step = 1 if end > start else -1
-    for place in range(start + step, end, step):
-        row[place] = "┼" if row[place] == "│" else "─"
-    row[start] = "○"
-    row[end - step] = "▶" if step > 0 else "◀"
+# -- layout --
 
 
-def _place_all(length: int, texts: list[tuple[int, str]]) -> str:
-    """Return a line with each text centred on its column."""
-    row = [" "] * (length + MAX_LANE)
-    for column, text in texts:
-        start = max(0, column - (len(text) - 1) // 2)
-        row[start : start + len(text)] = text
+def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict[int, list[Line]]:
+    """Return the lines for each step number, and the header under -1."""
+    files = Counter(_file_of(place) for row in rows for place in row.places)
+    digits, options = max(len(row.numbers) for row in rows), []
+    # The name of the usual file moves to the header if that saves rows.
+    for file in ("", *(name for name, _ in files.most_common(1))):
+        groups = ((row, group) for row in rows for _, group in groupby(row.places, _file_of))
+        source = max((len(_join_places(group, row, file)) for row, group in groups), default=0)
+        room = width - digits - GAP - (source and source + GAP)
+        *drawn, listed = _list_frames(trace, rows, room)
+        for frame in (*drawn, listed):
+            count, split = _find_split(rows, frame, room)
+            options.append((count * (MAX_WRAPPING if frame is listed else 1), file, frame, split, room))
+    _, file, frame, split, room = min(options, key=lambda option: option[0])
+    cells: list[tuple[_Row, str, str]] = []
+    for row, start in zip(rows, frame.starts, strict=True):
+        limit = max((split if row.changes else room) - len(start), MIN_COLUMN // 2)
+        first, *rest = wrapped(row.label, limit, hang=1) or [line()]
+        below = frame.below or " " * len(start)
+        labels = [start + first.text, *(below + each.text for each in rest)]
+        for label, right in zip_longest(labels, _pack(row, room - split - GAP)):
+            text, made_by = right or ("", [])
+            body = f"{label or below:<{split}}{' ' * GAP}{text}".rstrip()
+            cells.append((row, body, _join_places(made_by, row, file)))
+    header = f"{frame.header:<{split}}{' ' * GAP}{title}".rstrip()
+    end = min(room, max(len(header), *(len(body) for _, body, _ in cells)))
+    header = f"{header:<{min(end, width - digits - 2 * GAP - len(file))}}{' ' * GAP}{file}".rstrip()
+    table = {-1: [line(" " * (digits + GAP) + header, "dim")] * bool(header)}
+    for row, body, place in cells:
+        gutter = f"{'' if row.number in table else row.numbers:>{digits}}{' ' * GAP}"
+        pieces = (gutter, "dim"), (f"{body:<{end}}{' ' * GAP}" if place else body, ""), (place, "dim")
+        table.setdefault(row.number, []).append(Line(pieces))
+    return table
+
+
+def _list_frames(trace: Trace, rows: Sequence[_Row], room: int) -> Iterator[_Frame]:
+    """Yield the ways to show who takes each step, best first. The last one is a plain list."""
+    names = [show(lane) for lane in trace.lanes]
+    if trace.has_processes:
+        names = [name for name in names if any(row.actor == name for row in rows)]
+        widths = [max(len(name), *(len(row.label) for row in rows if row.actor == name)) for name in names]
+        # A row has only one label, which may run on into the next columns.
+        for cap in (room, 20, 12, 0):
+            sizes = (max(len(name), min(each, cap)) + GAP for name, each in zip(names, widths, strict=True))
+            offsets = dict(zip(names, accumulate(sizes, initial=0), strict=False))
+            if {row.actor for row in rows} <= offsets.keys():
+                yield _Frame(_place(offsets), [" " * offsets[row.actor] for row in rows])
+    elif names:
+        columns = [*accumulate((max(MIN_LANE, len(name) + 1) for name in names), initial=0)][:-1]
+        lanes = dict(zip(trace.lanes, columns, strict=True))
+        below = "".join("│" if index in columns else " " for index in range(columns[-1] + 1 + GAP))
+        starts = [_draw_event(trace.steps[row.number], lanes, below) for row in rows]
+        yield _Frame(_place(dict(zip(names, columns, strict=True))), starts, below)
+    longest = max(len(row.actor) for row in rows)
+    yield _Frame("", [row.actor.ljust(longest and longest + GAP) for row in rows])
+
+
+def _place(columns: dict[str, int]) -> str:
+    row = ""
+    for text, column in columns.items():
+        row = row[:column].ljust(column) + text
+    return row
+
+
+def _draw_event(step: Step, columns: dict[object, int], lanes: str) -> str:
+    """Draw a dot in the lane of a step, and an arrow from a circle at the sender."""
+    event, row = step.event, list(lanes)
+    if event is None or event.at not in columns:
+        return lanes + (f"{show(event.at)}: " if event and event.at is not None else "")
+    end = columns[event.at]
+    if (start := columns.get(event.sender, end)) != end:
+        direction = 1 if end > start else -1
+        for index in range(start, end, direction):
+            row[index] = "┼" if row[index] == "│" else "─"
+        row[start], row[end - direction] = "○", "▶" if direction > 0 else "◀"
+    row[end] = "●"
     return "".join(row)
+
+
+def _find_split(rows: Sequence[_Row], frame: _Frame, room: int) -> tuple[float, int]:
+    """Return an estimate of the fewest lines for the rows, and the width that the labels then get."""
+    sizes = Counter(
+        (len(start), tuple(map(len, row.label.split())), tuple(len(text) for text, _ in row.changes))
+        for start, row in zip(frame.starts, rows, strict=True)
+    )
+    natural = max(len(frame.header), *(start + sum(words) + len(words) - 1 for start, words, _ in sizes))
+    least = max(len(frame.header), *(start + max(words, default=1) for start, words, _ in sizes))
+
+    def count(split: int) -> float:
+        total = 0
+        for (start, words, texts), times in sizes.items():
+            left = _count_lines(words, (split if texts else room) - start, 1)
+            total += times * max(left, _count_lines(texts, room - split - GAP, 2))
+        return total
+
+    splits = range(min(natural, room - GAP - MIN_COLUMN), least - 1, -1)
+    return min(((count(split), split) for split in splits), key=lambda pair: pair[0], default=(inf, least))
+
+
+def _count_lines(lengths: Sequence[int], width: int, gap: int) -> int:
+    lines = free = 0
+    for length in lengths:
+        is_fitting = gap + length <= free
+        lines += 0 if is_fitting else ceil(length / width)
+        free = free - gap - length if is_fitting else width - length
+    return lines
+
+
+def _pack(row: _Row, width: int) -> list[tuple[str, list[str]]]:
+    """Fill lines with the changes of a step. Each line comes with the places of its statements."""
+    packed: list[tuple[str, list[str]]] = []
+    for text, place in row.changes:
+        files = {_file_of(each) for each in (place, *(packed[-1][1] if packed else ())) if each}
+        if packed and len(packed[-1][0]) + len(text) + 2 <= width and len(files) <= 1:
+            packed[-1] = f"{packed[-1][0]}, {text}", [*packed[-1][1], place]
+        else:
+            first, *rest = wrapped(text, max(width, MIN_COLUMN)) or [line()]
+            packed += [(first.text, [place]), *((each.text, []) for each in rest)]
+    if not any(place for _, place in row.changes):
+        packed[:1] = [(packed[0][0] if packed else "", [row.place])]
+    return packed
+
+
+def _file_of(place: str) -> str:
+    return place.rpartition(":")[0]
+
+
+def _join_places(places: Iterable[str], row: _Row, usual: str) -> str:
+    """Format places in one file as `lock.py:26,27`, or as `:26,27` if their row runs only in the `usual` file."""
+    first, *rest = [*dict.fromkeys(filter(None, places))] or [""]
+    first = first.removeprefix(usual) if {*map(_file_of, row.places)} == {usual} else first
+    return ",".join([first, *(each.rpartition(":")[2] for each in rest)])

@@ -15,15 +15,12 @@ from attrs import evolve, frozen
 
 from checker.display.show import show
 from checker.report import svg
-from checker.report.lane_states import boxes, lay_out_states, words
+from checker.report.lane_states import GAP, format_state, tabulate_states
 from checker.report.lanes import decisive_marker, loop_marker, step_label
 from checker.result.trace import Event, Step, Trace
 
 ROW, TOP, LEFT, PITCH = 26, 64, 44, 96
 """In pixels: the distance between steps, the top margin, the left margin, and the distance between lanes."""
-
-ROOM = 10_000
-"""The width available for lane states. It is effectively unlimited, since an SVG grows as needed."""
 
 LONGEST_NOTE = 60
 """Maximum line length of a Mermaid note."""
@@ -89,19 +86,11 @@ def _mermaid_step(trace: Trace, number: int, step: Step, ids: dict[Any, str], ac
     event, label = step.event, f"{number}. {step_label(number, step)}"
     if event is None or event.at not in ids:
         return [f"    Note over {across}: {_noted(label)}"]
-    state = _state(trace, step)
+    state = format_state(trace, number)
     if event.sender in ids and event.sender != event.at:
         arrow = f"    {ids[event.sender]}->>{ids[event.at]}: {_escaped(label)}"
         return [arrow, *([f"    Note over {ids[event.at]}: {_noted(state)}"] if state else [])]
     return [f"    Note over {ids[event.at]}: {_noted(label)}{f'<br/>{_noted(state)}' if state else ''}"]
-
-
-def _state(trace: Trace, step: Step) -> str:
-    """Format the state of the acting lane after a step."""
-    if step.event is None or not step.lanes:
-        return ""
-    state = step.lanes[trace.lanes.index(step.event.at)]
-    return " ".join(part for part in (words(state), boxes(state).replace("-", "")) if part)
 
 
 def _noted(words: str) -> str:
@@ -129,22 +118,19 @@ def picture(run: Run) -> str:
         step.event.label if step.event and _is_sent(step.event) else step_label(number, step)
         for number, step in enumerate(trace.steps)
     ]
-    states = lay_out_states(trace, labels, ROOM)
-    texts = [
-        f"{label.ljust(states.label + states.gap)}{state}".rstrip()
-        for label, state in zip(labels, states.rows or [""] * len(labels), strict=True)
-    ]
+    header, states = tabulate_states(trace)
+    column = max(map(len, labels[1:]), default=0) + GAP
+    header = header and " " * column + header
+    texts = [f"{label:<{column}}{state}".rstrip() for label, state in zip(labels, states, strict=True)]
     markers = [[*_markers(trace, number)] for number in range(len(labels))]
     places = {lane: LEFT + PITCH * (place + 0.5) for place, lane in enumerate(trace.lanes)}
     label_x = LEFT + PITCH * len(trace.lanes) + 8
-    longest = max(
-        map(len, [*texts[1:], states.header, *(text for each in markers for text in each)]), default=0
-    )
+    longest = max(map(len, [*texts[1:], header, *(text for each in markers for text in each)]), default=0)
     rows, height = _rows(markers)
     width = max(label_x + longest * svg.LETTER + 16, 16 + len(run.title) * 10)
     drawing = svg.picture(width, height, run.title)
     svg.text(drawing, 16, 24, run.title, "title")
-    svg.text(drawing, label_x, TOP - 16, states.header, "quiet")
+    svg.text(drawing, label_x, TOP - 16, header, "quiet")
     for lane, x in places.items():
         svg.text(drawing, x, TOP - 16, _lane_name(lane), middle=True)
         svg.line(drawing, (x, TOP - 8), (x, height - 12), "lane")

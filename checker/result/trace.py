@@ -40,12 +40,23 @@ LaneState = tuple[str | tuple[str, ...], ...]
 
 
 @frozen
+class Statement:
+    """A line that a step has run: its `place`, such as `lock.py:27`, its `text`, and the `paths` that it has changed."""
+
+    place: str
+    text: str
+    paths: tuple[str, ...] = ()
+
+
+@frozen
 class Step:
     """One state of a trace, with the action and arguments that led to it (`action` is None for the first state).
 
     `types` are the argument types, needed for serialisation. `lanes` summarises the state of each lane, if
     the model provides such summaries. `shown` is the state as the user wrote it, if that differs. A step of a
-    process has the `source` line at which it begins, and an `outcome` that says where it ends.
+    process has the `source` line at which it begins, and an `outcome` that says where it ends. Its `summary` is
+    the acting process and a short label, which is empty if there is nothing to tell. `statements` are those that have
+    changed the state, or else one that shows where the step ran.
     """
 
     action: str | None
@@ -58,6 +69,8 @@ class Step:
     of_process: bool = False
     source: str = ""
     outcome: str = ""
+    summary: tuple[str, str] | None = None
+    statements: tuple[Statement, ...] = ()
 
     @property
     def visible(self) -> Any:
@@ -98,7 +111,7 @@ class Trace(InNotebook):
     For a refinement, `beside` is the corresponding abstract behaviour, state by state, and its `counterparts`
     classify each step. `model` names the model that the trace belongs to, if the result does not. `undrawn`
     says why the model could not lay the trace out in lanes. `decisive` is the last deviation from the correct
-    protocol, if there is one to compare with.
+    protocol, if there is one to compare with. `has_chosen_start` is true if the model has other initial states.
     """
 
     kind: str
@@ -113,6 +126,7 @@ class Trace(InNotebook):
     undrawn: str = ""
     decisive: Decisive | None = None
     has_processes: bool = False
+    has_chosen_start: bool = False
 
     def __str__(self) -> str:
         steps = len(self.steps) - 1

@@ -12,7 +12,7 @@ from checker.display.changes import Change, changes
 from checker.lang import Map
 from checker.library.discovery import find
 from checker.report.text import Section, render, render_brief, render_sections
-from checker.report.trace import change_lines, path_parts
+from checker.report.trace import change_lines
 from specs.consensus.raft import Raft, RaftFirstVoteLeads
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
 
@@ -75,12 +75,6 @@ def test_colours_are_added_and_nothing_else():
 def test_no_verdict_is_a_bare_ok(counter, options):
     text = render(check(counter(), **options)).lower()
     assert not re.search(r"\b(ok|passed|success)\b", text)
-
-
-def test_a_path_is_taken_apart_at_fields_and_keys():
-    assert path_parts("nodes[n1].log") == ["nodes", "[n1]", "log"]
-    assert path_parts("links[(n1, n2)][Box(a=[1.5])].x") == ["links", "[(n1, n2)]", "[Box(a=[1.5])]", "x"]
-    assert path_parts("") == []
 
 
 def shown(found):

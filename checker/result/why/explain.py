@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Sequence
+import ast
+import re
+from collections.abc import Callable, Container, Iterator, Sequence
 from functools import wraps
-from itertools import chain
+from itertools import accumulate, chain
 from typing import Any, ParamSpec
 
 from attrs import frozen
@@ -16,6 +18,7 @@ from checker.explore.exploration import Move
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Action, Declaration, Property
 from checker.lang import source
+from checker.lang.cluster import Cluster
 from checker.lang.wrappers import as_written
 from checker.result.why.walker import Reason, walk
 
@@ -26,6 +29,22 @@ MAX_VALUE = 160
 
 MAX_OPERAND = 40
 """Maximum length of an operand that is shown on the line of its comparison."""
+
+
+class Abridged(str):
+    """A line of an explanation that a short report replaces by `short`, or omits if that is empty.
+
+    A newline in `short` is the best place to break it.
+    """
+
+    short: str
+
+
+def abridged(text: str, short: str = "") -> str:
+    """Return a line with its short form."""
+    line = Abridged(text)
+    line.short = short
+    return line
 
 
 def omit_on_timeout(explain: Callable[P, list[str]]) -> Callable[P, list[str]]:
@@ -70,7 +89,7 @@ def explain_false(declaration: Declaration, prop: Property, behaviour: Sequence[
         else ["it returned False."]
     )
     if len(behaviour) > 1:
-        lines.append(f"true until step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")
+        lines.append(abridged(f"true until step {len(behaviour) - 1}, {_format_step(declaration, last)}"))
     else:
         lines.append("already in the initial state")
     return lines
@@ -88,8 +107,7 @@ def explain_step(declaration: Declaration, prop: Property, behaviour: Sequence[M
     before, after = behaviour[-2].state, behaviour[-1].state
     outcome = declaration.guard.attempt(walk, prop.function, (declaration.model, before, after))
     lines = format_reason(outcome.reason) if outcome and outcome.reason else ["it returned False."]
-    lines.append(f"for step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")
-    return lines
+    return [*lines, abridged(f"for step {len(behaviour) - 1}, {_format_step(declaration, behaviour[-1])}")]
 
 
 @omit_on_timeout
@@ -102,13 +120,16 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
         lines += [f"  {line}" for line in view.whereabouts(state)]
     for action in (action for action in declaration.actions if action.name not in view.steps):
         if any(not parameter.over_type for parameter in action.parameters):
-            lines.append(f"  {action.name}: a parameter has no possible value, or its guard is false")
+            lines.append(
+                abridged(f"  {action.name}: a parameter has no possible value, or its guard is false")
+            )
             continue
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
-        guard = explain_disabled(declaration, action, state, arguments)
-        prefix = "" if not arguments else "for instance "
-        lines.append(f"  {prefix}{_format_call(action, arguments)}: {guard[0]}")
-        lines += [f"    {line}" for line in guard[1:]]
+        first, *details = explain_disabled(declaration, action, state, arguments)
+        step = f"  {'for instance ' * bool(arguments)}{_format_call(action, arguments)}: "
+        is_ours = isinstance(declaration.model, Cluster) and action.name in vars(Cluster)
+        lines.append(abridged(step + first, "" if is_ours else step + getattr(first, "short", first)))
+        lines += [abridged(f"    {line}") for line in details]
     if view.instances:
         lines.append("if a process may wait forever, say so: @process(daemon=True)")
     lines.append("if the protocol may end here, say so: @final def done(self, s: ...) -> bool")
@@ -141,7 +162,10 @@ def diagnose_disabled(
         if outcome is None or not outcome.tests:
             return Disabled(("not enabled",))
         guard = outcome.tests[-1]
-        return Disabled((f"not enabled, since {format_guard(guard)}", *_format_details(guard)), guard)
+        first = abridged(
+            f"not enabled, since {format_guard(guard)}", f"not enabled, since {_summarise(guard)}"
+        )
+        return Disabled((first, *_format_details(guard)), guard)
     except OutOfBudget as error:
         return Disabled((_format_timeout(error),))
 
@@ -159,10 +183,7 @@ def format_guard(guard: Reason) -> str:
 
 
 def format_reason(reason: Reason) -> list[str]:
-    """Format a tree of reasons as indented lines.
-
-    A false comparison has the values of its operands on its own line, because brief reports omit the lines below it.
-    """
+    """Format a tree of reasons as indented lines. The short form of the first one sums up all of them."""
     note = reason.note
     inlined: list[str] = []
     if reason.operands and reason.values and not reason.value:
@@ -175,7 +196,46 @@ def format_reason(reason: Reason) -> list[str]:
             if len(value) <= MAX_OPERAND
         ]
     heading = f"{str(reason.value).lower()}: {reason.text}" + (f"   ({note})" if note else "")
-    return [heading, *_format_details(reason, omit=inlined)]
+    return [abridged(heading, _summarise(reason)), *_format_details(reason, omit=inlined)]
+
+
+def _summarise(reason: Reason) -> str:
+    """Format the innermost condition that alone decides a reason, and the values that it depends on."""
+    values = dict(_list_values(reason))
+    while len(reason.parts) == 1 and (
+        reason.parts[0].value is reason.value or reason.text.startswith("return ")
+    ):
+        reason = reason.parts[0]
+    whole = [name for name, text in values.items() if len(text) <= 2 * MAX_OPERAND]
+    # What follows from a value that is shown in full is left out: `x.term`, `len(x)`, `x + 1`.
+    derived = [
+        re.compile(rf"{name}(\.\w+)+|\w*[({{]{name}[)}}]|{name} \W+ .*|.* \W+ {name}")
+        for name in map(re.escape, whole)
+    ]
+    text, value = reason.text, reason.value
+    if text.startswith("not ") and isinstance(ast.parse(f"({text})", mode="eval").body, ast.UnaryOp):
+        text, value = text.removeprefix("not "), not value
+    pairs = [
+        f"{_abbreviate(name)} = {_shorten(shown, 2 * MAX_OPERAND)}"
+        for name, shown in values.items()
+        if name.replace('"', "'") != shown and not any(each.fullmatch(name) for each in derived)
+    ]
+    listed = [pair for pair, end in zip(pairs, accumulate(map(len, pairs)), strict=True) if end <= MAX_VALUE]
+    summary = f"{_shorten(text)} is {str(value).lower()}" + f" ({reason.note})" * bool(reason.note)
+    return summary + f":\n{', '.join(listed)}" * bool(listed) + ", …" * (listed != pairs)
+
+
+def _abbreviate(code: str) -> str:
+    """Drop the name of the state from an expression, and the inside of a long one: `sum(…)`."""
+    code = re.sub(r"^(s|w|self|state|world)\.", "", code)
+    is_long = len(code) > MAX_OPERAND
+    return _shorten(re.sub(r"^(\w*[({[]).* for .*([)}\]])$", r"\1…\2", code) if is_long else code, 60)
+
+
+def _list_values(reason: Reason) -> Iterator[tuple[str, str]]:
+    yield from ((name, show(value)) for name, value in (*reason.bindings, *reason.values))
+    for part in reason.parts:
+        yield from _list_values(part)
 
 
 def _format_details(reason: Reason, omit: Container[str] = ()) -> list[str]:
@@ -187,7 +247,7 @@ def _format_details(reason: Reason, omit: Container[str] = ()) -> list[str]:
         )
     lines += [f"where {name} = {_shorten(show(value))}" for name, value in reason.values if name not in omit]
     lines += [line for part in reason.parts for line in format_reason(part)]
-    return [f"  {line}" for line in lines]
+    return [abridged(f"  {line}") for line in lines]
 
 
 def _shorten(text: str, limit: int = MAX_VALUE) -> str:
