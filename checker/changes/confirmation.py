@@ -13,74 +13,44 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.changes.fault_model import FaultModel, find_unmarked_budgets, format_limit
-from checker.changes.raised_limits import with_limits
+from checker.changes.fault_model import format_limit
+from checker.changes.raised_limits import SMALL_NUMBER, FaultLimits, Limits, with_limits
 from checker.changes.searching import Searching
-from checker.changes.step_code import Path
-from checker.changes.written import process_roles, role_in
+from checker.changes.written import role_in
 from checker.checking.selection import names_of
 from checker.diagnostics import LIMIT_CODES, StopReason, WarningCode
 from checker.explore.search import DEADLOCK
-from checker.frontend.relaxed import relaxed_constants
 from checker.lang.errors import QuorateError
 from checker.lang.model import Model
-from checker.lang.plain import is_guessed
-from checker.lang.types import IntType
 from checker.result.difference import Confirmation, Obstacle
 from checker.result.result import Result
-
-MARGIN = 8
-"""The least that a limit is raised by. It covers retries that are written out, and so have no number."""
-
-SMALL_NUMBER = 2
-"""Numbers up to this one occur in any code, so they alone do not call for an exhaustive search."""
 
 MAX_STATES = {"python": 10_000, "tables": 20_000, "native": 1_000_000}
 """State limit of each search, by the engine that can run the model."""
 
-Limits = dict[str | Path, int]
-
 
 def confirm_gains(
-    names: Sequence[str], old: FaultModel, new: FaultModel, first: Result, searching: Searching
+    names: Sequence[str], faults: FaultLimits, first: Result, searching: Searching
 ) -> dict[str, Confirmation]:
     """Recheck properties that hold in `first`, the search of the new version, and return the outcome for each."""
     with searching.phase("confirming the fix"):
-        return _Recheck(names, old, new, first, searching).run()
+        return _Recheck(names, faults, first, searching).run()
 
 
 class _Recheck:
     def __init__(
-        self, names: Sequence[str], old: FaultModel, new: FaultModel, first: Result, searching: Searching
+        self, names: Sequence[str], faults: FaultLimits, first: Result, searching: Searching
     ) -> None:
-        self.names, self.old, self.new, self.first, self.searching = list(names), old, new, first, searching
+        self.names, self.faults, self.first, self.searching = list(names), faults, first, searching
+        self.old, self.new, self.base, self.number = faults.old, faults.new, faults.base, faults.number
         self.last = first
         self.warnings = [warning for warning in first.warnings if warning.code in LIMIT_CODES]
-        codes = {warning.code for warning in self.warnings}
-        self.added, self.removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
-        self.repeats_more = new.code.repetitions > old.code.repetitions
-        has_grown = self.repeats_more or max(self.added, default=0) > min(
-            [SMALL_NUMBER, *filter(None, self.removed)]
-        )
-        unmarked, self.fixed = find_unmarked_budgets(old, new, has_grown=has_grown)
-        limits = {limit: value for limit, value in new.limits.items() if value > 0} | unmarked
-        if WarningCode.FAULT_NOT_INJECTED in codes and new.code.has_processes:
-            lowering, roles = new.code.lowering, process_roles(new.code.declaration).values()
-            lacks_crashes = "crashes" not in limits and any(role.restart for role in roles)
-            if lacks_crashes:
-                limits["crashes"] = 0
-            if (lowering and lowering.handlers) or not lacks_crashes:
-                limits.setdefault("timeouts", 0)
-        self.assumed = {key: value for key, value in limits.items() if self._clamp(key, value + 1) == value}
-        self.base = {limit: value for limit, value in limits.items() if limit not in self.assumed}
         self.searched = dict(self.base)
         """The largest value of each limit in a search that finished."""
         self.failed: dict[str, Confirmation] = {}
-        is_late = bool(codes & {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY})
-        self.number = max(new.code.numbers if is_late else self.added, default=0)
 
     def run(self) -> dict[str, Confirmation]:
-        outcome = Confirmation(assumed=_format(self.assumed), fixed=tuple(self.fixed))
+        outcome = Confirmation(assumed=_format(self.faults.assumed), fixed=tuple(self.faults.fixed))
         try:
             outcome = evolve(outcome, sampled=_format(self._explore()))
             obstacle, detail = next(self._find_obstacles(), (None, ""))
@@ -94,19 +64,14 @@ class _Recheck:
 
     def _explore(self) -> Limits:
         """Search ever larger instances. Return the limits of the random walks, if any were needed."""
-        near = {limit: value + 1 for limit, value in self.base.items()}
-        # The change may add its number to an old one, which the old limit covered, or multiply them.
-        far = {
-            limit: self._clamp(limit, max(value + MARGIN, (value + 1) * (self.number + 1)))
-            for limit, value in self.base.items()
-        }
+        near, far = self.faults.near, self.faults.far
         if not near or (
             self._search(near) and (far == near or (self._is_affordable(near, far) and self._search(far)))
         ):
             return {}
         amount = max(self.number, self.new.code.repetitions - self.old.code.repetitions)
         for limit, value in self.base.items() if amount > 1 else ():
-            if (wanted := self._clamp(limit, value + amount + 1)) > self.searched[limit]:
+            if (wanted := self.faults.clamp(limit, value + amount + 1)) > self.searched[limit]:
                 self._search({limit: wanted})
         if len(self.failed) == len(self.names):
             return {}
@@ -173,10 +138,8 @@ class _Recheck:
         for limit, value in self.searched.items():
             if self.number > max(value, SMALL_NUMBER) and self.has_subject:
                 yield Obstacle.OUT_OF_REACH, f"{format_limit(limit)}={self.number}"
-        has_grown = self.number > min([SMALL_NUMBER, *filter(None, self.removed)])
-        if has_grown or self.repeats_more:
-            for counter in self.fixed:
-                yield Obstacle.FIXED_LIMIT, counter
+        for counter in self.faults.fixed if self.faults.has_grown else ():
+            yield Obstacle.FIXED_LIMIT, counter
 
     def _avoids_the_end(self) -> bool:
         """True if an @at_end property may be gained by a new deadlock or failure, which the selection leaves out."""
@@ -194,18 +157,6 @@ class _Recheck:
     def has_subject(self) -> bool:
         """False if the only gain is that no process can fail any more, which needs no search."""
         return not {*self.names}.isdisjoint(names_of(self.new.code.declaration))
-
-    def _clamp(self, limit: str | Path, wanted: int) -> int:
-        """Return the largest value up to `wanted` that a constant's type and its `Relaxed` marker allow."""
-        for constant in self.new.code.declaration.constants:
-            if constant.name != limit:
-                continue
-            kind, mark = constant.type, relaxed_constants(type(self.new.code.model)).get(constant.name)
-            if isinstance(kind, IntType) and kind.high is not None and not is_guessed(kind):
-                wanted = min(wanted, kind.high)
-            if mark is not None and constant.value < mark.value:
-                wanted = min(wanted, mark.value - 1)
-        return wanted
 
 
 def _format(limits: Limits) -> tuple[tuple[str, int], ...]:

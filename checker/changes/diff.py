@@ -1,17 +1,19 @@
 """Compares two versions of a model: their steps, their properties, and clusters that mix them.
 
     the same program? ──► the new version ──► the old one ──► old properties on new steps ──► gains with more faults
-                      ──► steps that only one has ──► mixtures ──► does any property test the change?
+                      ──► larger systems ──► recovery ──► steps that only one has ──► mixtures ──► did the change run?
 
 Invariants: every verdict comes from a search of the version that it is reported for, a violation that was found is
-always reported, and a change that no property tests is inconclusive.
+always reported, and a change with a line that never ran is inconclusive.
 """
 
 from __future__ import annotations
 
 import ast
+import re
 import time
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
@@ -30,40 +32,47 @@ from checker.changes.compared_constants import (
 )
 from checker.changes.confirmation import confirm_gains
 from checker.changes.counterparts import narrowed_fields
-from checker.changes.fault_model import FaultModel, find_weaker_faults
+from checker.changes.coverage import find_unrun, list_changed_parts
+from checker.changes.fault_model import FaultModel, find_weaker_faults, format_limit
 from checker.changes.footprint import footprint
+from checker.changes.larger_systems import LargerSystems, list_series, prove_quickly
 from checker.changes.mixtures import explain_unmixable
 from checker.changes.moved_steps import find_moved_step
 from checker.changes.newly_needed import newly_needed
 from checker.changes.node_versions import with_old_methods
-from checker.changes.observation import observers
 from checker.changes.old_properties import check_old_properties
 from checker.changes.one_sided_steps import OneSidedSteps
+from checker.changes.raised_limits import SMALL_NUMBER, FaultLimits
+from checker.changes.recovery import find_lost_recovery
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
 from checker.changes.searching import UNBOUNDED, CannotLower, Scope, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
-from checker.changes.shared_steps import SharedSteps
+from checker.changes.shared_steps import SharedSteps, find_impossible_step
 from checker.changes.tabulated import find_smaller_budgets, reject_late_imports
-from checker.changes.untested import untested_conditions
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes, role_in, state_type
-from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models
+from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models, valid_instance
 from checker.checking.selection import names_of
+from checker.checking.wide_walks import raise_bounds
 from checker.diagnostics import LIMIT_CODES, NoteCode, WarningCode
+from checker.display.changes import changes
 from checker.explore.budget import Progress
 from checker.explore.reference.watchdog import Watchdog
 from checker.explore.search import DEADLOCK
+from checker.frontend.classes import unwrap, user_classes
 from checker.frontend.declarations import Property
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.probe import ending_probes_when
 from checker.frontend.same_code import SameCode
-from checker.lang.errors import MANUAL, CallError, SpecError
+from checker.lang import source
+from checker.lang.errors import MANUAL, CallError, Location, QuorateError, SpecError
 from checker.lang.former_names import declared_names
 from checker.lang.goals import list_goals
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.hints import type_arguments
+from checker.lang.introspection import own_annotations
 from checker.lang.model import Model, constants_of, identify
 from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import NodeProtocol, S
@@ -77,6 +86,7 @@ from checker.result.difference import (
     Difference,
     Mixture,
     Obstacle,
+    Unrun,
     classify_outcome,
     with_confirmation,
     with_old_definition,
@@ -219,14 +229,17 @@ class _Comparison:
     def larger(self) -> list[PropertyMatcher]:
         """Matchers that compare the versions at larger search bounds, and in each declared instance.
 
-        Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`. A first crash runs new code.
+        Raising the bounds distinguishes `Between(0, "most")` from `Between(0, 3)`, and more nodes a majority from two
+        votes. A first crash runs new code.
         """
         if self.old.cls is self.new.cls:
             return []
         matchers = []
-        for model in [*larger_models(self.new_model, self.free)][-1:] + declared_models(
-            self.new_model, self.free
-        ):
+        models = [*larger_models(self.new_model, self.free)][-1:] + declared_models(self.new_model, self.free)
+        for limits in (each for series in list_series(FaultLimits(*self.faults)) for each in series[:2]):
+            constants = tuple((key, n) for key, n in limits.items() if isinstance(key, str))
+            models += filter(None, [valid_instance(self.new_model, constants)] if constants else [])
+        for model in models:
             try:
                 old = self.searching.declare(self._old_with(constants_of(model)))
             except (CallError, ValueError):
@@ -262,6 +275,8 @@ class _Comparison:
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
             not_lowered=self.searching.obstacle,
             old_stopped=old.stopped,
+            arguments=(self.old.given, self.new.given, *self.request.constants),
+            old_constants=tuple(constants_of(self.original.model).items()),
         )
         if found.still_failing and not found.lost and not self._is_unchanged(same):
             with self.searching.phase("rechecking the other properties"):
@@ -272,12 +287,17 @@ class _Comparison:
             if not found.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
                 with self.searching.phase("old definitions with larger bounds"):
                     found = self._with_old_definitions_at(larger, found, new)
+        found = attrs.evolve(found, first=new, attempts=new.larger_bounds)
+        limits = FaultLimits(*self.faults, {warning.code for warning in new.warnings})
+        systems = LargerSystems(limits, _list_kept(found, new), new, self.searching)
+        if not (found.lost or same):
+            found = self._with_larger_systems(found, systems, new)
         if found.lost:
             self.regressions.append(found)
         found = attrs.evolve(
             found, cut_short=found.cut_short or (self.searching.is_over() and not self._is_unchanged(same))
         )
-        found = self._with_confirmed_gains(found, new)
+        found = self._with_confirmed_gains(found, limits, new)
         if not same:  # after the properties, so that a timeout leaves the more important answer
             with self.searching.phase("comparing steps"):
                 # A wider guess cannot undo a regression, so then it need not restart the whole comparison.
@@ -297,17 +317,61 @@ class _Comparison:
             if not self.searching.failures:  # otherwise it may follow from a violation
                 raise
             found = attrs.evolve(found, needs_decided=not self.request.assumptions)
-        if found.exit_code != 1 and not (same or found.gained or found.unconfirmed or found.weakened):
-            with self.searching.phase("testing the changed conditions"):
-                found = self._with_evidence(found)
+        if found.exit_code != 1 and not same:
+            with self.searching.phase("running the changed lines"):
+                found = self._with_coverage(found, systems, limits)
         if found.exit_code == 0 and not same:
             found = self._with_lost_work(found, old, new)
         return attrs.evolve(
             found,
+            places=(*self._list_places(), *found.places),
             cut_short=found.cut_short or self.searching.is_starved,
             not_native=self.searching.not_native,
             seconds=time.monotonic() - self.searching.began,
         )
+
+    def _with_larger_systems(self, diff: Difference, systems: LargerSystems, new: Result) -> Difference:
+        """Look for a regression that needs more nodes or faults, or in the recovery from faults."""
+        proved = prove_quickly(self.declared[1], self.searching)
+        with self.searching.phase("larger systems"):
+            systems.run(proved)
+        narrowed = tuple(dict.fromkeys((*diff.narrowed, *systems.narrowed)))
+        diff = attrs.evolve(
+            diff, attempts=(*diff.attempts, *systems.attempts), proved=proved, narrowed=narrowed
+        )
+        lost, constants = systems.lost, systems.constants
+        if lost or any(each.both for each in systems.attempts):  # they say what became of that violation
+            diff = attrs.evolve(
+                diff, warnings=tuple(x for x in diff.warnings if x.code is not NoteCode.BEYOND_CLAIMS)
+            )
+        for larger in () if lost else systems.attempts:
+            is_tried = larger.outcome in ("holds", "not finished", "sampled") and not larger.both
+            if (
+                is_tried
+                and not diff.lost
+                and dict(larger.constants).keys() <= constants_of(self.new_model).keys()
+            ):
+                with self.searching.phase("old definitions in larger systems"):
+                    diff = self._with_old_definitions_at(larger, diff, new)
+        if not (lost or diff.lost or self.searching.is_over()) and self.request.properties is None:
+            with self.searching.phase("recovery from faults"):
+                if (stall := find_lost_recovery(*self.declared, self.searching)) is not None:
+                    lost, constants = [stall[0]], stall[1].constants
+        if not lost:
+            return diff
+        self.searching.detail_until = time.monotonic() + DETAIL_S
+        properties = {prop.name: prop for prop in (*diff.properties, *lost)}
+        return attrs.evolve(diff, properties=tuple(properties.values()), constants=constants)
+
+    def _list_places(self) -> Iterator[tuple[str, Location]]:
+        """Yield where each member of the model is defined. Later ones take precedence."""
+        for cls in (owner for version in (self.old, self.new) for owner in user_classes(version.cls)[::-1]):
+            for name in (*vars(cls), *own_annotations(cls)):
+                function = unwrap(vars(cls).get(name))
+                at = source.at_function(function) if function else source.at_field(cls, name)
+                yield from [(name, at)] if at and not name.startswith("__") else ()
+        if at := source.at_class(self.new.cls):
+            yield "", at
 
     def _list_rechecks(self, new: Result) -> Iterator[WithLarger]:
         """Yield the instances of the new version's recheck. A simulated one has raised bounds, and a declared size."""
@@ -346,9 +410,7 @@ class _Comparison:
         is_small = new.states and _count_states(new) <= lost_work.MAX_STATES
         if is_small or after.tabulation is not None:
             fields = set(self.matcher.code[1].own_writes)
-            for method in map(method_name, properties_of(after).values()):
-                if role_in(after, method):
-                    fields |= footprint(as_written(after), method).attributes
+            fields.update(*map(self._list_reads, properties_of(after).values()))
             effects = lost_work.find_lost_effects(steps.old, steps.new, fields)
         actions = (
             {}
@@ -412,23 +474,50 @@ class _Comparison:
         elif self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
             self.shared.limit(LOST_MAX_STATES)
         # A copy, because these searches often end early however large the model is.
-        searching, free = attrs.evolve(self.searching, most=0, engine=""), self.free
-        if diff.lost:
-            searching.max_states = DETAIL_STATES
-            free = [] if dict(diff.constants) == constants_of(self.new_model) else free
-        steps = self.shared or OneSidedSteps(self.old_model, self.new_model, free, searching)
+        searching = attrs.evolve(self.searching, most=0, engine="")
+        searching.max_states = DETAIL_STATES if diff.lost else MAX_STATES
+        is_larger = diff.lost and dict(diff.constants) != constants_of(self.new_model)
+        steps = self.shared or OneSidedSteps(
+            self.old_model, self.new_model, self.free if is_larger else [], searching
+        )
         only_new, only_old, why = steps.compare()
-        return attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
+        diff = attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
+        if diff.lost:
+            trace = None if diff.lost[0].new is None else diff.lost[0].new.trace
+            with suppress(QuorateError, ValueError):  # the old version may reject the constants
+                old = self.searching.declare(self._old_with(dict(diff.constants)))
+                step = None if trace is None else find_impossible_step(old, trace, self.searching.is_over)
+                return attrs.evolve(diff, impossible_step=step)
+            return diff
+        sides = (side.trace.steps[-2:] for side in (only_new, only_old) if side and side.steps)
+        paths = (change.path for before, after in sides for change in changes(before.visible, after.visible))
+        fields, known = (
+            {name for path in paths for name in re.findall(r"\w+", path)},
+            properties_of(self.declared[1]),
+        )
+        observers = (
+            prop.name
+            for prop in diff.properties
+            if prop.old and prop.new and prop.name in known and self._list_reads(known[prop.name]) & fields
+        )
+        return attrs.evolve(diff, observed_by=tuple(observers))
 
-    def _with_confirmed_gains(self, diff: Difference, new: Result) -> Difference:
+    def _list_reads(self, prop: Any) -> set[str]:
+        """Return the attributes that a property of the new version reads; none if it is generated."""
+        new, method = self.declared[1], method_name(prop)
+        return footprint(as_written(new), method).attributes if role_in(new, method) else set()
+
+    def _with_confirmed_gains(self, diff: Difference, limits: FaultLimits, new: Result) -> Difference:
         """Recheck the gained properties with more faults and time. A `sometimes` has its witness already."""
         names = [p.name for p in diff.gained if p.outcome == "gained" and p.new and p.new.kind != "sometimes"]
-        if not names or diff.lost:
+        if not names:
+            return attrs.evolve(diff, narrowed=tuple(dict.fromkeys((*diff.narrowed, *limits.capped))))
+        if diff.lost:
             return diff
         if diff.narrowed:
             outcomes = dict.fromkeys(names, Confirmation(obstacle=Obstacle.NARROWED))
         else:
-            outcomes = confirm_gains(names, *self.faults, new, self.searching)
+            outcomes = confirm_gains(names, limits, new, self.searching)
         liveness = [p.name for p in diff.gained if p.name in names and p.new and p.new.kind in LIVENESS]
         if liveness and (action := self._find_moved_step(diff)):
             outcomes |= dict.fromkeys(liveness, Confirmation(obstacle=Obstacle.MOVED_STEP, detail=action))
@@ -697,11 +786,7 @@ class _Comparison:
         """
         if (name := next(filter(results.__contains__, list_goals(self.new.cls)), None)) is not None:
             goal = list_goals(self.old.cls).get(name)
-            return (
-                {}
-                if goal is None
-                else {name: self.searching.check_goal(self.old_model, name, goal, self.free)}
-            )
+            return {} if goal is None else {name: self.searching.check_goal(self.old_model, name, goal)}
         if not _is_from_deep_search(new):
             return self._check_old_to_same_depth(results, dict(new.constants))
         old = (
@@ -782,39 +867,29 @@ class _Comparison:
         result = self.searching.check_each(model, undecided, max_states=states, witnesses=False)
         return {prop.name: prop for prop in result.properties if prop.name not in decided}
 
-    def _with_evidence(self, diff: Difference) -> Difference:
-        """Look for evidence that the properties actually test the change, and add it to the result.
-
-        First look for a property that reads a field which the change affects. Failing that, remove each
-        changed condition and see whether a property fails.
-        """
-        holding = [prop for prop in diff.properties if prop.new and prop.name in names_of(self.declared[1])]
-        if not diff.undecided and not diff.still_failing and (diff.differs or diff.behaviours is not None):
-            only_removes_steps = diff.only_new is None and diff.behaviours is None
-            names = [
-                prop.name
-                for prop in holding
-                if prop.name != DEADLOCK
-                and prop.outcome != "vacuous"
-                and (prop.new.kind != "sometimes" or only_removes_steps)  # type: ignore[union-attr]
-            ]
-            same_classes = self.declared[0].state == self.declared[1].state
-            sides = [side for side in (diff.only_new, diff.only_old) if same_classes and side and side.steps]
-            if all(prop.old is None or prop.old.holds for prop in holding):
-                shared = [side.trace.steps[-2].state for side in sides]
-                observing = (
-                    observers(*self.declared, names, shared, self.searching.is_over)
-                    if self.shared is None
-                    else self.shared.observers(names)
-                )
-                diff = attrs.evolve(diff, observed_by=observing)
-        if diff.observed_by or not diff.differs or self.searching.obstacle:  # only lowered code has mutants
-            return diff
-        conditions = untested_conditions(
-            self.old.cls, self.new_model, [prop.name for prop in holding], self.searching.check
+    def _with_coverage(self, diff: Difference, systems: LargerSystems, limits: FaultLimits) -> Difference:
+        """Add the changed lines that ran in none of the instances in which the properties were checked."""
+        old_parts, new_parts = list_changed_parts(*self.matcher.code)
+        searched = [each for each in diff.attempts if each.outcome == "holds" and not each.unbounded]
+        raised = [
+            raise_bounds(self.new_model, each.constants) for each in searched if each not in systems.attempts
+        ]
+        larger = [(self._old_with(constants_of(model)), model) for model in raised[-1:] if model]
+        old_models, new_models = zip((self.old_model, self.new_model), *systems.models, *larger, strict=True)
+        parts = [(part, False) for part in find_unrun(new_parts, new_models, self.searching)]
+        parts = parts or [(part, True) for part in find_unrun(old_parts, old_models, self.searching)]
+        unrun = (Unrun(part.text, part.routine.name, part.at, is_old) for part, is_old in parts)
+        retries = [part for part in new_parts if part.decides_retry]
+        short = (
+            key for key, n in systems.searched.items() if retries and limits.number > max(n, SMALL_NUMBER)
         )
+        places = [part.at for part in (*retries, *new_parts)] + [each.at for each in diff.methods if each.at]
         return attrs.evolve(
-            diff, unnoticed=conditions.unnoticed, tested=conditions.tested, untested=conditions.open
+            diff,
+            changed_lines=max(len(old_parts), len(new_parts)),
+            unrun=tuple(unrun),
+            out_of_reach=() if diff.gained else tuple((format_limit(key), limits.number) for key in short),
+            places=tuple(("", at) for at in places[:1]),
         )
 
     def _with_new_assumptions(self, diff: Difference) -> Difference:
@@ -884,6 +959,12 @@ class _Comparison:
 def _count_states(result: Result) -> int:
     """Return the number of states that a search covered, without symmetry reduction."""
     return 0 if result.states is None else result.states.represented or result.states.distinct
+
+
+def _list_kept(diff: Difference, new: Result) -> list[str]:
+    """Return the properties and goals that a larger system could lose. A `sometimes` has its witness."""
+    kept = (prop.new for prop in diff.properties if prop.outcome in ("kept", "vacuous", "restated"))
+    return [prop.name for prop in (*kept, *new.goals) if prop and prop.kind != "sometimes"]
 
 
 def _compare(

@@ -18,9 +18,10 @@ from checker.frontend.relaxed import marks_of_constants
 from checker.frontend.same_code import SameCode
 from checker.lang.bounds import Between, Crashes, SizeOf
 from checker.lang.cluster import Cluster
-from checker.lang.hints import field_hints
+from checker.lang.hints import durability, field_hints, members, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import constants_of
+from checker.lang.protocol import NodeProtocol, S
 
 _EVENTS = "crash|reboot|fail|fault|lose|loss|drop|duplicate|partition|tick|drift|time"
 """Words that identify an action as part of the environment, since specs often omit `fault=True`."""
@@ -109,6 +110,12 @@ class FaultModel:
             names.add("crashes")  # without restarts, it is the number of failures that the protocol tolerates
         values |= {name: value for name, value in self.constants.items() if name in names}
         return {limit: value for limit, value in values.items() if type(value) is int}
+
+    @property
+    def durable_fields(self) -> set[str]:
+        """The fields of the nodes that survive a crash."""
+        nodes = members(type_arguments(type(self.code.model), NodeProtocol)[S])
+        return {name for cls in nodes for name, is_durable in durability(cls).items() if is_durable}
 
     @property
     def limit_names(self) -> set[str]:

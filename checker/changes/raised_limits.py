@@ -1,19 +1,94 @@
-"""Builds an instance of a model with more faults or a later horizon."""
+"""Chooses how far to raise the budgets of faults and the horizons after a change, and builds such instances."""
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
+from checker.changes.fault_model import FaultModel, find_unmarked_budgets
 from checker.changes.rewriting import Draft, derived, with_environment
 from checker.changes.step_code import ITEM, Path
+from checker.changes.written import process_roles
+from checker.diagnostics import WarningCode
 from checker.frontend.marks import marked_methods
+from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source
+from checker.lang.cluster import Cluster
 from checker.lang.extensions import method_hints
 from checker.lang.hints import type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import Model, constants_of, initial
+from checker.lang.plain import is_guessed
+from checker.lang.types import IntType
+
+MARGIN = 8
+"""The least that a limit is raised by. It covers retries that are written out, and so have no number."""
+
+SMALL_NUMBER = 2
+"""Numbers up to this one occur in any code, so they alone do not call for an exhaustive search."""
+
+Limits = dict[str | Path, int]
+
+
+class FaultLimits:
+    """The limits of the new version, whose check has warnings with these `codes`.
+
+    Those in `base` can be raised: to `near`, and to `far`, which is beyond the largest `number` that the change has
+    introduced. The spec allows no more than the `assumed` ones, and the `fixed` counters have a literal limit.
+    """
+
+    def __init__(self, old: FaultModel, new: FaultModel, codes: Collection[object] = ()) -> None:
+        self.old, self.new = old, new
+        added, removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
+        is_late = WarningCode.CLOCK_HORIZON in codes or WarningCode.NO_EXPIRY in codes
+        self.number = max(new.code.numbers if is_late else added, default=0)
+        least, repeats_more = (
+            min([SMALL_NUMBER, *filter(None, removed)]),
+            new.code.repetitions > old.code.repetitions,
+        )
+        self.has_grown = repeats_more or self.number > least
+        unmarked, self.fixed = find_unmarked_budgets(
+            old, new, has_grown=repeats_more or max(added, default=0) > least
+        )
+        limits = {limit: value for limit, value in new.limits.items() if value > 0} | unmarked
+        if WarningCode.FAULT_NOT_INJECTED in codes and new.code.has_processes:
+            lowering, roles = new.code.lowering, process_roles(new.code.declaration).values()
+            lacks_crashes = "crashes" not in limits and any(role.restart for role in roles)
+            if lacks_crashes:
+                limits["crashes"] = 0
+            if (lowering and lowering.handlers) or not lacks_crashes:
+                limits.setdefault("timeouts", 0)
+        is_cluster = all(isinstance(each.code.model, Cluster) for each in (old, new))
+        if is_cluster and "crashes" in new.limits and old.durable_fields - new.durable_fields:
+            limits.setdefault("crashes", 0)
+        self.assumed = {key: value for key, value in limits.items() if self.clamp(key, value + 1) == value}
+        self.base = {limit: value for limit, value in limits.items() if limit not in self.assumed}
+        self.near = {limit: value + 1 for limit, value in self.base.items()}
+        # The change may add its number to an old one, which the old limit covered, or multiply them.
+        self.far = {
+            limit: self.clamp(limit, max(value + MARGIN, (value + 1) * (self.number + 1)))
+            for limit, value in self.base.items()
+        }
+
+    @property
+    def capped(self) -> list[str]:
+        """The limits that only the old version allows to be raised far."""
+        wanted = {limit: value + MARGIN for limit, value in (self.base | self.assumed).items()}
+        return [str(key) for key, n in wanted.items() if self.clamp(key, n) < self.clamp(key, n, self.old)]
+
+    def clamp(self, limit: str | Path, wanted: int, version: FaultModel | None = None) -> int:
+        """Return the largest value up to `wanted` that a constant's type and its `Relaxed` marker allow."""
+        code = (version or self.new).code
+        for constant in code.declaration.constants:
+            if constant.name != limit:
+                continue
+            kind, mark = constant.type, relaxed_constants(type(code.model)).get(constant.name)
+            if isinstance(kind, IntType) and kind.high is not None and not is_guessed(kind):
+                wanted = min(wanted, kind.high)
+            if mark is not None and constant.value < mark.value:
+                wanted = min(wanted, mark.value - 1)
+        return wanted
 
 
 def with_limits(model: Model[Any], limits: Mapping[str | Path, int]) -> Model[Any]:

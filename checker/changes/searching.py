@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from math import inf
 from typing import Any, Final, Literal, NoReturn
@@ -11,7 +11,10 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES, skipping_trial
-from checker.checking.simulation import Simulation
+from checker.checking.larger_instances import list_sorts
+from checker.checking.recheck import is_refuted
+from checker.checking.selection import names_of
+from checker.checking.simulation import Simulation, can_simulate
 from checker.checking.whole_check import check_with_recheck
 from checker.checking.wide_walks import walk_widely
 from checker.diagnostics import NoteCode, StopReason
@@ -24,7 +27,7 @@ from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration, declare, declare_tabulated, has_processes
 from checker.lang.errors import Problem, SpecError
 from checker.lang.goals import Goal
-from checker.lang.model import Model
+from checker.lang.model import Model, constants_of
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 UNBOUNDED: Final = "unbounded network"
@@ -32,6 +35,8 @@ UNBOUNDED: Final = "unbounded network"
 Scope = int | Result | Literal["unbounded network"]
 """How far to check: up to a state limit, on as many random walks as suit the size of a search, or on an unbounded network."""
 
+SIMULATED_STEPS = 10_000
+"""The budget of the simulator for one instance."""
 
 RUN = "the processes were run as they are"
 
@@ -147,6 +152,7 @@ class Searching:
         *,
         larger_bounds: bool | Collection[str] = False,
         max_states: int | None = None,
+        python_states: int | None = None,
         max_depth: int | None = None,
         **options: Any,
     ) -> Result:
@@ -156,7 +162,7 @@ class Searching:
         """
         large = self.most > TRIAL_STATES or self.engine == "native"
         options |= {"engine": "tables"} if self._runs(model) else {}
-        usual, python_states = max_states or self.max_states, self.python_states
+        usual, python_states = max_states or self.max_states, python_states or self.python_states
         max_states = usual
         if self.max_states is not None and self.request.max_states is not None:
             max_states, python_states = self.request.max_states, None
@@ -257,17 +263,40 @@ class Searching:
         )
         return None if self.is_over() else try_unbounded(model, options)
 
-    @with_watchdog
-    def check_goal(self, model: Model[Any], name: str, goal: Goal, free: Collection[str]) -> PropertyResult:
-        """Simulate a cluster for one goal, which need not be its own."""
+    def simulation(
+        self, model: Model[Any], names: Collection[str], goals: Mapping[str, Goal], *, scales: bool = False
+    ) -> Simulation:
+        """Prepare the simulator for some invariants and goals, which need not be the cluster's own.
+
+        It lifts the bounds, and adds nodes if it `scales`.
+        """
         options = CheckOptions(
             properties=(),
             budget=Budget(timeout_s=self.left()),
             progress=self.progress(),
             stopped=self.request.stopped,
         )
-        simulation = Simulation(model, (), {name: goal}, options, free)
+        free = [name for name in constants_of(model) if scales or not list_sorts(type(model), name)]
+        return Simulation(model, names, goals, options, free)
+
+    @with_watchdog
+    def sample(
+        self, model: Model[Any], names: Sequence[str], goals: Mapping[str, Goal], like: Result | None = None
+    ) -> Result | None:
+        """Return a violation that the simulator finds in a cluster, or random walks in any other model."""
         result = None
+        if like is not None and not can_simulate(model):
+            known = names_of(self.declare(model))
+            result = self.walk(model, [name for name in names if name in known], like)
+        else:
+            with suppress(OutOfBudget):
+                result = self.simulation(model, names, goals).run(SIMULATED_STEPS)
+        return result if result is not None and is_refuted(result) else None
+
+    @with_watchdog
+    def check_goal(self, model: Model[Any], name: str, goal: Goal) -> PropertyResult:
+        """Simulate a cluster for one goal."""
+        simulation, result = self.simulation(model, (), {name: goal}, scales=True), None
         with suppress(OutOfBudget):
             result = simulation.run()
         return simulation.list_goal_results()[0] if result is None else result.violated[0]

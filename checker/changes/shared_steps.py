@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from typing import Any
 
 from checker.changes.counterparts import field_names_in
-from checker.changes.footprint import footprint
 from checker.changes.one_sided_steps import list_changes
-from checker.changes.same_property import method_name, properties_of
-from checker.changes.written import as_written, role_in, state_type
+from checker.changes.written import state_type
 from checker.checking.drawn_trace import trace_of
 from checker.display.process_view import ProcessView
 from checker.explore.budget import Budget, Meter, ProgressSink, label_progress
@@ -18,15 +17,32 @@ from checker.explore.reference.projection import Graph, TooLarge, shared_fields,
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.result.difference import OneSided
+from checker.result.trace import Trace
 
-MAX_STATES = 10_000
+MAX_STATES = 3_000
 """Maximum number of states of each version to expand. Only the Python engine can compare them."""
+
+TRACE_STATES = 500
+"""The same for following one trace."""
 
 
 def list_shared_changes(declaration: Declaration, behaviour: Sequence[Move]) -> list[str]:
     """Format what the last step of a behaviour changes in the shared state."""
     view = ProcessView(declaration)
     return list_changes(*(view.visible(move.state) for move in behaviour[-2:]))
+
+
+def find_impossible_step(old: Declaration, trace: Trace, stopped: Callable[[], bool]) -> int | None:
+    """Return the first step of a trace whose change to the shared fields the old version cannot make there."""
+    fields = [name for name in shared_fields(old) if name in dict(trace.state_type.fields)]
+    common = field_names_in(state_type(old)) & field_names_in(trace.state_type)
+    view = view_of(fields, lambda names: [name for name in names if name in common] or names)
+    graph, states, seen = Graph(old, TRACE_STATES, stopped), frozenset[Any]([None]), None
+    with suppress(TooLarge):
+        for number, step in enumerate(trace.steps):
+            if seen != (seen := view(step.state)) and not (states := graph.follow(states, view, seen)):
+                return number or None  # if even the first state differs, the types are too different to tell
+    return None
 
 
 class SharedSteps:
@@ -89,28 +105,3 @@ class SharedSteps:
                 why = [heading, *list_shared_changes(own.declaration, moves)]
             sides[index] = OneSided(trace_of(own.declaration, moves, "behaviour"), tuple(why))
         return sides[0], sides[1], caveat
-
-    def observers(self, names: Sequence[str]) -> tuple[str, ...]:
-        """Return the properties in `names` that read fields whose histories differ between the versions.
-
-        A property that is evaluated only at the end does not see a history, and is never returned.
-        """
-        new = self.new.declaration
-        methods = {name: method_name(properties_of(new)[name]) for name in names}
-        return tuple(
-            name
-            for name, method in methods.items()
-            if role_in(new, method) not in (None, "at_end")
-            and self._differ_in(footprint(as_written(new), method).attributes & self.common)
-        )
-
-    def _differ_in(self, reads: set[str]) -> bool:
-        def select(names: list[str]) -> list[str]:
-            return [name for name in names if name in reads] or self._select(names)
-
-        view = view_of([name for name in self.fields if name in reads], select)
-        for own, other in (self.new, self.old), (self.old, self.new):
-            with suppress(TooLarge, SpecError):
-                if unmatched_behaviour(own, other, view):
-                    return True
-        return False

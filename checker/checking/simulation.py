@@ -7,8 +7,8 @@ The budget counts steps, and the runs are seeded, so the outcome is the same on 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, suppress
 from copy import deepcopy
 from functools import partial
 from itertools import filterfalse, pairwise
@@ -88,7 +88,7 @@ class Simulation:
         options: CheckOptions,
         free: bool | Collection[str],
     ) -> None:
-        self._model, self._names, self._goals, self._options = model, names, goals, options
+        self._model, self._names, self._goals, self._options = model, names, dict(goals), options
         self._free, self._meter = list_free(model, free), options.start_meter()
         self._meter.walking = True
         # Even a bound that the user has fixed must not look like the end of progress.
@@ -131,6 +131,32 @@ class Simulation:
         ):
             self._warn_of_broken_proof(subject)
         return None
+
+    def screen_goals(self, steps: int) -> dict[str, int]:
+        """Drop each goal as soon as a run misses it. Return how many endings have reached each of the others."""
+        for subject in self._rotate(steps, lambda: not self._goals):
+            with suppress(
+                TooManyValues, SpecError
+            ):  # a goal may raise in a state that it was not written for
+                if isinstance(finding := self._take(subject, is_suspect=False), Stalled):
+                    del self._goals[finding.progress.unmet]
+        return {name: sum(each.runs.endings[name] for each in self._subjects) for name in self._goals}
+
+    def visit(self, around: Callable[[], AbstractContextManager[None]], is_done: Callable[[], bool]) -> None:
+        """Take runs for their side effects, each inside a context. They have only the faults that the spec allows."""
+        for subject in self._rotate(STEPS, is_done):
+            subject.runs.forbid_duplicates()
+            with suppress(TooManyValues), around():
+                self._take(subject, is_suspect=False)
+
+    def _rotate(self, steps: int, is_done: Callable[[], bool]) -> Iterator[_Subject]:
+        self._subjects = [each for each in self._subjects if not is_done() and self._prepare(each)]
+        while (
+            self._subjects and not is_done() and (spent := sum(x.runs.steps for x in self._subjects)) < steps
+        ):
+            if self._meter.due() and self._meter.look(0, spent, 0, 0):
+                raise OutOfBudget(INTERRUPTED)
+            yield min(self._subjects, key=lambda each: each.runs.steps / each.share)
 
     def list_diagnostics(self) -> list[Diagnostic]:
         """Return the warnings, and the notes about violations outside what the spec claims."""
@@ -218,26 +244,26 @@ class Simulation:
             raise OutOfBudget(INTERRUPTED)
 
     def _run_once(self, subject: _Subject, *, is_suspect: bool) -> Result | None:
-        runs = subject.runs
-        confine = runs.instance.declaration.guard.call
         try:
-            with listing_at_most(MAX_VALUES):
-                finding = confine(
-                    partial(runs.take, is_suspect=is_suspect),
-                    f"{self._options.seed or 0} {subject.setting.constants}",
-                )
-                if isinstance(finding, Stalled) and not confine(
-                    self._is_stuck_anyway, runs.instance, finding
-                ):
-                    runs.excuse_stall()
-                    return None
-                if isinstance(finding, Violated) and confine(self._is_artefact, runs.instance, finding):
-                    return None
+            finding = self._take(subject, is_suspect=is_suspect)
         except TooManyValues:
             subject.limits = subject.limits[1:]
             self._prepare(subject)
             return None
         return None if finding is None else self._examine(subject, finding)
+
+    def _take(self, subject: _Subject, *, is_suspect: bool) -> Violated | Stalled | None:
+        """Take a run, and return its finding unless a bound has caused that."""
+        runs, seed = subject.runs, f"{self._options.seed or 0} {subject.setting.constants}"
+        confine = runs.instance.declaration.guard.call
+        with listing_at_most(MAX_VALUES):
+            finding: Violated | Stalled | None = confine(partial(runs.take, is_suspect=is_suspect), seed)
+            if isinstance(finding, Stalled) and not confine(self._is_stuck_anyway, runs.instance, finding):
+                runs.excuse_stall()
+                return None
+            if isinstance(finding, Violated) and confine(self._is_artefact, runs.instance, finding):
+                return None
+        return finding
 
     def _is_claimed(self, lemma: Property) -> bool:
         """False for a lemma that a layer with other states or messages has merely inherited."""

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import sys
 from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
@@ -12,7 +11,7 @@ from typing import TYPE_CHECKING, Any
 import click
 
 from checker.cli import options
-from checker.cli.streams import Command, tuning_collector, width_of
+from checker.cli.streams import Command, tuning_collector
 
 if TYPE_CHECKING:
     from checker.changes.searching import ComparisonRequest
@@ -46,6 +45,11 @@ if TYPE_CHECKING:
 )
 @options.timeout
 @options.workers
+@click.option(
+    "--verbose",
+    is_flag=True,
+    help="In text reports, add both verdicts of each property, and the steps that only one version takes.",
+)
 @options.report
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
@@ -55,8 +59,8 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     file in a git revision. NEW alone is compared with the model that it derives from. A REVISION alone
     compares every spec that has changed since that revision.
 
-    Exit codes: 0 no property is lost, and a loss would have been detected; 1 a property is lost; 2 a version
-    has an error; 3 no loss was found, but the report lists something undecided or untested.
+    Exit codes: 0 the change is safe; 1 a property is lost; 2 a version has an error; 3 no loss was found, but a
+    property or an assumption is weaker, a changed line never ran, or a fix is unconfirmed.
     """
     ctx.exit(run(**given))
 
@@ -74,6 +78,7 @@ def run(
     form: str,
     output: str | None,
     reports: tuple[tuple[str, str], ...],
+    verbose: bool = False,
 ) -> int:
     """Compare the versions, write the report and return the exit code."""
     with tuning_collector():
@@ -126,18 +131,15 @@ def run(
                     gaps += caveats
         else:
             differences, gaps = _compare(versions, request)
-    report = GapReport.of(differences, gaps)
+    report = evolve(GapReport.of(differences, gaps), verbose=verbose)
     files.write(report, f"{len(differences)} compared")
     return report.exit_code
 
 
 def _show_first_result(watch: Watch[Progress], result: Result) -> None:
-    from checker.report.text import render_brief
-
-    if result.violated or (watch.is_terminal and result.holds):
-        outcome = "has a violation" if result.violated else "passes its own check"
-        report = render_brief(result, width=width_of(sys.stderr))
-        watch.pin(f"The new version {outcome}. The comparison with the old one follows.\n\n{report}")
+    if result.violated:
+        names = ", ".join(prop.name for prop in result.violated)
+        watch.pin(f"The new version violates {names}. Ctrl-C skips the old version and shows the trace.\n")
 
 
 def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Difference], list[Gap]]:

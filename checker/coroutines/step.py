@@ -22,6 +22,7 @@ from checker.coroutines.snapshots import Path
 from checker.diagnostics import WarningCode
 from checker.display.process_view import format_place
 from checker.display.show import show
+from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.barrier import Abort, find_user_frame, locate, refuse
 from checker.frontend.owners import Owner, owner_of
@@ -108,6 +109,7 @@ class ProcessStep:
         self._time: Time | None = None
         self._reverses: bool | None = None
         self._may_pause = False
+        self._coverage: CodeTracer | None = None
         self._read_sites: set[Site] = set()
 
     def begin(self, view: View, script: Script) -> None:
@@ -157,6 +159,7 @@ class ProcessStep:
             warnings.simplefilter("always", RuntimeWarning)
             try:
                 if is_new:
+                    self._coverage = hooks[0] if isinstance(hooks[0], CodeTracer) else None
                     sys.settrace(self._trace_call)
                     sys.setprofile(self.context.statics.observe)
                 result = function()
@@ -197,10 +200,14 @@ class ProcessStep:
     def _trace_call(self, frame: FrameType, event: str, argument: Any) -> Any:
         if owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY) or self._read_sites:
             frame.f_trace_lines = False
+            if self._coverage is not None:
+                self._coverage(frame, event, argument)
             return self._trace_exception
         return None
 
     def _trace_exception(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if event == "opcode" and self._coverage is not None:
+            self._coverage(frame, event, argument)
         if (
             event == "exception"
             and argument[0] is TypeError

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 
 import attrs
@@ -9,16 +10,29 @@ from rich.console import RenderableType
 from rich.text import Text
 
 from checker.diagnostics import StopReason, stop_reason_of
+from checker.display.escaping import escape
+from checker.display.process_view import format_place
 from checker.display.show import show
 from checker.lang.errors import counted
-from checker.report.behaviour import outline, trace_lines
+from checker.report.behaviour import reason_lines, size_of, trace_lines, violation_lines
+from checker.report.caveats import label_notes, summarise_bounds
+from checker.report.larger import Row, list_instances, table_lines
 from checker.report.layout import lines_of, table_of, to_text
-from checker.report.text import WIDTH
+from checker.report.text import WIDTH, label_lines
 from checker.report.trace import Line, line, wrapped
-from checker.result.difference import ComparedProperty, Difference, OneSided, Unnoticed, format_limits
+from checker.result.difference import ComparedProperty, Difference, OneSided, Safety, format_limits
 from checker.result.result import Evidence, PropertyResult
+from checker.result.trace import Trace
 
-NOT_COMPARED = "Liveness and refinement were not compared, and changed conditions were not tested one by one."
+NOT_COMPARED = "Liveness and refinement were not compared."
+
+SAFETY = {
+    Safety.SAME_PROGRAM: "the same program",
+    Safety.FIX: "no property is lost",
+    Safety.SAME_BEHAVIOURS: "the same behaviours",
+    Safety.FEWER_BEHAVIOURS: "fewer behaviours, and no new one",
+    Safety.TESTED: "all properties still hold",
+}
 
 _STYLES = {
     "lost": "bold red",
@@ -33,31 +47,21 @@ _STYLES = {
 }
 
 
-def render(diff: Difference, *, width: int = WIDTH, colour: bool = False) -> str:
-    """Format a comparison: a headline, what changed, a table of properties, and traces that distinguish the
-    versions.
+def render(diff: Difference, *, width: int = WIDTH, colour: bool = False, verbose: bool = True) -> str:
+    """Format what has changed, and then the counterexample or what was covered.
+
+    `verbose` adds the table of properties, and traces that distinguish the versions.
     """
-    style = {0: "bold green", 1: "bold red"}.get(diff.exit_code, "bold yellow")
-    if diff.exit_code == 0 and diff.still_failing:
-        style = "bold yellow"
-    parts: list[RenderableType] = [
-        lines_of(wrapped(f"{diff.old} -> {diff.new}: {format_headline(diff)}", width, 0, style))
-    ]
-    parts += [Text(), lines_of(_format_scope(diff, width)), Text(), _build_table(diff)]
-    lines = [
-        *_format_caveats(diff, width),
-        *_format_one_sided_steps(diff, width),
-        *_format_release_order(diff, width),
-        *_format_new_assumptions(diff, width),
-        *_format_untested(diff, width),
-    ]
-    parts.append(lines_of(lines))
-    for prop in (
-        *diff.lost,
-        *diff.unconfirmed,
-        *(item for item in diff.properties if item.mixed is not None),
-    ):
-        parts.append(lines_of(_format_counterexample(prop, diff, width)))
+    parts: list[RenderableType] = [lines_of(_format_scope(diff, width, verbose=verbose))]
+    if verbose:
+        parts += [Text(), _build_table(diff), lines_of(_format_one_sided_steps(diff, width))]
+    blocks = (
+        [*_format_counterexamples(diff, width, verbose=verbose)],
+        table_lines(_list_covered(diff), width),
+        [*_format_release_order(diff, width), *_format_new_assumptions(diff, width)],
+        [*label_lines(_list_notes(diff, verbose=verbose), width), *_format_open_points(diff, width)],
+    )
+    parts += [lines_of([line(), *block]) for block in blocks if block]
     return to_text(parts, width, colour)
 
 
@@ -91,46 +95,69 @@ def _describe_losses(diff: Difference) -> str:
     return "nothing is lost" + (", also while nodes are upgraded one by one" if diff.rolling else "")
 
 
-def _format_scope(diff: Difference, width: int) -> list[Line]:
-    names = ", ".join(
-        item.name if item.where == "changed" else f"{item.name} ({item.where})" for item in diff.methods
+def _format_scope(diff: Difference, width: int, *, verbose: bool) -> list[Line]:
+    edits = {
+        kind: [item.name for item in diff.methods if item.where == kind]
+        for kind in ("changed", "added", "removed")
+    }
+    edits["changed"] += [f"{name}: {show(old)} → {show(new)}" for name, old, new in diff.other_constants]
+    text = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in edits.items() if names)
+    text = (
+        text
+        or f"changed: {'nothing that affects a step' if diff.same_steps else 'code or values outside the methods'}"
     )
-    constants = " ".join(f"{name}={show(value)}" for name, value in diff.constants)
-    names = ", ".join(
-        filter(
-            None, (names, *(f"{name}: {show(old)} → {show(new)}" for name, old, new in diff.other_constants))
+    constants = " ".join(f"{name}={show(value)}" for name, value in diff.constants) or "none"
+    texts = [text, *[f"constants: {constants}"] * (verbose or not (_list_covered(diff) or diff.same_steps))]
+    texts += [f"only the {version} version has the constant {name}" for name, version in diff.given_to_one]
+    title = wrapped(f"{diff.old} -> {diff.new}" + f": {format_headline(diff)}" * verbose, width, 0, "bold")
+    return [*title, *(each for text in texts for each in wrapped(text, width))]
+
+
+def _list_covered(diff: Difference) -> list[Row]:
+    """Return the instances in which the properties of the new version hold, unless the verdict does not need them."""
+    if (
+        diff.first is None
+        or diff.exit_code == 1
+        or diff.unconfirmed
+        or (diff.same_steps and not diff.attempts)
+    ):
+        return []
+    holding = tuple(prop for prop in diff.first.properties if prop.holds)
+    return list_instances(attrs.evolve(diff.first, properties=holding, larger_bounds=diff.attempts))
+
+
+def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
+    notes = [(prop.name, text) for prop in diff.properties if (text := describe_recheck(prop))]
+    lists = {
+        "fixed": [prop.name for prop in diff.gained],
+        "still fails": [prop.name for prop in diff.still_failing],
+        "proved for any size": diff.proved if diff.exit_code != 1 else (),
+    }
+    notes = [*((label, ", ".join(names)) for label, names in lists.items() if names), *notes]
+    texts = [*_list_budget_notes(diff)] if verbose or not diff.lost else []
+    if not diff.lost:
+        both = (each for each in diff.attempts if each.both)
+        texts += [
+            f"with {format_limits(x.constants)}, both versions violate {', '.join(x.both)}" for x in both
+        ]
+        texts += [f"{diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered and verbose else []
+        notes += summarise_bounds(diff.first) if diff.first and not diff.same_steps else ()
+        if diff.only_new is not None and not verbose:
+            texts.append(
+                f"the new version has a new behaviour of {counted(diff.only_new.steps, 'step')}; --verbose shows it"
+            )
+    return notes + label_notes([*texts, *diff.warnings], verbose=verbose, has_failed=bool(diff.lost))
+
+
+def _format_open_points(diff: Difference, width: int) -> Iterator[Line]:
+    """Name the line of each point. Commands are not wrapped, so that they can be pasted."""
+    points = diff.open_points if diff.exit_code == 3 else ()
+    for point in points:
+        yield from wrapped(
+            f"{format_place(point.at)}: {point.text}" if point.at else point.text, width, 0, "yellow"
         )
-    )
-    is_elsewhere = diff.not_lowered and not diff.same_steps
-    names = names or (
-        "code or values outside the model's methods" if is_elsewhere else "nothing that affects a step"
-    )
-    return [
-        *wrapped(f"changed: {names}", width),
-        *wrapped(f"constants: {constants or 'none'}", width),
-        *(wrapped(f"observed by: {', '.join(diff.observed_by)}", width) if diff.observed_by else ()),
-        *(
-            item
-            for name, version in diff.given_to_one
-            for item in wrapped(f"only the {version} version has the constant {name}", width, 0, "yellow")
-        ),
-    ]
-
-
-def _format_caveats(diff: Difference, width: int) -> Iterator[Line]:
-    texts = [f"{prop.name}: {text}" for prop in diff.properties if (text := describe_recheck(prop))]
-    texts += [
-        f"inconclusive: {reason}"
-        for reason in diff.open[1:]
-        if diff.exit_code == 3 and reason != diff.behaviours
-    ]
-    texts += [f"note: {diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered else []
-    texts += [f"note: {text}" for text in _list_budget_notes(diff)]
-    texts += [f"warning: {warning}" for warning in diff.warnings]
-    if texts:
-        yield line()
-    for text in texts:
-        yield from wrapped(text, width)
+    for command in dict.fromkeys(point.command for point in points):
+        yield line(escape(f"Next: {shlex.join(['quorate', *command])}"))
 
 
 def _list_budget_notes(diff: Difference) -> Iterator[str]:
@@ -141,7 +168,7 @@ def _list_budget_notes(diff: Difference) -> Iterator[str]:
     is_cut = any(prop.new and prop.new.verdict.evidence is Evidence.BOUNDED for prop in diff.undecided)
     if reason is StopReason.STATE_LIMIT or (is_cut and not diff.cut_short):
         yield "--max-states raises the budget of the searches that did not finish"
-    if diff.not_native is not None:
+    if diff.not_native is not None and diff.undecided:
         yield diff.not_native
 
 
@@ -249,14 +276,13 @@ def _have_same_actions(new: OneSided, old: OneSided | None) -> bool:
 
 def _format_one_sided(side: OneSided, width: int) -> Iterator[Line]:
     yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width)
-    for text in outline(side.why):
+    for text in side.why:
         yield from wrapped(text, width, 4, hang=4)
 
 
 def _format_release_order(diff: Difference, width: int) -> Iterator[Line]:
     if not diff.unsafe_together:
         return
-    yield line()
     if not diff.order:
         yield from wrapped(
             "no safe order for a rolling upgrade was found: stop all nodes, and start the new version",
@@ -271,7 +297,6 @@ def _format_release_order(diff: Difference, width: int) -> Iterator[Line]:
 def _format_new_assumptions(diff: Difference, width: int) -> Iterator[Line]:
     if diff.needs is None:
         return
-    yield line()
     if not diff.needs:
         more = "" if diff.needs_decided else ", among those that were decided"
         yield from wrapped(f"the new version needs no assumption that the old one did not need{more}", width)
@@ -279,20 +304,6 @@ def _format_new_assumptions(diff: Difference, width: int) -> Iterator[Line]:
         names = ", ".join(need.properties)
         text = f"only the new version needs `{need.name}`: with {need.without}, {names} fail{'s' * (len(need.properties) == 1)}"
         yield from wrapped(text, width, 0, "yellow")
-
-
-def _format_untested(diff: Difference, width: int) -> Iterator[Line]:
-    for condition in diff.unnoticed:
-        yield line()
-        yield from wrapped(f"too small to tell: {describe_unnoticed(condition)}", width, 0, "yellow")
-
-
-def describe_unnoticed(gap: Unnoticed) -> str:
-    """Describe a condition that no property depends on, and the bounds at which one would."""
-    text = f"without `{gap.condition}` in `{gap.method}` all properties hold as well"
-    if gap.noticed_with:
-        return f"{text}; {' '.join(f'{name}={show(value)}' for name, value in gap.noticed_with)} is needed"
-    return f"{text}, with larger bounds too"
 
 
 def describe_verdicts(prop: ComparedProperty) -> str:
@@ -307,30 +318,55 @@ def describe_verdicts(prop: ComparedProperty) -> str:
 
 def render_counterexample(prop: ComparedProperty, diff: Difference, width: int = WIDTH) -> str:
     """Format a property's counterexample without the rest of the report."""
-    return to_text([lines_of(_format_counterexample(prop, diff, width))], width, colour=False).strip("\n")
+    result = _select_violation(prop)
+    lines = [] if result is None else [*_format_title(prop, diff, width), *violation_lines(result, width)]
+    return to_text([lines_of(lines)], width, colour=False).strip("\n")
 
 
-def _format_counterexample(prop: ComparedProperty, diff: Difference, width: int) -> Iterator[Line]:
-    """Format the counterexample of a property that has regressed or is not fixed, or that a mixed-version cluster violates."""
-    result = prop.new if prop.mixed is None else prop.mixed
-    if prop.confirmation is not None:
-        result = prop.confirmation.violation
-    if result is None:
-        return
-    nodes = diff.mixture.old_nodes if prop.mixed is not None and diff.mixture is not None else ()
-    old = "" if not nodes else f", {' and '.join(map(show, nodes))} {'is' if len(nodes) == 1 else 'are'} old"
-    where = f"a mixture{old}" if nodes else "the new version"
-    if nodes and diff.mixture is not None and diff.mixture.upgraded:
+def _select_violation(prop: ComparedProperty) -> PropertyResult | None:
+    return (
+        prop.confirmation.violation if prop.confirmation else prop.new if prop.mixed is None else prop.mixed
+    )
+
+
+def _format_counterexamples(diff: Difference, width: int, *, verbose: bool) -> Iterator[Line]:
+    """Format the first counterexample, and the reasons of the others. `verbose` shows each distinct one."""
+    shown: list[Trace | None] = []
+    for prop in (
+        *diff.lost,
+        *diff.unconfirmed,
+        *(item for item in diff.properties if item.mixed is not None),
+    ):
+        if (result := _select_violation(prop)) is None:
+            continue
+        is_repeated = any(each and result.trace and each.steps == result.trace.steps for each in shown)
+        if result.trace is not None and any(shown) and (is_repeated or not verbose):
+            how = (
+                "by the same steps"
+                if is_repeated
+                else f"by another trace {size_of(result.trace)} (see --verbose)"
+            )
+            yield from (*_format_title(prop, diff, width, f", {how}"), *reason_lines(result, width))
+            continue
+        step = diff.impossible_step if diff.lost[:1] == (prop,) else None
+        mark = None if step is None else (step, "impossible before")
+        yield from [line()] * bool(shown)
+        yield from (
+            *_format_title(prop, diff, width),
+            *violation_lines(result, width, verbose=verbose, mark=mark),
+        )
+        shown.append(result.trace)
+
+
+def _format_title(prop: ComparedProperty, diff: Difference, width: int, how: str = "") -> list[Line]:
+    """Say where a property fails: in the new version, with more faults, or in a mixed-version cluster."""
+    where, mixture = "the new version", diff.mixture if prop.mixed is not None else None
+    if mixture is not None and mixture.upgraded:
         where = "a cluster during a rolling upgrade"
-    if prop.confirmation is not None:
+    elif mixture is not None and (nodes := mixture.old_nodes):
+        where = f"a mixture, {' and '.join(map(show, nodes))} {'is' if len(nodes) == 1 else 'are'} old"
+    elif prop.confirmation is not None:
         where += f" with {format_limits(prop.confirmation.limits)}"
-    yield line()
-    name = result.name if result is not prop.old_on_new else f"{prop.name}, as the old version defines it,"
-    yield from wrapped(f"{name} fails in {where}:", width, 0, "bold red")
-    if result.doc:
-        yield from wrapped(result.doc, width, 2, hang=0)
-    # The reason of a refinement nests lists of changes, which an outline would cut off after their headings.
-    for text in result.why if result.kind == "refinement" else outline(result.why):
-        yield from wrapped(text, width, 4, hang=4)
-    if result.trace is not None:
-        yield from trace_lines(result.trace, width)
+    is_old = prop.old_on_new is not None and _select_violation(prop) is prop.old_on_new
+    name = f"{prop.name}, as the old version defines it," if is_old else prop.name
+    return wrapped(f"{name} fails in {where}{how}:", width, 0, "bold red")

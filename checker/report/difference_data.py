@@ -9,6 +9,7 @@ from attrs import asdict
 from checker.display.show import call, show
 from checker.report.as_json import trace_data
 from checker.report.difference import format_headline
+from checker.report.larger import larger_data
 from checker.result.codec import encode_plain
 from checker.result.difference import ComparedProperty, Confirmation, Difference, OneSided
 from checker.result.result import Evidence, PropertyResult
@@ -32,6 +33,10 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             ],
             "same_steps": diff.same_steps,
             "open": list(diff.open),
+            "next": [["quorate", *point.command] for point in diff.open_points],
+            "safety": diff.safety and diff.safety.value,
+            "proved": list(diff.proved),
+            "larger_bounds": larger_data(diff.attempts),
             "observed_by": list(diff.observed_by),
             "narrowed": list(diff.narrowed),
             "idle": list(diff.idle),
@@ -50,8 +55,8 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             },
             "order": [list(item.methods) for item in diff.order],
             "unnoticed": [
-                {"condition": item.condition, "method": item.method, "noticed_with": {name: encode_plain(value) for name, value in item.noticed_with}}
-                for item in diff.unnoticed
+                {"condition": item.text, "method": item.method, "noticed_with": {}, "file": item.at.file, "line": item.at.line}
+                for item in diff.unrun
             ],
             "needs": None if diff.needs is None else [
                 {"kind": item.kind, "name": item.name, "without": item.without, "properties": list(item.properties)} for item in diff.needs

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator, Sequence
 
-from attrs import frozen
+from attrs import field, frozen
 
 from checker.lang.errors import counted
 from checker.report import difference
 from checker.report.as_json import dump
 from checker.report.difference_data import difference_data
-from checker.report.evidence import summarise_limits
 from checker.report.findings import WIDTH, Finding, Level, Report, place
-from checker.report.verdict_line import format_verdict_line
-from checker.result.difference import LOSSES, ComparedProperty, Difference
+from checker.report.verdict_line import fit_verdict_line
+from checker.result.difference import LOSSES, ComparedProperty, Difference, Safety, format_limits
 
 
 @frozen
@@ -23,6 +23,7 @@ class DifferenceReport(Report):
     differences: tuple[Difference, ...]
     left_out: tuple[str, ...] = ()
     """A message for each spec that could not be compared, with the reason."""
+    verbose: bool = field(default=False, kw_only=True)
 
     @property
     def exit_code(self) -> int:
@@ -38,30 +39,32 @@ class DifferenceReport(Report):
 
     def text(self, width: int = WIDTH, *, colour: bool = False) -> str:
         """Format each comparison in turn, followed by the verdict line."""
-        parts = [difference.render(item, width=width, colour=colour) for item in self.differences]
+        parts = [
+            difference.render(item, width=width, colour=colour, verbose=self.verbose)
+            for item in self.differences
+        ]
         if self.left_out:
             parts.append("".join(f"not compared: {item}\n" for item in self.left_out))
-        return "\n".join([*parts, format_verdict_line(self.exit_code, self._summarise()) + "\n"])
+        return "".join(["\n".join(parts), fit_verdict_line(self.exit_code, *self._list_wordings()), "\n"])
 
-    def _summarise(self) -> str:
-        """Summarise all comparisons for the final PASS, FAIL or INCONCLUSIVE line."""
-        if len(self.differences) == 1:
-            parts = [_summarise_difference(self.differences[0])]
-        elif self.differences:
-            codes = [item.exit_code for item in self.differences]
-            parts = [
-                f"{len(codes)} specs compared, {codes.count(1)} with losses, {codes.count(3)} inconclusive"
-            ]
-        else:
-            parts = []
-        if self.left_out:
-            parts.append(f"{counted(len(self.left_out), 'change')} not compared")
-        limits = summarise_limits(warning for diff in self.differences for warning in diff.warnings)
-        if self.exit_code == 0 and limits:
-            parts.append(f"but {limits}")
-        if self.exit_code == 2:
-            parts.append("a spec has an error")
-        return "; ".join(parts) or "no spec has changed"
+    def _list_wordings(self) -> list[str]:
+        """Summarise all comparisons for the last line, in ever fewer words."""
+        codes = [item.exit_code for item in self.differences]
+        heads = [f"{len(codes)} specs compared, {codes.count(1)} with losses, {codes.count(3)} inconclusive"]
+        if len(codes) < 2:
+            heads = (
+                _summarise_difference(self.differences[0])
+                if codes
+                else ["" if self.left_out else "no spec has changed"]
+            )
+        tail = [f"{counted(len(self.left_out), 'change')} not compared"] * bool(self.left_out)
+        tail += ["a spec has an error"] * (self.exit_code == 2)
+        if self.exit_code == 0:
+            searched = [diff for diff in self.differences if diff.safety is not Safety.SAME_PROGRAM]
+            warnings = sum(len(diff.warnings) for diff in self.differences)
+            tail += ["within bounds"] * any(diff.first is not None and diff.first.limits for diff in searched)
+            tail += [counted(warnings, "warning")] * bool(warnings)
+        return ["; ".join(filter(None, (head, *tail))) for head in heads]
 
     def json(self) -> str:
         """Format a single comparison as one JSON object, and any other number as an object with a list of them."""
@@ -78,19 +81,34 @@ class DifferenceReport(Report):
         )
 
 
-def _summarise_difference(diff: Difference) -> str:
-    """Summarise one comparison: its regressions, or else what is uncertain or still fails."""
-    properties = counted(len(diff.properties), "property")
+def _summarise_difference(diff: Difference) -> list[str]:
+    """Return ever shorter wordings of one comparison: its regressions, what is uncertain, or why it is safe."""
     if diff.lost:
-        return f"the new version breaks {len(diff.lost)} of {properties}: {', '.join(prop.name for prop in diff.lost)}"
+        own = dict(diff.old_constants)
+        raised = format_limits(tuple(pair for pair in diff.constants if own.get(pair[0]) != pair[1]))
+        names = ", ".join(prop.name for prop in diff.lost), counted(len(diff.lost), "property")
+        return [
+            f"the change breaks {text}{tail}"
+            for tail in (f" ({raised})" * bool(raised), "")
+            for text in names
+        ]
     if diff.unsafe_together:
-        return "a cluster that mixes both versions violates a property"
-    if diff.open:
-        return f"no regression was found, but {diff.open[0]}"
-    failing = ", ".join(prop.name for prop in diff.still_failing)
-    return f"{properties} compared, none lost" + (
-        f"; violated in both versions: {failing}" if failing else ""
+        return ["a cluster that mixes both versions violates a property"]
+    if diff.safety is None:
+        more = f", and {len(diff.open) - 1} more" * (len(diff.open) > 1)
+        return [
+            *(text + more for text in diff.open[:1]),
+            f"no regression found, but see the {counted(len(diff.open), 'point')} above",
+        ]
+    why = difference.SAFETY[diff.safety] + ", and every changed line ran" * bool(diff.changed_lines)
+    gained, failing = (
+        [
+            f"{verb} {text}; " * bool(props)
+            for text in (", ".join(x.name for x in props), counted(len(props), "property"))
+        ]
+        for verb, props in (("fixes", diff.gained), ("still violates", diff.still_failing))
     )
+    return [gained[0] + failing[0] + why, gained[1] + failing[1] + why, gained[1] + failing[1] + "none lost"]
 
 
 def _collect_findings(diff: Difference) -> Iterator[Finding]:
@@ -116,18 +134,16 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
             line,
             details,
         )
-    for why in diff.open:
-        yield Finding(subject, "open", "warning", "inconclusive", why, file, line)
+    for point in diff.open_points:
+        command = f"Next: {shlex.join(['quorate', *point.command])}"
+        yield Finding(
+            subject, "open", "warning", "inconclusive", point.text, *place(point.at or changed), command
+        )
     if diff.not_lowered:
         text = f"{diff.not_lowered} {difference.NOT_COMPARED}"
         yield Finding(subject, "coroutines-run", "note", "not lowered", text, file, line)
     for warning in diff.warnings:
         yield Finding(subject, warning.code.value, "warning", "limit", warning, file, line)
-    for condition in diff.unnoticed:
-        at = place(condition.at)
-        yield Finding(
-            subject, "too small to tell", "warning", "untested", difference.describe_unnoticed(condition), *at
-        )
     if not diff.properties:
         yield Finding(
             subject,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Iterator
 from enum import Enum
 from typing import Any, Literal
 
@@ -11,7 +12,8 @@ from checker.diagnostics import Diagnostic
 from checker.display.notebook import InNotebook
 from checker.lang.errors import Location
 from checker.result.assumptions import AssumptionKind
-from checker.result.result import Evidence, Package, PropertyResult
+from checker.result.larger import WithLarger
+from checker.result.result import Evidence, Package, PropertyResult, Result
 from checker.result.trace import Trace
 
 Outcome = Literal[
@@ -27,6 +29,12 @@ would be gained, but perhaps only within the limits of the search.
 """
 
 LOSSES: tuple[Outcome, ...] = ("lost", "added and violated", "violated")
+
+FAULTS = ("timeouts", "crashes", "lossy", "duplicating")
+"""The constants that turn on the standard faults."""
+
+MORE_STATES = 10_000_000
+"""A budget that is larger than all of the comparison's own."""
 
 
 @frozen
@@ -154,16 +162,32 @@ class Release:
 
 
 @frozen
-class Unnoticed:
-    """A condition in the new version that can be removed without violating any property.
+class Unrun:
+    """A changed line, or an arm of a conditional expression, that never ran. The change deletes it if it `is_old`."""
 
-    `noticed_with` holds larger constants with which the removal does violate a property, if any were found.
-    """
-
-    condition: str
+    text: str
     method: str
+    at: Location
+    is_old: bool = False
+
+
+class Safety(Enum):
+    """Why a change is safe."""
+
+    SAME_PROGRAM = "same-program"
+    FIX = "fix"
+    SAME_BEHAVIOURS = "same-behaviours"
+    FEWER_BEHAVIOURS = "fewer-behaviours"
+    TESTED = "tested"
+
+
+@frozen
+class OpenPoint:
+    """A reason why a comparison is inconclusive, with the line to inspect and the arguments of the next command."""
+
+    text: str
     at: Location | None
-    noticed_with: tuple[tuple[str, Any], ...] = ()
+    command: tuple[str, ...]
 
 
 @frozen
@@ -200,11 +224,25 @@ class Difference(InNotebook):
     rolling: bool = False
     mixture: Mixture | None = None
     order: tuple[Release, ...] = ()
-    unnoticed: tuple[Unnoticed, ...] = ()
-    tested: int = 0
-    """Number of changed conditions that were tested by removing them one at a time."""
-    untested: int = 0
-    """Number of changed conditions that were not tested because time ran out."""
+    changed_lines: int = 0
+    """Number of changed statements and arms of conditional expressions, in the version that has more."""
+    unrun: tuple[Unrun, ...] = ()
+    out_of_reach: Limits = ()
+    """The faults that a changed retry loop needs to run out, if no search with as many has finished."""
+    attempts: tuple[WithLarger, ...] = ()
+    """The larger instances that were tried: those of the new version's recheck, and then larger systems."""
+    first: Result | None = None
+    """The new version's own check."""
+    proved: tuple[str, ...] = ()
+    """Properties of the new version that were proved for any size."""
+    arguments: tuple[str, ...] = ()
+    """The two versions as the user named them, and the `-c` options."""
+    places: tuple[tuple[str, Location], ...] = ()
+    """Where the properties, constants and actions are defined. The empty name is the first changed line."""
+    old_constants: tuple[tuple[str, Any], ...] = ()
+    """The old version's own constants."""
+    impossible_step: int | None = None
+    """The first step of the first lost property's counterexample that the old version cannot take."""
     other_constants: tuple[tuple[str, Any, Any], ...] = ()
     """Protocol constants whose value differs between the versions, with both values."""
     given_to_one: tuple[tuple[str, Literal["old", "new"]], ...] = ()
@@ -214,7 +252,7 @@ class Difference(InNotebook):
     needs_decided: bool = True
     seconds: float = 0.0
     observed_by: tuple[str, ...] = ()
-    """Properties that hold in both versions, and read a field that the change affects."""
+    """Properties that hold in both versions, and read a field which a step of only one version changes."""
     narrowed: tuple[str, ...] = ()
     """Constants, fields and faults that allow less in the new version."""
     exposed: tuple[str, ...] = ()
@@ -293,61 +331,112 @@ class Difference(InNotebook):
         return self.only_new is not None or self.only_old is not None
 
     @property
+    def safety(self) -> Safety | None:
+        """Why the change is safe; None unless the exit code is 0."""
+        if self.exit_code:
+            return None
+        if self.gained or self.same_steps:
+            return Safety.FIX if self.gained else Safety.SAME_PROGRAM
+        if self.behaviours is not None or self.only_new is not None:
+            return Safety.TESTED
+        return Safety.SAME_BEHAVIOURS if self.only_old is None else Safety.FEWER_BEHAVIOURS
+
+    @property
     def open(self) -> tuple[str, ...]:
         """The reasons why the comparison is inconclusive; empty if there are none."""
-        reasons = []
-        if any(prop.old_on_new is None for prop in self.undecided):
-            reasons.append("not every property was decided")
-        reasons += [
-            f"the old definition of {prop.name} could not be checked on the new steps: {prop.old_on_new.evidence}"
-            for prop in self.undecided
-            if prop.old_on_new is not None
-        ]
+        return tuple(point.text for point in self.open_points)
+
+    @property
+    def open_points(self) -> tuple[OpenPoint, ...]:
+        """The same, with what to do about each."""
+        places = dict(self.places)
+        return tuple(
+            OpenPoint(text, at if isinstance(at, Location) else places.get(at, places.get("")), command)
+            for text, at, command in (*self._list_weakenings(), *self._list_gaps())
+        )
+
+    def _command(
+        self, name: str, *options: str, constants: Iterable[tuple[str, Any]] = ()
+    ) -> tuple[str, ...]:
+        """Return the arguments of a command: `diff` with both versions, and any other with the new one."""
+        values = {key: value for key, value in constants if key.isidentifier()}
+        given = (text for text in self.arguments[2:] if text.partition("=")[0] not in values)
+        assignments = (*given, *(f"{key}={value}" for key, value in values.items()))
+        versions = self.arguments[name != "diff" : 2]
+        return name, *versions, *(part for text in assignments for part in ("-c", text)), *options
+
+    def _list_weakenings(self) -> Iterator[tuple[str, Location | str, tuple[str, ...]]]:
+        """Yield the ways in which the new version claims less, or is given an easier task."""
+        compare, mutate = self._command("diff", "--verbose"), self._command("mutate")
         if self.narrowed:
-            reasons.append(f"the new version is searched within tighter limits ({', '.join(self.narrowed)})")
+            own = [
+                pair for pair in self.old_constants if pair[0] in self.narrowed and pair not in self.constants
+            ]
+            text = f"the new version is searched within tighter limits ({', '.join(self.narrowed)})"
+            yield text, self.narrowed[0], self._command("diff", constants=own) if own else compare
+        for text in self.weakened:
+            yield f"`{text}` is removed, changed or bypassed in the new version", text, mutate
         if self.idle:
-            reasons.append(f"only the old version ever runs or changes {', '.join(self.idle)}")
-        reasons += [f"`{text}` is removed, changed or bypassed in the new version" for text in self.weakened]
-        reasons += [
-            _OBSTACLES[recheck.obstacle].format(
-                name=prop.name, limits=format_limits(recheck.limits), detail=recheck.detail
-            )
-            for prop in self.unconfirmed
-            if (recheck := prop.confirmation) and recheck.obstacle
-        ]
-        if self.cut_short:
-            reasons.append("the run stopped before every recheck had finished")
+            yield f"only the old version ever runs or changes {', '.join(self.idle)}", self.idle[0], compare
+        for prop in self.properties:
+            if (recheck := prop.confirmation) and recheck.obstacle and prop.outcome == "unconfirmed":
+                limits = format_limits(recheck.limits)
+                text = _OBSTACLES[recheck.obstacle].format(
+                    name=prop.name, limits=limits, detail=recheck.detail
+                )
+                yield text, "", self._command("check", "--property", prop.name, constants=recheck.limits)
+            elif prop.outcome == "removed":
+                yield f"the property {prop.name} is no longer checked", prop.name, mutate
+            elif prop.outcome in ("restated", "vacuous"):
+                phrase = (
+                    "has a different definition" if prop.outcome == "restated" else "now holds only vacuously"
+                )
+                yield f"the property {prop.name} {phrase}", prop.name, (*mutate, "--property", prop.name)
         if self.exposed:
-            exposed = ", ".join(self.exposed)
-            reasons.append(f"the old version violates {exposed} only within the bounds of the new one")
-        for outcome, phrase in (
-            ("removed", "is no longer checked"),
-            ("restated", "has a different definition"),
-        ):
-            names = [prop.name for prop in self.properties if prop.outcome == outcome]
-            reasons += [f"the property {name} {phrase}" for name in names]
-        if any(prop.outcome == "vacuous" for prop in self.properties):
-            reasons.append("a property now holds only vacuously")
+            text = f"the old version violates {', '.join(self.exposed)} only within the bounds of the new one"
+            yield text, self.exposed[0], self._command("check", "--property", self.exposed[0])
+
+    def _list_gaps(self) -> Iterator[tuple[str, Location | str, tuple[str, ...]]]:
+        """Yield what the comparison has not covered."""
+        again = self._command("diff", "--max-states", str(MORE_STATES))
+        for prop in self.undecided:
+            if prop.old_on_new is not None:
+                text = f"the old definition of {prop.name} could not be checked on the new steps"
+                yield f"{text}: {prop.old_on_new.evidence}", prop.name, self._command("diff", "--verbose")
+        if names := [prop.name for prop in self.undecided if prop.old_on_new is None]:
+            yield "not every property was decided", names[0], again
+        if self.cut_short:
+            yield "the run stopped before every recheck had finished", "", again
         if self.rolling and (self.mixture is None or self.mixture.stopped):
             why = "" if self.mixture is None else f": {self.mixture.stopped}"
-            reasons.append(f"not every mix of old and new nodes was searched{why}")
+            yield f"not every mix of old and new nodes was searched{why}", "", (*again, "--rolling")
         if not self.needs_decided:
-            reasons.append("not every assumption was tested")
+            yield "not every assumption was tested", "", self._command("assumptions")
+        off = [
+            (name, True if value is False else 1)
+            for name, value in self.constants
+            if name in FAULTS and not value
+        ]
+        widen = self._command("diff", constants=off) if off else self._command("explore")
+        for line in self.unrun:
+            subject = "the deleted" if line.is_old else "the changed"
+            yield f"{subject} `{line.text}` never ran{' in the old version' * line.is_old}", line.at, widen
+        if self.out_of_reach:
+            text = f"no search with {format_limits(self.out_of_reach)} finished, so a changed loop may not have run out"
+            yield text, "", self._command("check", constants=self.out_of_reach)
         has_effect = self.lost or self.unsafe_together or self.gained or self.unconfirmed or self.weakened
-        if not (self.same_steps or has_effect or self.observed_by):
-            if self.behaviours is not None:
-                reasons.append(self.behaviours)
-            elif not self.differs:
-                reasons.append(
-                    "both versions behave the same within these bounds, so the change is not tested"
-                )
-            elif not self.tested and not self.untested:
-                reasons.append("no property was shown to depend on the change")
-            if self.untested:
-                reasons.append("not every changed condition was tested")
-            if self.unnoticed:
-                reasons.append("no property fails when a changed condition is removed")
-        return tuple(reasons)
+        if self.same_steps or has_effect:
+            return
+        if self.behaviours is not None and not (self.changed_lines or self.differs):
+            yield f"no changed line was found, and {self.behaviours}", "", again
+        elif self.only_new is not None or self.behaviours is not None:
+            for prop in self.still_failing:
+                text = f"{prop.name} fails in both versions, so it cannot test the change"
+                yield text, prop.name, self._command("check", "--property", prop.name)
+            if all(
+                prop.new is None or prop.new.kind in ("deadlock", "sometimes") for prop in self.properties
+            ):
+                yield "the spec has no property that could reject the change", "", self._command("show")
 
     @property
     def exit_code(self) -> int:

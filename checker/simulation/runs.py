@@ -69,6 +69,10 @@ class Runs:
             self._last = max(TURNS[0], instance.steps - steps)
             self.steps += self._last
 
+    def forbid_duplicates(self) -> None:
+        """Let messages be duplicated only if the spec allows it."""
+        self._duplicating = self.instance
+
     def excuse_stall(self) -> None:
         """A bound has caused the last stall. Its schedules are not charged, so endings stop if that recurs."""
         self.steps, self._excuses = self.steps - self._last + TURNS[0], self._excuses + 1

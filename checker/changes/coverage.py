@@ -1,0 +1,175 @@
+"""Finds the changed lines that never run. A pass says nothing about them.
+
+A statement has changed if the other version has none with the same text, the same values of its constants, and the
+same statements around and before it. So moving a statement, or deleting the one before it, changes it too. This
+applies in both directions: a guard that the change deletes must have fired in the old version.
+
+Invariant: a line counts as run only if CPython has executed it in a step from a reachable state.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
+from itertools import islice
+from types import CodeType
+from typing import Any
+
+from attrs import field, frozen
+
+from checker.changes.searching import Searching
+from checker.changes.step_code import Routine, StepCode
+from checker.checking.simulation import can_simulate
+from checker.explore.reference.system import ReferenceSystem
+from checker.explore.reference.watchdog import Watchdog
+from checker.explore.system import OutOfBudget, State
+from checker.explore.twin.frontier import Frontier
+from checker.frontend.bytecode import nested_code
+from checker.frontend.code_tracer import CodeTracer
+from checker.frontend.declarations import declare, declare_tabulated, has_processes
+from checker.lang import source
+from checker.lang.errors import Location, QuorateError
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.model import Model
+
+MAX_STATES, CLUSTER_STATES = 3_000, 300
+"""How many states of each instance are expanded. The simulator gets further in a cluster."""
+
+
+@frozen
+class Part:
+    """A statement without its body, or an arm of a conditional expression."""
+
+    routine: Routine
+    node: ast.stmt | ast.expr
+    key: tuple[Any, ...] = field(eq=False)
+
+    @property
+    def at(self) -> Location:
+        """Where it begins."""
+        return source.at_node(self.routine.function.__code__.co_filename, self.node)
+
+    @property
+    def text(self) -> str:
+        """Its first line."""
+        return source.node_text(self.at.file, self.node).partition("\n")[0].removesuffix(":")
+
+    @property
+    def decides_retry(self) -> bool:
+        """True for a loop around an `await`, and for a comparison inside one."""
+        is_test = isinstance(self.node, ast.For) or any(isinstance(x, ast.Compare) for x in _walk(self.node))
+        around = (self.node, *(node for node, _ in self.routine.ancestors(self.node)))
+        loops = (node for node in around if isinstance(node, ast.For | ast.While))
+        return is_test and any(source.nodes_in(loop, ast.Await) for loop in loops)
+
+    def find_instructions(self) -> dict[CodeType, frozenset[int]]:
+        """Return the offsets of the instructions within its source. A declaration has none."""
+        node: Any = self.node
+        first, last = (node.lineno, node.col_offset), (node.end_lineno, node.end_col_offset)
+        offsets = {
+            code: frozenset(
+                2 * index
+                for index, (line, _, column, _) in enumerate(code.co_positions())
+                if line and (first <= (line, column) < last if column is not None else line == first[0])
+            )
+            for code in nested_code(self.routine.function.__code__)
+        }
+        return {code: each for code, each in offsets.items() if each}
+
+
+def list_changed_parts(old: StepCode, new: StepCode) -> tuple[list[Part], list[Part]]:
+    """Return the parts of each version that the other one lacks."""
+    before, after = list(_list_parts(old)), list(_list_parts(new))
+
+    def subtract(own: Sequence[Part], other: Sequence[Part]) -> list[Part]:
+        surplus = Counter(part.key for part in own) - Counter(part.key for part in other)
+        return [part for part in own if part.key in surplus and part.find_instructions()]
+
+    return subtract(before, after), subtract(after, before)
+
+
+def _list_parts(code: StepCode) -> Iterator[Part]:
+    for routine in code.routines:
+        values = {path[-1]: [value] for path, value in routine.outer_values().items()}
+
+        def describe(node: ast.AST | None) -> tuple[Any, ...]:
+            nodes = [] if node is None else list(_walk(node))
+            names = [getattr(each, key, "") for each in nodes for key in ("id", "attr", "name", "arg")]
+            read = (x for name in names for x in values.get(name, code.settings.get(name, [])))  # noqa: B023
+            literals = [repr(each.value) for each in nodes if isinstance(each, ast.Constant)]
+            constants = [
+                text for text in map(repr, read) if " at 0x" not in text
+            ]  # a function has its own parts
+            return (*map(type, nodes), *filter(None, names), *literals, *constants)
+
+        for node, parent in routine.parents.items():
+            if isinstance(node, ast.stmt) and not _is_docstring(node):
+                name, block = next(x for x in ast.iter_fields(parent) if type(x[1]) is list and node in x[1])
+                earlier = [each for each in block[: block.index(node)] if not _is_docstring(each)]
+                around = routine.name if parent is routine.node else describe(parent)
+                key = around, name, describe(earlier[-1] if earlier else None), describe(node)
+                yield Part(routine, node, key)
+            elif isinstance(parent, ast.IfExp) and node is not parent.test and ast.unparse(node) != "None":
+                assert isinstance(node, ast.expr)
+                yield Part(routine, node, (describe(parent.test), node is parent.body, describe(node)))
+
+
+def _walk(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield a node and its descendants, without the statements that it contains."""
+    yield node
+    for child in ast.iter_child_nodes(node):
+        if not isinstance(child, ast.stmt | ast.ExceptHandler | ast.match_case):
+            yield from _walk(child)
+
+
+def _is_docstring(node: ast.stmt) -> bool:
+    return isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+
+
+def find_unrun(parts: Sequence[Part], instances: Iterable[Model[Any]], searching: Searching) -> list[Part]:
+    """Return the parts that ran in none of the instances, without those inside another one."""
+    tracer = CodeTracer({part: part.find_instructions() for part in parts})
+    is_simulated = False
+    for model in instances:
+        if not tracer.unrun or searching.is_over():
+            break
+        states = searching.request.max_states or (CLUSTER_STATES if can_simulate(model) else MAX_STATES)
+        with suppress(QuorateError, OutOfBudget):  # the searches have reported any error that counts
+            watchdog = Watchdog(searching.left(), searching.request.stopped)
+            watchdog.run(partial(_explore, model, states, tracer, searching))
+            if tracer.unrun and can_simulate(model) and not is_simulated:
+                is_simulated = True  # it raises the bounds, the crashes and the number of nodes by itself
+                searching.simulation(model, (), {}, scales=True).visit(
+                    tracer.installed, lambda: not tracer.unrun
+                )
+    nodes = {part.node for part in parts if part in tracer.unrun}
+    outermost = (
+        part
+        for part in parts
+        if part.node in nodes and nodes.isdisjoint(node for node, _ in part.routine.ancestors(part.node))
+    )
+    return sorted(outermost, key=lambda part: (part.at.file, part.at.line))
+
+
+@restart_if_outgrown
+def _explore(model: Model[Any], limit: int, tracer: CodeTracer, searching: Searching) -> None:
+    """Expand states, the most novel first. A new declaration has nothing memoised, so all code really runs."""
+    system = ReferenceSystem(declare_tabulated(model) if has_processes(model) else declare(model))
+    frontier, seen = Frontier[State](), set[State]()
+
+    def add(states: Iterable[State]) -> None:
+        with tracer.installed():
+            states = list(states)
+        for state in states:
+            if state not in seen and system.fault(state, None) is None and system.inside(state):
+                seen.add(state)
+                frontier.add(state, state)
+
+    add(islice(system.initial(), limit))
+    for _ in range(limit):
+        if not (frontier and tracer.unrun) or searching.is_over():
+            break
+        add(after for _, _, after in system.successors(frontier.pop()))

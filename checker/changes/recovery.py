@@ -1,0 +1,90 @@
+"""Finds a cluster that no longer recovers from faults, although the spec declares no goal for that.
+
+The old version serves as the specification. The candidate goals are what the spec already cares about: its
+`sometimes` properties, its final states, its replies, and agreement on each field that a property reads. Most are
+false for both versions. One counts only if the new version gets stuck in a replayed trace, and the old one reaches
+it in every ending of a much longer simulation.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from operator import attrgetter
+from typing import Any, Never
+
+from checker.changes.footprint import footprint
+from checker.changes.searching import Searching
+from checker.checking.simulation import can_simulate
+from checker.frontend.declarations import Declaration
+from checker.lang.cluster import Cluster
+from checker.lang.goals import Connected, Goal
+from checker.lang.hints import members, type_arguments
+from checker.lang.plain import record_fields
+from checker.lang.protocol import C, NodeProtocol, R, S
+from checker.lang.wrappers import as_written
+from checker.result.difference import ComparedProperty
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
+
+NEW_STEPS, OLD_STEPS, MIN_ENDINGS = 6_000, 30_000, 20
+"""The budget of each version's simulation, and how often the old version must have reached a goal."""
+
+
+def find_lost_recovery(
+    old: Declaration, new: Declaration, searching: Searching
+) -> tuple[ComparedProperty, Result] | None:
+    """Return a goal that only the old version reaches once faults stop, with the result that shows it."""
+    if not (can_simulate(old.model) and can_simulate(new.model)):
+        return None
+    before, after = dict(_list_candidates(old)), dict(_list_candidates(new))
+    after = {name: goal for name, goal in after.items() if name in before}
+    missed = after.keys() - searching.simulation(new.model, (), after).screen_goals(NEW_STEPS).keys()
+    before = {name: goal for name, goal in before.items() if name in missed}
+    endings = searching.simulation(old.model, (), before).screen_goals(OLD_STEPS)
+    for name in (name for name, count in endings.items() if count >= MIN_ENDINGS):
+        result = searching.sample(new.model, (), {name: after[name]})
+        if result is not None and searching.sample(old.model, (), {name: before[name]}) is None:
+            evidence = f"reached in {endings[name]} fault-free endings"
+            verdict = Verdict(Evidence.SAMPLED)
+            held = PropertyResult(name, "temporal", before[name].doc, verdict, evidence, accepts_samples=True)
+            return ComparedProperty(name, "lost", held, result.violated[0]), result
+    return None
+
+
+def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:
+    """Yield named goals. Those without requests come first, since a new request may repair what was lost."""
+    model: Any = declaration.model
+    types = type_arguments(type(model), NodeProtocol)
+    has_requests = bool(model.requests) and types[C] is not Never
+    has_replies = has_requests and types[R] not in (Never, None, type(None))
+    conditions: dict[str, Callable[..., Any]] = {
+        prop.name: function
+        for prop in (*declaration.properties, *declaration.final)
+        if prop.kind == "sometimes" or prop in declaration.final
+        if (function := as_written(prop.function)) is not getattr(Cluster, prop.name, None)
+    }
+    conditions |= {"a_reply": lambda _, w: w.replies} if has_replies else {}
+    groups: dict[str, Connected] = {"": "all", "_with_a_majority": "majority"}
+
+    def reach(condition: Callable[..., Any], group: Connected, *, excuses_crashes: bool) -> Goal:
+        def is_met(self: Any, w: Any, _nodes: Any) -> bool:
+            is_excused = (has_requests and not w.requests) or (excuses_crashes and w.crashes)
+            return bool(is_excused or condition(self, w))
+
+        return Goal.reaches(is_met, connected=group)
+
+    for suffix, group in groups.items():
+        for name, condition in conditions.items():
+            yield f"recovers_to_{name}{suffix}", reach(condition, group, excuses_crashes=False)
+            if model.crashes:  # a crash may destroy a request, and then even the old version does nothing
+                yield f"recovers_from_loss_to_{name}{suffix}", reach(condition, group, excuses_crashes=True)
+    read = {name for prop in declaration.properties for name in footprint(declaration, prop.name).attributes}
+    for cls in members(types[S]):
+        for name in sorted(read.intersection(record_fields(cls) or ())) if cls is types[S] else ():
+            yield f"recovers_agreement_on_{name}", _converge(name)
+    for suffix, group in groups.items() if has_replies else ():
+        yield f"recovers_to_answer{suffix}", Goal.answers(connected=group)
+
+
+def _converge(name: str) -> Goal:
+    read = attrgetter(name)
+    return Goal.converges(lambda node: read(node))

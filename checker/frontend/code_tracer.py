@@ -1,0 +1,46 @@
+"""Records which parts of the user's code run, down to one arm of a conditional expression."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Hashable, Iterator, Mapping
+from contextlib import contextmanager
+from types import CodeType, FrameType
+from typing import Any
+
+
+class CodeTracer:
+    """A trace function. `parts` has the offsets of the instructions of each part, by code object.
+
+    `unrun` holds the parts of which no instruction has run. A function without any is not traced.
+    """
+
+    def __init__(self, parts: Mapping[Hashable, Mapping[CodeType, frozenset[int]]]) -> None:
+        self.unrun = set(parts)
+        self._codes = parts  # keeps the ids valid; hashing a code object on every call would be slow
+        self._at: dict[tuple[int, int | None], set[Hashable]] = {}
+        for part, codes in parts.items():
+            for code, offsets in codes.items():
+                for offset in (None, *offsets):
+                    self._at.setdefault((id(code), offset), set()).add(part)
+
+    def __call__(self, frame: FrameType, event: str, argument: Any) -> Any:
+        """Handle an event of `sys.settrace`."""
+        if event == "call":
+            if self.unrun.isdisjoint(self._at.get((id(frame.f_code), None), ())):
+                return None
+            frame.f_trace_opcodes = True
+        elif event == "opcode":
+            self.unrun.difference_update(self._at.get((id(frame.f_code), frame.f_lasti), ()))
+        return self
+
+    @contextmanager
+    def installed(self) -> Iterator[None]:
+        """Trace this thread."""
+        previous, frame = sys.gettrace(), sys._getframe()
+        frame.f_trace_opcodes = True  # Python 3.12 sends no opcode events unless some frame has asked before
+        sys.settrace(self)
+        try:
+            yield
+        finally:
+            sys.settrace(previous)
