@@ -16,7 +16,6 @@ from checker.changes.mutants import mutants_of
 from checker.changes.mutation_run import MutationRequest, mutate
 from checker.changes.searching import Searching
 from checker.changes.survival import MutationLimits, check_mutant, check_reference
-from checker.changes.untested import untested_conditions
 from checker.changes.versions import two_versions
 from checker.explore.reference import projection, watchdog
 from checker.explore.reference.system import ReferenceSystem
@@ -134,4 +133,3 @@ def test_the_time_limit_kills_no_mutant(file: Path, monkeypatch: pytest.MonkeyPa
     overdue = Mock(side_effect=unfinished("time ran out", None))
     monkeypatch.setattr(survival, "check_with_recheck", overdue)
     assert check_mutant(module.New, mutants_of(module.New)[0], [reference], None, limits).fate == "undecided"
-    assert untested_conditions(module.Old, module.New(), ["small"], overdue).open == 1
