@@ -8,7 +8,7 @@ Only reports use the answer.
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Collection, Iterable, Iterator
 from contextlib import redirect_stderr, redirect_stdout, suppress
 from io import StringIO
 from types import FrameType
@@ -18,6 +18,7 @@ from checker.display.changes import changes, is_within
 from checker.display.process_view import format_place
 from checker.display.show import entries_of, show
 from checker.explore.exploration import Move
+from checker.explore.twin.values import ATOMS
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import is_spec_file
@@ -44,7 +45,8 @@ def watch_step(declaration: Declaration, state: Any, move: Move) -> Watcher:
     with suppress(Exception):  # a trace without lines is still a trace
         if declaration.tabulation is not None:
             tabulation: Any = declaration.tabulation
-            tabulation.tables.repeat(state, move.action, move.arguments, move.state, watcher.run)
+            with tabulation.tables.context.without_learning():  # showing a clock reading is no use of it
+                tabulation.tables.repeat(state, move.action, move.arguments, move.state, watcher.run)
         else:
             action = declaration.actions[move.action].function
             function, values = call_as_written(action, (declaration.model, state, *move.arguments))
@@ -154,7 +156,7 @@ def _is_record(value: Any) -> bool:
 
 
 def _flatten(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the path and the text of each part that is neither a record nor a map, or is an empty record."""
+    """Yield the path and the text of each plain value inside records and maps."""
     if issubclass(type(value), Map | dict):
         for key, item in dict.items(value) if isinstance(value, dict) else entries_of(value):
             yield from _flatten(item, f"{path}[{show(key)}]")
@@ -162,6 +164,6 @@ def _flatten(value: Any, path: str = "") -> Iterator[tuple[str, str]]:
         for name in names:
             with suppress(AttributeError):  # `getattr` would count as a read by the spec
                 yield from _flatten(object.__getattribute__(value, name), f"{path}.{name}")
-    else:
+    elif _is_record(value) or issubclass(type(value), (*ATOMS, float, Collection)):
         with suppress(Exception):  # a `__repr__` may fail
             yield path, show(value)

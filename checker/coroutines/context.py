@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any, NoReturn
 
 from attrs import define, field
@@ -67,6 +68,19 @@ class Context:
     ) -> None:
         """Record a limit of the check."""
         self.warnings.setdefault(text, Diagnostic(code, text, at))
+
+    @contextmanager
+    def without_learning(self) -> Iterator[None]:
+        """Raise RuntimeError in this block where the command would otherwise restart with new facts."""
+
+        def refuse(**facts: Any) -> NoReturn:
+            raise RuntimeError(facts)
+
+        learn, self.learn = self.learn, refuse
+        try:
+            yield
+        finally:
+            self.learn = learn
 
     def warn_of_copies(self, paths: Iterable[Path]) -> None:
         """Report the objects of the state that are also in another place."""

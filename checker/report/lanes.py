@@ -31,6 +31,8 @@ MAX_LOCALS = 30
 MAX_WRAPPING = 1.7
 """Columns or lanes are drawn if they need at most this multiple of the rows that a plain list does."""
 
+_COUNTERPARTS = {"stutter": "stutters", "initial": "an initial state", "state": "a state"}
+
 
 @frozen
 class _Row:
@@ -129,12 +131,10 @@ def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
         actor, label = step.summary
     elif (event := step.event) is not None and event.at is not None:
         actor = "→".join(dict.fromkeys(show(each) for each in (event.sender, event.at) if each is not None))
-    own = f"nodes[{show(step.event.at)}]." if step.event else ""
+    own = f"nodes[{show(step.event and step.event.at)}]."
     texts = dict(format_changes(changes(before.visible, step.visible, bookkeeping=False), full=verbose))
     places = {path: each.place for each in step.statements for path in each.paths}
-    cells = [
-        (texts[path].removeprefix(own), places.get(path, "")) for path in places | texts if path in texts
-    ]
+    cells = [(texts[path].replace(own, ""), places.get(path, "")) for path in places | texts if path in texts]
     where, _, values = step.outcome.partition(", with ")
     if where.startswith("now at `"):  # properties can test a label
         cells.append((where.removeprefix("now "), ""))
@@ -184,7 +184,7 @@ def _counterpart_lines(trace: Trace, number: int, width: int, indent: int, *, ve
     elif counterpart == "step":
         text = f"{model}: {format_action(steps[number])}"
     elif verbose:
-        text = f"{model}: stutters" if number else f"{model} begins in"
+        text = f"{model}: {_COUNTERPARTS[counterpart]}"
     else:
         return []
     if not number:
@@ -284,7 +284,9 @@ def _find_split(rows: Sequence[_Row], frame: _Frame, room: int) -> tuple[float, 
         for start, row in zip(frame.starts, rows, strict=True)
     )
     natural = max(len(frame.header), *(start + sum(words) + len(words) - 1 for start, words, _ in sizes))
-    least = max(len(frame.header), *(start + max(words, default=1) for start, words, _ in sizes))
+    least = max(
+        len(frame.header), *(start + min(max(words, default=1), 2 * MIN_COLUMN) for start, words, _ in sizes)
+    )
 
     def count(split: int) -> float:
         total = 0

@@ -74,15 +74,15 @@ def validate(folder: Path, name: str, *lines: Any) -> tuple[int, str]:
 @pytest.mark.parametrize(
     ("model", "expected"),
     [
-        (specs.Notebook(), ["lines [] → ['later']", "owners {}", "owners['now'] absent → 2"]),
+        (specs.Notebook(), ["lines [] -> ['later']", "owners {}", "owners['now'] absent -> 2"]),
         (
             specs.LostUpdate(),
             [
-                "client1 client2 store",
+                "client1 client2 changes",
                 "store.get() → 0",
                 "old = await s.store.get()",
                 "now at `thinking`, with old = 0",
-                "store.value 0 → 1",
+                "store.value 0 -> 1",
             ],
         ),
         (specs.Retry(), ["store.put(new=1), late effect", "timeout before the effect"]),
@@ -90,7 +90,7 @@ def validate(folder: Path, name: str, *lines: Any) -> tuple[int, str]:
             specs.Asserting(),
             ["choosing 2", "checker has failed: assert await s.store.get() == 1, 'overwritten' ("],
         ),
-        (specs.Missing(), ["store.put(new=0) │", "store.find() → None"]),
+        (specs.Missing(), ["store.put(new=0) shown_specs.py:", "store.find() → None"]),
         (specs.Formatting(), ["no symmetry over `Client`: a process formats a value"]),
         (specs.Unfair(), ["it holds under weak fairness of the process `client` ("]),
         (specs.Polling(), ["repeat forever: waiter: `await s.store.get()` ("]),
@@ -107,10 +107,10 @@ def test_reports_use_the_terms_of_the_source(model: Any, expected: list[str]) ->
 @pytest.mark.parametrize(
     ("model", "expected"),
     [
-        (specs.LostUpdate(), "why all processes have ended false: s.store.value == self.clients (1 == 2)"),
-        (specs.Asserting(), "why checker has failed: assert"),
+        (specs.LostUpdate(), "all processes have ended false: s.store.value == self.clients (1 == 2)"),
+        (specs.Asserting(), "checker has failed: assert"),
         (specs.Waiting(), "waiter waits at `await until(lambda: s.store.value == wanted)`"),
-        (specs.Retry(), "why writer has failed: uncaught TimeoutError"),
+        (specs.Retry(), "writer has failed: uncaught TimeoutError"),
         (specs.Broadcast(), "true until step 3, leader: crashes"),
     ],
     ids=lambda value: type(value).__name__,

@@ -11,7 +11,7 @@ from checker.checking.verdicts import format_label
 from checker.lang import frozen
 from checker.lang.types import EnumType, RecordType
 from checker.library.discovery import find
-from checker.report.lanes import draw
+from checker.report import lanes
 from checker.report.text import render_brief
 from checker.result.trace import Decisive, Event, Step, Trace
 
@@ -28,6 +28,10 @@ class State:
 
 
 STATE = RecordType(State, (("at", EnumType(Node)),))
+
+
+def draw(trace, width, **options):
+    return [each.text for each in lanes.draw(trace, width, **options)]
 
 
 def trace(*events):
@@ -47,13 +51,13 @@ def test_arrows_lead_from_the_sender_to_the_receiver():
         None,
     )
     assert draw(trace(*events), 80) == [
-        "       A       B       C",
-        "  1    ●       │       │       starts",
-        "  2    ○───────┼──────▶●       ask",
-        "  3    ●◀──────┼───────○       answer",
-        "  4    │       ●◀──────○       hello",
-        "  5    │       ●       │       itself",
-        "  6    │       │       │       acts(B)",
+        "   A   B   C",
+        "1  ●   │   │  starts",
+        "2  ○───┼──▶●  ask",
+        "3  ●◀──┼───○  answer",
+        "4  │   ●◀──○  hello",
+        "5  │   ●   │  itself",
+        "6  │   │   │  acts(B)",
     ]
 
 
@@ -69,40 +73,45 @@ def stated(*events):
     return evolve(plain, steps=steps)
 
 
-def test_beside_each_step_stands_what_its_node_is_and_every_log():
+def test_a_summary_of_the_node_stands_in_for_changes_that_cannot_be_shown():
     assert draw(stated(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A), None), 80) == [
-        "       A       B       C                          A         B         C",
-        "  1    ●       │       │       starts   leader    [x]       [x]       [x]",
-        "  2    ○───────┼──────▶●       ask      follower  [x][x]    [x][x]    [x][x]",
-        "  3    │       │       │       acts(B)            [x][x][x] [x][x][x] [x][x][x]",
+        "   A   B   C",
+        "1  ●   │   │  starts   leader [x]",
+        "2  ○───┼──▶●  ask      follower [x][x]",
+        "3  │   │   │  acts(B)",
     ]
 
 
-def test_with_less_room_only_the_node_of_the_step_shows_its_log():
-    lines = draw(stated(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A)), 60)
-    assert lines[1:] == [
-        "  1    ●       │       │       starts  leader  [x]",
-        "  2    ○───────┼──────▶●       ask     follower  [x][x]",
-    ]
+def test_beside_changes_the_summary_is_verbose():
+    plain = stated(Event(Node.A, "acts"))
+    changed = evolve(plain, steps=(plain.steps[0], evolve(plain.steps[1], state=State(Node.B))))
+    assert draw(changed, 80)[1:] == ["1  ●   │   │  acts  at A -> B"]
+    assert draw(changed, 80, verbose=True)[2:] == ["     leader [x]"]
+
+
+def test_a_mark_follows_its_step_or_gets_a_line():
+    steps = trace(Event(Node.A, "asks"), Event(Node.B, "errs"))
+    assert draw(steps, 80, mark=(1, "impossible before"))[1] == "1  ●   │   │  asks  impossible before"
+    assert draw(steps, 36, mark=(1, "impossible before"))[-2] == "   ── step 1: impossible before"
 
 
 def test_a_message_that_was_long_under_way_says_from_which_step_it_is():
     events = (Event(Node.A, "asks"), Event(Node.B, "ask", Node.A, 1), Event(Node.C, "ask", Node.A, 1))
     lines = draw(trace(*events, Event(Node.B, "old", Node.A, 0)), 80)
-    assert [line[31:] for line in lines[2:]] == ["ask", "ask (from 1)", "old (from the start)"]
+    assert [line[14:] for line in lines[2:]] == ["ask", "ask (from 1)", "old (from the start)"]
 
 
 def test_a_rule_stands_after_the_decisive_step():
     late = evolve(trace(Event(Node.A, "asks"), Event(Node.B, "errs")), decisive=Decisive(1, "it", "it waits"))
-    assert draw(late, 80)[2] == "═══════╪═══════╪═══════╪══════ point of no return at step 1: it waits"
+    assert draw(late, 80)[2] == "   ── point of no return at step 1: it waits"
 
 
 def test_a_long_label_wraps_and_is_not_cut():
     label = "AppendEntries with a great many words that go on and on until the line is full"
     lines = draw(trace(Event(Node.B, label, Node.A)), 60)
     assert all(len(line) <= 60 for line in lines)
-    assert " ".join(line[31:].strip() for line in lines[1:]) == label
-    assert lines[2].startswith("       │       │       │ ")
+    assert " ".join(line[14:].strip() for line in lines[1:]) == label
+    assert lines[2].startswith("   │   │   │ ")
 
 
 def test_what_happens_outside_the_lanes_says_where():
@@ -110,15 +119,16 @@ def test_what_happens_outside_the_lanes_says_where():
 
 
 def test_what_belongs_to_no_lane_is_a_label_alone():
-    assert draw(trace(Event(None, "a tick")), 80)[1] == "  1    │       │       │       a tick"
+    assert draw(trace(Event(None, "a tick")), 80)[1] == "1  │   │   │  a tick"
 
 
 def test_no_lanes_no_diagram():
     assert draw(Trace("behaviour", (), STATE, ()), 80) == []
 
 
-def test_too_many_lanes_for_the_width_give_no_diagram():
-    assert draw(trace(None), 30) == []
+def test_too_many_lanes_for_the_width_give_a_list():
+    crowded = evolve(trace(Event(7, "ask", 29)), lanes=tuple(range(30)))
+    assert draw(crowded, 80) == ["1  29→7  ask"]
 
 
 def test_values_in_a_label_look_as_they_do_everywhere_else():
@@ -145,8 +155,8 @@ def test_a_verdict_stands_where_the_model_fails_to_draw_its_trace(request):
     result = check(Silent(rallies=8), symmetry=False)
     assert str(result.verdict) == "violated"
     text = render_brief(result)
-    assert "    1    ○──────▶●       ball" in text
-    assert "    2    │       │       node_hits(node=n2, to=n1)" in text
+    assert "1  ○──▶●  ball" in text
+    assert "2  │   │  node_hits(node=n2, to=n1)" in text
     assert (
         "note: the diagram is incomplete because at step 2 `lane_event` raised ValueError: not enough" in text
     )
@@ -159,11 +169,11 @@ def test_a_verdict_stands_where_the_model_fails_to_draw_its_trace(request):
     result = check(Unstated(rallies=8), symmetry=False)
     assert str(result.verdict) == "violated"
     text = render_brief(result)
-    assert "    1    ○──────▶●       ball" in text
+    assert "1  ○──▶●  ball" in text
     assert "note: the diagram is incomplete because at step 0 `lane_state` raised AttributeError" in text
 
     result = check(Nowhere(rallies=8), symmetry=False)
     assert str(result.verdict) == "violated"
     text = render_brief(result)
     assert "note: the diagram is incomplete because `lanes` raised AttributeError" in text
-    assert "node_hits(node=n2, to=n1)" in text
+    assert "2  n2→n1  ball" in text

@@ -91,7 +91,7 @@ def result(trace, kind="temporal", hints=()):
 def story(trace, **given):
     """The lines of the report from the counterexample on."""
     lines = render(result(trace), **given).splitlines()
-    return lines[next(i for i, line in enumerate(lines) if line.startswith("  counterexample")) :]
+    return lines[next(i for i, line in enumerate(lines) if "is violated: counterexample" in line) :]
 
 
 def test_a_lasso_that_goes_round_shows_its_loop_why_it_is_fair_and_the_hint(golden):
@@ -103,32 +103,35 @@ def test_the_loop_stands_between_its_two_marks():
     lines = story(GOES_ROUND)
     marks = [number for number, line in enumerate(lines) if "──" in line]
     assert [lines[number].strip() for number in marks] == [
-        "── the loop begins here, in state 1",
-        "── back in state 1, and so on forever",
+        "── the loop begins, in state 1",
+        "── back in state 1, and so on",
     ]
     inside = [line.strip() for line in lines[marks[0] : marks[1]]]
-    heads = [line for line in inside if line[:1].isdigit()]
-    assert heads == ["2  grant(C1)", "3  ask_again(C1)"]
+    heads = [" ".join(line.split()[:3:2]) for line in inside if line[:1].isdigit()]
+    assert heads == ["2 grant", "3 ask_again"]
 
 
 def test_a_loop_that_begins_at_the_start_is_marked_after_the_initial_state():
     lines = story(attrs.evolve(GOES_ROUND, loop=0))
     heads = [line.strip() for line in lines if "──" in line or line.strip()[:1].isdigit()]
-    assert heads[:3] == ["0  an initial state", "── the loop begins here, in state 0", "1  ask(C1)"]
-    assert lines[0] == "  counterexample of 0 steps, then a loop of 3 forever"
+    assert [head[:30] for head in heads[:2]] == [
+        "── the loop begins, in state 0",
+        "1  C1  ask        waits 0 -> 1",
+    ]
+    assert lines[0].endswith(": counterexample of 0 steps, then a loop of 3 forever")
 
 
 def test_a_lasso_that_stops_says_so_and_has_no_loop():
     lines = story(STOPS)
-    assert lines[0] == "  counterexample of 3 steps, then stuttering forever"
+    assert lines[0].endswith(": counterexample of 3 steps, then stuttering forever")
     assert [line.strip() for line in lines if "──" in line] == ["── stutters here forever"]
     assert "back in" not in "\n".join(lines)
 
 
 def test_a_behaviour_that_stops_at_once_is_a_lasso_of_one_state():
     lines = story(attrs.evolve(STOPS, steps=STEPS[:1], loop=0))
-    assert lines[0] == "  counterexample of 0 steps, then stuttering forever"
-    assert "  ── stutters here forever" in lines
+    assert lines[0].endswith(": counterexample of 0 steps, then stuttering forever")
+    assert "   ── stutters here forever" in lines
 
 
 def test_a_lasso_without_assumptions_says_that_nothing_is_assumed():
@@ -139,16 +142,15 @@ def test_a_lasso_without_assumptions_says_that_nothing_is_assumed():
 
 def test_a_behaviour_that_is_no_lasso_says_nothing_of_loops_or_fairness():
     lines = story(attrs.evolve(STOPS, loop=None))
-    assert lines[0] == "  counterexample of 3 steps"
+    assert lines[0].endswith(": counterexample of 3 steps")
     assert [line for line in lines if "──" in line or "fair" in line] == []
 
 
-def test_reasons_stand_in_a_column_of_their_own_or_below_where_that_is_too_narrow():
-    wide, narrow = story(GOES_ROUND, width=100), story(GOES_ROUND, width=60)
-    assert "    weak fairness of ask(c=C1)   taken at step 3" in wide
-    assert "    strong fairness of leave     not enabled in the whole loop" in wide
-    at = narrow.index("    weak fairness of ask(c=C1)")
-    assert narrow[at + 1] == "        taken at step 3"
+def test_each_assumption_has_its_reason():
+    assert reasons(FAIRNESS) == [
+        "weak fairness of ask(c=C1): taken at step 3",
+        "strong fairness of leave: not enabled in the whole loop",
+    ]
 
 
 @pytest.mark.parametrize("width", [60, 100, 120, 160])
@@ -169,7 +171,8 @@ def served(title, how, kind="weak fairness of deliver(m)"):
 def reasons(fairness):
     """The lines of the report on why a lasso is fair."""
     lines = story(attrs.evolve(GOES_ROUND, fairness=tuple(fairness)))
-    return [" ".join(line.split()) for line in lines[lines.index("  fair, because") + 1 :]]
+    rows = lines[lines.index("fair, because") + 1 :]
+    return [line.strip() for line in rows[: rows.index("")]]
 
 
 NEVER = "not enabled in the whole loop"
@@ -177,7 +180,7 @@ MANY = [served(f"weak fairness of deliver({m})", NEVER) for m in range(200)]
 
 
 def test_assumptions_of_one_kind_that_are_satisfied_in_the_same_way_are_one_line():
-    assert reasons(MANY) == [f"weak fairness of deliver(m) for all 200 values {NEVER}"]
+    assert reasons(MANY) == [f"weak fairness of deliver(m) for all 200 values: {NEVER}"]
 
 
 def test_those_that_differ_are_shown_apart_and_others_not_with_them():
@@ -186,17 +189,17 @@ def test_those_that_differ_are_shown_apart_and_others_not_with_them():
     other = [served(f"strong fairness of send({m})", NEVER, "strong fairness of send(m)") for m in range(5)]
     leave = KeptAssumption("weak fairness of leave", NEVER)
     assert reasons([MANY[0], taken, *MANY[1:], leave, *other]) == [
-        f"weak fairness of deliver(m) for 200 of 201 values {NEVER}",
-        "weak fairness of deliver(200) taken at step 3",
-        f"weak fairness of leave {NEVER}",
-        f"strong fairness of send(m) for all 5 values {NEVER}",
+        f"weak fairness of deliver(m) for 200 of 201 values: {NEVER}",
+        "weak fairness of deliver(200): taken at step 3",
+        f"weak fairness of leave: {NEVER}",
+        f"strong fairness of send(m) for all 5 values: {NEVER}",
     ]
 
 
 def test_a_few_of_a_kind_are_each_a_line_and_so_are_those_of_no_kind():
-    few = [f"weak fairness of deliver({m}) {NEVER}" for m in range(4)]
+    few = [f"weak fairness of deliver({m}): {NEVER}" for m in range(4)]
     assert reasons(MANY[:4]) == few
-    unknown = [f"weak fairness of deliver({m}) {NEVER}" for m in range(20)]
+    unknown = [f"weak fairness of deliver({m}): {NEVER}" for m in range(20)]
     assert reasons([attrs.evolve(one, kind="") for one in MANY[:20]]) == unknown
 
 
@@ -210,20 +213,19 @@ def test_json_has_every_assumption_on_its_own():
 
 def test_lanes_have_a_rule_before_and_after_the_loop():
     lines = draw(attrs.evolve(GOES_ROUND, lanes=tuple(Client)), 80)
-    assert lines == [
-        "       C1      C2",
-        "  1    ●       │       ask",
-        "═══════╪═══════╪══════ the loop begins, in state 1",
-        "  2    ●       │       grant",
-        "  3    ●       │       ask_again",
-        "═══════╪═══════╪══════ back in state 1, and so on",
+    assert [line.text for line in lines] == [
+        "   C1  C2            changes",
+        "1  ●   │  ask        waits 0 -> 1",
+        "   ── the loop begins, in state 1",
+        "2  ●   │  grant      holder = C2, waits 1 -> 0",
+        "3  ●   │  ask_again  holder = C1, waits 0 -> 1",
+        "   ── back in state 1, and so on",
     ]
 
 
 def test_lanes_of_a_behaviour_that_stops_end_with_a_rule():
-    lines = draw(attrs.evolve(STOPS, lanes=tuple(Client)), 80)
-    assert [line for line in lines if "═" in line] == [lines[-1]]
-    assert lines[-1].endswith(" stutters here forever")
+    lines = [line.text for line in draw(attrs.evolve(STOPS, lanes=tuple(Client)), 80)]
+    assert [line for line in lines if "──" in line] == [lines[-1]] == ["   ── stutters here forever"]
 
 
 # -- refinement -----------------------------------------------------------------------------------
@@ -243,10 +245,8 @@ ABSTRACT = Trace(
 REFUTED = Trace("counterexample", STEPS, STATE, beside=ABSTRACT)
 
 
-@pytest.mark.parametrize("width", [100, 120])
-def test_a_refinement_shows_both_behaviours(width, golden):
-    """In two columns, or each abstract step below its own."""
-    golden(f"report/refinement-{width}.txt", render(result(REFUTED, "refinement"), width=width))
+def test_a_refinement_shows_each_abstract_step_below_its_own(golden):
+    golden("report/refinement-100.txt", render(result(REFUTED, "refinement")))
 
 
 def abstract_heads(trace, width):
@@ -259,10 +259,10 @@ def abstract_heads(trace, width):
 @pytest.mark.parametrize("width", [100, 140])
 def test_each_step_is_an_abstract_one_or_a_stutter_or_the_one_that_none_does(width):
     assert abstract_heads(REFUTED, width) == [
-        "Turns: an initial state",
+        "Turns: an initial state: Held(turns=0)",
         "Turns: stutters",
-        "Turns: pass_on(C2)",
-        "no step of Turns does this",
+        "Turns: pass_on(C2): turns 0 -> 1",
+        "no step of Turns does this: turns 1 -> 7",
     ]
 
 
@@ -283,16 +283,16 @@ def alone(counterpart, **more):
 def test_a_first_state_alone_is_what_it_is_to_the_abstract_model(counterpart, told):
     """A lasso that stops at once begins well; only a first state that has no counterpart does not."""
     for trace in (alone(counterpart), alone(counterpart, loop=0)):
-        assert abstract_heads(trace, 100) == [told]
+        assert abstract_heads(trace, 100) == [f"{told}: Held(turns=7)"]
         (prop,) = json.loads(as_json.render(result(trace, "refinement")))["properties"]
         (step,) = prop["trace"]["beside"]["steps"]
         assert step["counterpart"] == (None if counterpart == "none" else counterpart)
 
 
 def test_what_is_violated_is_named_by_its_kind():
-    assert "\nthe temporal property served is violated\n" in render(result(GOES_ROUND))
-    assert "\nthe refinement served is violated\n" in render(result(REFUTED, "refinement"))
-    assert "\nserved is violated\n" in render(result(REFUTED, "always"))
+    assert "\nthe temporal property served is violated: " in render(result(GOES_ROUND))
+    assert "\nthe refinement served is violated: " in render(result(REFUTED, "refinement"))
+    assert "\nserved is violated: " in render(result(REFUTED, "always"))
 
 
 # -- files ----------------------------------------------------------------------------------------
