@@ -92,7 +92,9 @@ def _marks(cls: type[Any]) -> dict[str, Any]:
     marks = {}
     for name, (function, role) in marked_methods(cls).items():
         code, hints = function.__code__, function_hints(function)
-        ranging = code.co_varnames[1 if role.kind == "initial" else 2 : code.co_argcount]
+        ranging = code.co_varnames[
+            1 if role.kind == "initial" else 2 : code.co_argcount + code.co_kwonlyargcount
+        ]
         marks[name] = [role, *map(hints.get, ranging)]
     return marks
 
@@ -107,17 +109,18 @@ def _by_name(cls: type[Any]) -> dict[str, Method]:
 
 
 def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
-    """True if two models differ at most in properties and pictures, including all code and classes that they refer to."""
-    same = SameCode()
-    if same.values(old, new):
-        return True
+    """True if two models differ at most in properties, pictures and refactorings, in all code that they refer to."""
+    same = SameCode.of_models(old, new, {})
     classes = type(old), type(new)
-    if any(hasattr(cls, "__getattr__") or any(map(hands_model_on, steps_of(cls))) for cls in classes):
-        return False
-    return same.values(_without_properties(old), _without_properties(new))
+    may_call_any = any(
+        hasattr(cls, "__getattr__") or any(map(hands_model_on, steps_of(cls))) for cls in classes
+    )
+    return same.values(
+        *(_describe(model, same.helpers, with_properties=may_call_any) for model in (old, new))
+    )
 
 
-def _without_properties(model: Model[Any]) -> list[Any]:
+def _describe(model: Model[Any], helpers: set[str], *, with_properties: bool) -> list[Any]:
     cls = type(model)
     marks = _marks(cls)
     properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES} | picture_hooks(cls)
@@ -126,10 +129,11 @@ def _without_properties(model: Model[Any]) -> list[Any]:
         (name, value, marks.get(name))
         for owner in user_classes(cls)
         for name, value in declared_attributes(owner)
-        if name not in properties
+        if name not in helpers and (with_properties or name not in properties)
     ]
     members.sort(key=lambda member: member[0])
-    return [members, constants_of(model), field_hints(cls), list(all_type_arguments(cls).values())]
+    bases = [base for base in cls.__mro__ if base not in user_classes(cls)]
+    return [members, bases, constants_of(model), field_hints(cls), list(all_type_arguments(cls).values())]
 
 
 def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:

@@ -18,13 +18,18 @@ from checker.compiler.ir.program import Transition
 from checker.frontend.declarations import Declaration, Property
 from checker.frontend.marks import marked_methods
 from checker.lang.errors import SpecError
+from checker.lang.plain import has_mutable_part, is_guessed
 
 
 def same_steps(old: Declaration, new: Declaration) -> bool:
     """True if two versions have the same initial states, steps, final states and boundary, by their code alone."""
+    if has_same_source(as_written(old).model, as_written(new).model):
+        return True
     # Programs that are equal for guessed types may differ for wider ones, and tables are no programs.
-    if old.adapter or new.adapter or old.tabulation or new.tabulation:
-        return has_same_source(as_written(old).model, as_written(new).model)
+    if any(each.tabulation or is_guessed(each.state) or has_mutable_part(each.state) for each in (old, new)):
+        return False
+    if any(as_written(each) is not each for each in (old, new)):
+        return False
     if old.state != new.state or _conditions(old) != _conditions(new):
         return False
     terms = Terms()

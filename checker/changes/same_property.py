@@ -16,6 +16,7 @@ from typing import Any
 import attrs
 
 from checker.changes.assertions import find_weakened_assertions
+from checker.changes.changed import has_same_source
 from checker.changes.counterparts import pair_classes, pair_node_classes, translate
 from checker.changes.footprint import Footprint, footprint
 from checker.changes.renamed_actions import fairness_of, pair_actions
@@ -64,15 +65,21 @@ class PropertyMatcher:
         self.code = StepCode(old), StepCode(new)
         self.old, self.new = old, new = as_written(old), as_written(new)
         self.counterparts = pair_classes(old.state, new.state)
-        self.same = SameCode(pair_node_classes(self.counterparts))
+        self._as_text = SameCode(pair_node_classes(self.counterparts))
         self.strict = SameCode()
         self.renaming = pair_actions(old, new)
-        self.same_constants = self.same.values(constants_of(old.model), constants_of(new.model))
+        self.same_constants = self._as_text.values(constants_of(old.model), constants_of(new.model))
+
+    @cached_property
+    def same(self) -> SameCode:
+        """Compares the code of the two versions, up to refactorings."""
+        return SameCode.of_models(self.old.model, self.new.model, self._as_text.counterparts)
 
     @cached_property
     def weakened_assertions(self) -> list[str]:
         """The assertions of the old version that the new one does not make."""
-        return find_weakened_assertions(*self.code, self.same)
+        weakened = find_weakened_assertions(*self.code, self._as_text)
+        return [] if weakened and has_same_source(self.old.model, self.new.model) else weakened
 
     @property
     def failure_invariant(self) -> str | None:
@@ -145,7 +152,7 @@ class PropertyMatcher:
             case Property(), Property():
                 return bool(old.kind == new.kind)
             case Temporal(), Temporal():
-                return self.same.values(
+                return self._as_text.values(
                     *([_values(parameter.type) for parameter in each.parameters] for each in (old, new))
                 )
             case Refinement(), Refinement():
@@ -159,7 +166,10 @@ class PropertyMatcher:
 
     def _method(self, name: str) -> Match:
         old, new = footprint(self.old, name), footprint(self.new, name)
-        if not self.same.values(self._reads(old), self._reads(new)):
+        if not (
+            self._as_text.values(self._reads(old), self._reads(new))
+            or self.same.values(*(self._reads(each, self.same.helpers) for each in (old, new)))
+        ):
             return Match.REWORDED
         if is_plain(self.old) and not old.attributes.isdisjoint(self._changed_fixed_fields):
             return Match.REWORDED
@@ -180,17 +190,19 @@ class PropertyMatcher:
             path[-1]
             for path, value in old.initial_values.items()
             if path[-1] not in old.writes | new.writes
-            and not self.same.values(value, new.initial_values.get(path, value))
+            and not self._as_text.values(value, new.initial_values.get(path, value))
         }
 
-    def _reads(self, reads: Footprint) -> list[Any]:
+    def _reads(self, reads: Footprint, helpers: Collection[str] = ()) -> list[Any]:
         of_state = {
             (self.counterparts.get(cls, cls).__name__, name): value
             for (cls, name), value in reads.of_state.items()
+            if name not in helpers
         }
         tables: tuple[dict[Any, Any], ...] = (reads.values, reads.sizes, of_state)
+        methods = sorted(reads.methods, key=lambda method: method.name)
         return [
-            [(method.name, vars(method.owner)[method.name]) for method in reads.methods],
+            [(each.name, vars(each.owner)[each.name]) for each in methods if each.name not in helpers],
             *({key: table[key] for key in sorted(table)} for table in tables),
         ]
 

@@ -4,7 +4,8 @@ Two functions are the same if their syntax is, apart from docstrings and signatu
 closure variable and default that they use has the same value. Values are compared as they are at run time, so it does
 not matter whether they were written in the source, computed, or loaded from a file.
 
-`identity` answers a stricter question, within one version: it gives a hashable key to closures of the same code object.
+`SameCode.of_models` also accepts functions with the same normal form (`normal_source`). A helper then counts as part of
+its callers, and not of its class.
 
 Invariant: "same" is never a guess. Whatever cannot be inspected counts as different.
 """
@@ -14,7 +15,7 @@ from __future__ import annotations
 import ast
 import copyreg
 import sys
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property
 from types import (
@@ -30,8 +31,9 @@ import attrs
 from attrs import define, field
 
 from checker.frontend.bytecode import names_in
-from checker.frontend.classes import declared_attributes, functions_in
+from checker.frontend.classes import declared_attributes, domains_of, functions_in
 from checker.frontend.definitions import definition
+from checker.frontend.normal_source import NormalSource
 from checker.frontend.references import (
     MISSING,
     content,
@@ -41,12 +43,13 @@ from checker.frontend.references import (
     lookup,
     member,
 )
+from checker.frontend.whole_program import WholeProgram
 from checker.lang import source
 from checker.lang.closures import SNAPSHOTS
 from checker.lang.hints import field_hints, function_hints, is_alias
 from checker.lang.introspection import is_plain_class
-from checker.lang.model import ROLE, Universe
-from checker.lang.node_class import BaseNode
+from checker.lang.model import ROLE, Model, Universe
+from checker.lang.node_class import BaseNode, handlers_of
 from checker.lang.plain import field_names
 from checker.lang.shared import Each, default_of
 from checker.lang.wrappers import strip_wrappers
@@ -76,9 +79,29 @@ class SameCode:
     """
 
     counterparts: Mapping[type[Any], type[Any]] = field(factory=dict)
+    sources: tuple[NormalSource, ...] = ()
+    """The normal forms of the two versions. With them, the first version's value must be given first."""
     _answers: dict[tuple[int, int], bool] = field(factory=dict, init=False)
     _alive: list[Any] = field(factory=list, init=False)
     """Keeps the ids in `_answers` from being reused."""
+
+    @classmethod
+    def of_models(
+        cls, old: Model[Any], new: Model[Any], counterparts: Mapping[type[Any], type[Any]]
+    ) -> SameCode:
+        """Return a comparison of the code of two models that sees through refactorings."""
+        try:
+            before, after = WholeProgram(old), WholeProgram(new)
+        except Exception:  # user-defined attributes and annotations may raise anything
+            return cls(counterparts)
+        before.align(after)
+        after.align(before)
+        return cls(counterparts, (NormalSource(before), NormalSource(after)))
+
+    @property
+    def helpers(self) -> set[str]:
+        """The names of the methods that are compared where they are called."""
+        return {name for each in self.sources for name in each.program.helpers}
 
     def functions(self, left: FunctionType, right: FunctionType) -> bool:
         """True if two functions compute the same."""
@@ -127,13 +150,21 @@ class SameCode:
         return self.values(_parts(left), _parts(right))
 
     def _functions(self, left: FunctionType, right: FunctionType) -> bool:
-        if has_hidden_inputs(left) or _body(left) != _body(right):
+        if has_hidden_inputs(left) or not self.values(_settings(left), _settings(right)):
             return False
-        if not self.values(_settings(left), _settings(right)):
+        if (
+            _body(left) == _body(right)
+            and self.helpers.isdisjoint(names_in(left.__code__))
+            and all(
+                self._same_at(lookup(left, name), lookup(right, name), path)
+                for name, *path in free_paths(left)
+            )
+        ):
+            return True
+        pairs = list(zip(self.sources, (left, right), strict=False))
+        if not pairs or not all(function in each.program.functions for each, function in pairs):
             return False
-        return all(
-            self._same_at(lookup(left, name), lookup(right, name), path) for name, *path in free_paths(left)
-        )
+        return self.values(*(each.list_tokens(function) for each, function in pairs))
 
     def _same_at(self, left: Any, right: Any, path: list[str]) -> bool:
         """Compare only the part of two values that the code reads: for `limits.MOST`, `MOST` and not all of
@@ -156,9 +187,28 @@ class SameCode:
         if self.counterparts.get(right) is left and issubclass(left, BaseNode):
             return self.values(field_hints(left), field_hints(right))
         first, second = source.class_node(left), source.class_node(right)
-        if first is None or second is None or _syntax(first[1]) != _syntax(second[1]):
+        if first is None or second is None or self._outline(first[1]) != self._outline(second[1]):
             return False
-        return self.values(_class_parts(left, first[1]), _class_parts(right, second[1]))
+        return self.values(
+            _class_parts(left, first[1], self.helpers), _class_parts(right, second[1], self.helpers)
+        )
+
+    def _outline(self, node: ast.ClassDef) -> str:
+        """Return the syntax of a class, without what the normal forms of its methods cover."""
+        if not self.sources:
+            return _syntax(node)
+        tree: Any = ast.parse(ast.unparse(node)).body[0]
+        tree.body = [
+            part
+            for part in tree.body
+            if getattr(part, "name", None) not in self.helpers
+            and not isinstance(part.value if isinstance(part, ast.Expr) else part, ast.Constant | ast.Pass)
+        ] or [ast.Pass()]
+        for method in (part for part in tree.body if isinstance(part, source.Definition)):
+            method.body = [ast.Pass()]
+            if self.sources[0].program.is_closed and not method.name.startswith("__"):
+                method.args, method.returns = ast.arguments([], [], None, [], [], None, []), None
+        return ast.dump(tree)
 
 
 def _parts(value: Any) -> Any:
@@ -173,7 +223,7 @@ def _parts(value: Any) -> Any:
     if kind is MethodType:
         return [value.__func__, value.__self__]
     if kind is property:
-        return [value.fget, value.fset]
+        return [value.fget, value.fset, value.fdel]
     if kind in (staticmethod, classmethod, cached_property, _lru_cache_wrapper):
         return [strip_wrappers(value)]
     if kind is TypeVar:
@@ -196,7 +246,8 @@ def _settings(function: FunctionType) -> list[Any]:
     because overrides inherit it.
     """
     attributes = {name: value for name, value in vars(function).items() if name not in (ROLE, SNAPSHOTS)}
-    return [function.__defaults__, function.__kwdefaults__, attributes]
+    domains = [domain.__name__ for domain in domains_of(function)]  # a subclass overrides them by name
+    return [function.__defaults__, function.__kwdefaults__, attributes, domains]
 
 
 def _body(function: FunctionType) -> Any:
@@ -237,9 +288,9 @@ def _fields(cls: type[Any]) -> list[list[Any]]:
     return [[getattr(attribute, option) for option in _FIELD_OPTIONS] for attribute in attrs.fields(cls)]
 
 
-def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
+def _class_parts(cls: type[Any], node: ast.ClassDef, helpers: Collection[str]) -> list[Any]:
     """Return everything that determines a class, apart from its syntax."""
-    attributes = dict(declared_attributes(cls))
+    attributes = {name: value for name, value in declared_attributes(cls) if name not in helpers}
     parts: list[Any] = [type(cls), cls.__bases__, vars(cls).get("__orig_bases__"), attributes]
     if attrs.has(cls):
         parts += [_fields(cls), field_hints(cls)]
@@ -249,8 +300,12 @@ def _class_parts(cls: type[Any], node: ast.ClassDef) -> list[Any]:
         parts.append([[name, member.value, _own_vars(member)] for name, member in cls.__members__.items()])
     if issubclass(cls, Universe):  # parameters of actions range over their types
         parts += [
-            [getattr(function, ROLE, None), function_hints(function)] for _, function in functions_in(cls)
+            [getattr(function, ROLE, None), function_hints(function)]
+            for name, function in functions_in(cls)
+            if name not in helpers
         ]
+    if issubclass(cls, BaseNode):  # annotations decide which handler gets a message
+        parts += [handlers_of(cls), cls.__quorate_constants__, cls.__quorate_replies__]
     parts.append(_cached_properties(cls))
     module = getattr(sys.modules.get(cls.__module__), "__dict__", {})
     header = (inner for part in (*node.decorator_list, *node.keywords) for inner in ast.walk(part))
