@@ -1,19 +1,25 @@
-"""Find the methods that differ between two versions of a model."""
+"""Compares two versions by their source, and names the definitions that were edited.
+
+Only `has_same_source` claims that nothing has changed, and it leaves nothing out but the properties. The names are for
+the report, and for choosing where to look.
+"""
 
 from __future__ import annotations
 
-import sys
+import re
+from collections.abc import Iterator
 from enum import Enum
 from inspect import getattr_static
 from itertools import takewhile
+from logging import Logger
 from types import FunctionType
-from typing import Any, Literal, TypeGuard
+from typing import Any
 
-from checker.changes.counterparts import pair_classes, pair_node_classes
-from checker.changes.written import is_plain, python_classes, written_class
+from attrs import frozen
+
+from checker.changes.step_code import StepCode
 from checker.frontend.bytecode import names_in
-from checker.frontend.classes import declared_attributes, functions_in, unwrap, user_classes
-from checker.frontend.declarations import Declaration
+from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import (
     PROPERTIES,
@@ -25,20 +31,24 @@ from checker.frontend.methods import (
 )
 from checker.frontend.owners import is_user_function
 from checker.frontend.picture_hooks import picture_hooks
-from checker.frontend.same_code import SameCode
+from checker.frontend.references import MISSING, free_paths, lookup, member
+from checker.frontend.same_code import SameCode, dump_body, dump_syntax
 from checker.lang import source
+from checker.lang.bounds import Durability
+from checker.lang.errors import Location, SpecError
 from checker.lang.goals import list_goals
 from checker.lang.hints import all_type_arguments, field_hints, function_hints, members, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Universe, constants_of
-from checker.lang.node_class import BaseNode
 from checker.lang.node_handlers import is_generated_cluster
+from checker.lang.plain import field_names
 from checker.lang.protocol import NodeProtocol, S
+from checker.lang.shared import default_of
 from checker.result.difference import ChangedMethod
 
 
 def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
-    """Return the step methods that were added, changed or removed, in the order of the new version."""
+    """Return the model's step methods that were added or removed, or that differ in any code or value they refer to."""
     old_methods, new_methods = _by_name(old), _by_name(new)
     marks = _marks(old), _marks(new)
     changes = []
@@ -112,12 +122,10 @@ def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
     """True if two models differ at most in properties, pictures and refactorings, in all code that they refer to."""
     same = SameCode.of_models(old, new, {})
     classes = type(old), type(new)
-    may_call_any = any(
-        hasattr(cls, "__getattr__") or any(map(hands_model_on, steps_of(cls))) for cls in classes
-    )
-    return same.values(
-        *(_describe(model, same.helpers, with_properties=may_call_any) for model in (old, new))
-    )
+    if any(hasattr(cls, "__getattr__") for cls in classes):  # attrs keeps cached properties there
+        return same.values(old, new)
+    may_call_any = any(hands_model_on(method) for cls in classes for method in steps_of(cls))
+    return same.values(*(_describe(each, same.helpers, with_properties=may_call_any) for each in (old, new)))
 
 
 def _describe(model: Model[Any], helpers: set[str], *, with_properties: bool) -> list[Any]:
@@ -154,39 +162,117 @@ def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
     )
 
 
-def changed_records(old: Declaration, new: Declaration, same: SameCode) -> tuple[ChangedMethod, ...]:
-    """Return the changed methods of records, services and enumerations, with names such as `Entry.is_newer`."""
-    old_globals, new_globals = (
-        {cls.__name__: cls for cls in python_classes(version) if is_plain(version)}
-        | vars(sys.modules[written_class(version).__module__])
-        for version in (old, new)
-    )
-    changes: list[ChangedMethod] = []
-    pairs = pair_node_classes(pair_classes(old.state, new.state))
-    same_method = SameCode(
-        {cls: before for cls, before in pairs.items() if issubclass(cls, BaseNode)}
-    ).functions
-    for name, cls in new_globals.items():
-        before = old_globals.get(name)
-        if not (_is_value_class(cls) and _is_value_class(before)) or same.classes(before, cls):
-            continue
-        old_methods, new_methods = dict(functions_in(before)), dict(functions_in(cls))
-        for method, function in new_methods.items():
-            if method not in old_methods or not same_method(old_methods[method], function):
-                where: Literal["changed", "added"] = "changed" if method in old_methods else "added"
-                changes.append(ChangedMethod(f"{name}.{method}", source.at_function(function), where))
-        changes += [
-            ChangedMethod(f"{name}.{method}", source.at_function(function), "removed")
-            for method, function in old_methods.items()
-            if method not in new_methods
-        ]
-    return tuple(changes)
+def list_edits(old: StepCode, new: StepCode) -> tuple[ChangedMethod, ...]:
+    """Return the functions, fields and constants of the steps that were themselves edited, added or removed."""
+    same, edits = SameCode(), []
+    before, after = ({each.key: each for each in _list_definitions(code)} for code in (old, new))
+    classes = {owner for owner, _ in before} & {owner for owner, _ in after} | {""}
+    for key, now in after.items():
+        if (then := before.get(key)) is None:
+            edits += [ChangedMethod(now.name, now.at, "added")] * now.is_listed(classes)
+        elif (detail := _describe_edit(then, now, same)) is not None:
+            edits.append(ChangedMethod(now.name, now.at, detail=detail))
+    removed = (then for key, then in before.items() if key not in after and then.is_listed(classes))
+    edits += [ChangedMethod(then.name, then.at, "removed") for then in removed]
+    return tuple(dict.fromkeys(edits))  # roles may share a base
 
 
-def _is_value_class(cls: Any) -> TypeGuard[type[Any]]:
-    """True for a record or enumeration class, whose instances can be part of a state."""
-    return (
-        isinstance(cls, type)
-        and not issubclass(cls, Universe)
-        and (is_record_class(cls) or issubclass(cls, Enum))
-    )
+@frozen
+class _Definition:
+    """A function, a constant, or a field with its `hint` and default. An override has the `key` of what it replaces."""
+
+    key: tuple[str, str]
+    name: str
+    at: Location | None
+    value: Any
+    hint: Any = MISSING
+
+    def is_listed(self, classes: set[str]) -> bool:
+        """True if its addition or removal is named: a function or a field, unless its whole class came or went."""
+        return self.key[0] in classes and (isinstance(self.value, FunctionType) or self.hint is not MISSING)
+
+
+def _list_definitions(code: StepCode) -> Iterator[_Definition]:
+    """Yield what a version's steps use. Of two definitions with one key, the later one counts."""
+    model = type(code.model)
+    functions = [routine.function for routine in code.routines]
+    functions = [each for each in functions if not each.__code__.co_filename.startswith("<")]
+    classes = [*code.classes]
+    methods = {
+        each for cls in (model, *classes) for base in user_classes(cls) for each in methods_in(base).values()
+    }
+    for function in functions:
+        outer, _, name = function.__qualname__.rpartition(".<locals>.")
+        if function not in methods and not any(outer == other.__qualname__ for other in functions):
+            yield _Definition(("", name), name, source.at_function(function), function)
+        for name, *path in free_paths(function):
+            value = lookup(function, name)
+            while path and not isinstance(value, type) and member(value, path[0]) is not MISSING:
+                name, value = f"{name}.{path[0]}", member(value, path.pop(0))
+            if isinstance(value, type):
+                classes += [value] * (value not in classes and not issubclass(value, Universe))
+            elif not (callable(value) or isinstance(value, Logger)):
+                yield _Definition(("", name), name, source.at_function(function), value)
+    steps = {method.name for method in steps_of(model)}
+    for cls in filter(user_classes, (model, *classes)):
+        # A variant of a node class is a subclass, and has the place of its base.
+        family = "model" if cls is model else _find_family(cls, code)
+        for owner in reversed(user_classes(cls)):
+            for name, value in () if is_generated_cluster(owner) else declared_attributes(owner):
+                shown, function = name if cls is model else f"{owner.__name__}.{name}", unwrap(value)
+                if function is None:
+                    yield _Definition((family, name), shown, source.at_class(owner), value)
+                elif name in steps if cls is model else cls in code.classes:
+                    yield _Definition((family, name), shown, source.at_function(function), function)
+        if issubclass(cls, Enum):
+            values = {name: each.value for name, each in cls.__members__.items()}
+            yield _Definition((family, ""), cls.__name__, source.at_class(cls), values)
+        for name, hint in _list_fields(cls).items() if is_record_class(cls) and cls is not model else ():
+            at, default = source.at_field(cls, name), default_of(cls, name, calls=False)
+            yield _Definition((family, name), f"{cls.__name__}.{name}", at, default, hint)
+
+
+def _find_family(cls: type[Any], code: StepCode) -> str:
+    """Return the name of the oldest base of a class that no other class of the state has."""
+    others = [other for other in code.classes if other is not cls]
+    own = (base for base in user_classes(cls) if not any(issubclass(other, base) for other in others))
+    return [cls, *own][-1].__name__ if cls in code.classes else cls.__name__
+
+
+def _list_fields(cls: type[Any]) -> dict[str, Any]:
+    try:
+        return {name: hint for name, hint in field_hints(cls).items() if name in field_names(cls)}
+    except SpecError:  # a class outside the state needs no types
+        return {}
+
+
+def _describe_edit(old: _Definition, new: _Definition, same: SameCode) -> str | None:
+    """Return how a definition has changed, which may be empty; None if it has not."""
+    if isinstance(old.value, FunctionType) and isinstance(new.value, FunctionType):
+        nodes = [source.function_node(each.value) for each in (old, new)]
+        if old.value.__qualname__ == new.value.__qualname__ and nodes[0] and nodes[1]:
+            return None if dump_syntax(nodes[0][1]) == dump_syntax(nodes[1][1]) else ""
+        return None if dump_body(old.value) == dump_body(new.value) else ""
+    for describe in (_format_durability, _format_type):
+        if (before := describe(old.hint)) != (after := describe(new.hint)):
+            return f"{before} → {after}" if len(before + after) < 70 else ""
+    if same.values(old.value, new.value):
+        return None
+    is_short = all(isinstance(each.value, int | float | str | None) for each in (old, new))
+    return f"{old.value!r} → {new.value!r}" if is_short else ""
+
+
+def _format_durability(hint: Any) -> str:
+    marks = getattr(hint, "__metadata__", ())
+    return "Durable" if any(isinstance(mark, Durability) and mark.durable for mark in marks) else "Volatile"
+
+
+def _format_type(hint: Any) -> str:
+    marks = [mark for mark in getattr(hint, "__metadata__", ()) if not isinstance(mark, Durability)]
+    bare = hint.__origin__ if hasattr(hint, "__metadata__") else hint
+    return " ".join(map(_strip_modules, (bare.__name__ if isinstance(bare, type) else bare, *marks)))
+
+
+def _strip_modules(value: Any) -> str:
+    """Format a value without the modules of its classes, whose names differ between the versions."""
+    return re.sub(r"\b(?:[a-z_]\w*\.)+", "", str(value))

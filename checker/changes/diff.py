@@ -20,7 +20,7 @@ from typing import Any
 import attrs
 
 from checker.changes import lost_work
-from checker.changes.changed import changed_methods, changed_records, list_changed_goals
+from checker.changes.changed import changed_methods, list_changed_goals, list_edits
 from checker.changes.compared_constants import (
     differing_constants,
     given_to_one,
@@ -248,8 +248,8 @@ class _Comparison:
         return matchers
 
     def _difference(self, same: bool) -> Difference:
-        methods = changed_methods(self.old.cls, self.new.cls, self.same)
-        methods += changed_records(*self.declared, self.same)
+        self.methods = changed_methods(self.old.cls, self.new.cls, self.same)
+        methods = list_edits(*self.matcher.code) or self.methods
         new = self._search_new(same)
         properties, old = self._properties(new)
         constants = dict(new.constants)
@@ -406,7 +406,7 @@ class _Comparison:
             return diff  # the work may only come later, as the warning says or the recheck has shown
         steps = self.shared or self._start_shared_steps()  # it has most of the states already
         after = steps.new.declaration
-        changed, effects = self._list_changed_actions(diff), None
+        changed, effects = self._list_changed_actions(), None
         is_small = new.states and _count_states(new) <= lost_work.MAX_STATES
         if is_small or after.tabulation is not None:
             fields = set(self.matcher.code[1].own_writes)
@@ -519,16 +519,16 @@ class _Comparison:
         else:
             outcomes = confirm_gains(names, limits, new, self.searching)
         liveness = [p.name for p in diff.gained if p.name in names and p.new and p.new.kind in LIVENESS]
-        if liveness and (action := self._find_moved_step(diff)):
+        if liveness and (action := self._find_moved_step()):
             outcomes |= dict.fromkeys(liveness, Confirmation(obstacle=Obstacle.MOVED_STEP, detail=action))
         properties = (with_confirmation(prop, outcomes.get(prop.name)) for prop in diff.properties)
         is_lifted = any(outcome.obstacle is None for outcome in outcomes.values())
         warnings = tuple(text for text in diff.warnings if not is_lifted or text.code in RECHECK_GAPS)
         return attrs.evolve(diff, properties=tuple(properties), warnings=warnings)
 
-    def _list_changed_actions(self, diff: Difference) -> list[str]:
+    def _list_changed_actions(self) -> list[str]:
         """Return the spec's own actions that reach changed code. Those of a `Cluster` keep their events."""
-        edited = {method.name for method in diff.methods}
+        edited = {method.name for method in self.methods}
         return [
             name
             for name in self.matcher.renaming.origins
@@ -537,8 +537,8 @@ class _Comparison:
             and any(method.name in edited for method in reached)
         ]
 
-    def _find_moved_step(self, diff: Difference) -> str | None:
-        changed = self._list_changed_actions(diff)
+    def _find_moved_step(self) -> str | None:
+        changed = self._list_changed_actions()
         return find_moved_step(
             self.searching.declare(self.old_model),
             self.searching.declare(self.new_model),
@@ -952,7 +952,7 @@ class _Comparison:
         )
         if broken.name == UNDERSTOOD:
             properties = (*properties, ComparedProperty(UNDERSTOOD, "kept", None, None, broken))
-        order = rolling.order(_list_releasable_methods(diff.methods), broken)
+        order = rolling.order(_list_releasable_methods(self.methods), broken)
         return attrs.evolve(diff, mixture=mixture, properties=properties, order=order)
 
 

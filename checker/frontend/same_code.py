@@ -153,7 +153,7 @@ class SameCode:
         if has_hidden_inputs(left) or not self.values(_settings(left), _settings(right)):
             return False
         if (
-            _body(left) == _body(right)
+            dump_body(left) == dump_body(right)
             and self.helpers.isdisjoint(names_in(left.__code__))
             and all(
                 self._same_at(lookup(left, name), lookup(right, name), path)
@@ -196,7 +196,7 @@ class SameCode:
     def _outline(self, node: ast.ClassDef) -> str:
         """Return the syntax of a class, without what the normal forms of its methods cover."""
         if not self.sources:
-            return _syntax(node)
+            return dump_syntax(node)
         tree: Any = ast.parse(ast.unparse(node)).body[0]
         tree.body = [
             part
@@ -250,7 +250,7 @@ def _settings(function: FunctionType) -> list[Any]:
     return [function.__defaults__, function.__kwdefaults__, attributes, domains]
 
 
-def _body(function: FunctionType) -> Any:
+def dump_body(function: FunctionType) -> Any:
     """Return a function's code without positions. Decorators have already run, so they are compared by their
     results.
     """
@@ -263,7 +263,7 @@ def _body(function: FunctionType) -> Any:
     for argument in ast.walk(bare.args):
         if isinstance(argument, ast.arg):
             argument.annotation = None
-    return _syntax(bare), sorted(filter(is_mangled, names_in(function.__code__)))
+    return dump_syntax(bare), sorted(filter(is_mangled, names_in(function.__code__)))
 
 
 def _instructions(code: CodeType) -> tuple[Any, ...]:
@@ -275,7 +275,7 @@ def _instructions(code: CodeType) -> tuple[Any, ...]:
     return code.co_code, code.co_exceptiontable, constants, code.co_names, code.co_freevars, signature
 
 
-def _syntax(node: source.Definition | ast.ClassDef) -> str:
+def dump_syntax(node: source.Definition | ast.ClassDef) -> str:
     """Return a definition without its docstrings."""
     tree = ast.parse(ast.unparse(node))
     for inner in ast.walk(tree):

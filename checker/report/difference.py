@@ -97,7 +97,9 @@ def _describe_losses(diff: Difference) -> str:
 
 def _format_scope(diff: Difference, width: int, *, verbose: bool) -> list[Line]:
     edits = {
-        kind: [item.name for item in diff.methods if item.where == kind]
+        kind: [
+            item.name + f": {item.detail}" * bool(item.detail) for item in diff.methods if item.where == kind
+        ]
         for kind in ("changed", "added", "removed")
     }
     edits["changed"] += [f"{name}: {show(old)} → {show(new)}" for name, old, new in diff.other_constants]

@@ -39,11 +39,12 @@ MORE_STATES = 10_000_000
 
 @frozen
 class ChangedMethod:
-    """A method whose code differs between the versions, or that exists in only one of them."""
+    """A function, field or constant that was edited, or that only one version has. `detail` may show both values."""
 
     name: str
     at: Location | None
     where: Literal["changed", "added", "removed"] = "changed"
+    detail: str = ""
 
 
 @frozen

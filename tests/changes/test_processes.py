@@ -140,8 +140,8 @@ def test_moved_lines_change_nothing(write: Write) -> None:
     ("edit", "changed"),
     [
         (("self.value != old", "self.value < old"), ["Store.cas"]),
-        (("if await store.cas(old, old + 1)", "if await store.cas(old, old + 1) or True"), ["client"]),
-        (("START = 0", "START = 1"), []),
+        (("if await store.cas(old, old + 1)", "if await store.cas(old, old + 1) or True"), ["increment"]),
+        (("START = 0", "START = 1"), ["Store.value"]),
     ],
 )
 def test_a_change_outside_the_model_is_seen(write: Write, edit: tuple[str, str], changed: list[str]) -> None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import itertools
 from pathlib import Path
 
 import pytest
 
-from checker.changes.changed import has_same_source
+from checker.changes.changed import has_same_source, list_edits
 from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher
+from checker.changes.step_code import StepCode
 from checker.changes.versions import Version, two_versions
 from checker.frontend.declarations import declare
 from checker.lang.guesses import restart_if_outgrown
@@ -330,3 +332,40 @@ def test_a_helper_that_weakens_a_property_is_seen(tmp_path: Path) -> None:
     old = edited(BILLING, *SAME["a helper of a property"][1])
     versions = load(tmp_path, old, edited(old, ("a <= b", "a <= b + 1")))
     assert PropertyMatcher(*(declare(version.cls()) for version in versions)).match("once") is Match.REWORDED
+
+
+def test_a_cached_property_of_the_model_counts(tmp_path: Path) -> None:
+    cached = method("@functools.cached_property\ndef most(self):\n    return 2")
+    old = "import functools\n" + edited(BILLING, cached, ("< ATTEMPTS", "< self.most"))
+    assert not has_same_source(
+        *(each.cls() for each in load(tmp_path, old, edited(old, ("return 2", "return 3"))))
+    )
+
+
+VARIANT = "class Eager(Voter):\n    def vote(self, ask: Ask, sender: NodeId) -> None:\n        self.send(sender, Grant())\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "edits", "names"),
+    [
+        (BILLING, [], []),
+        (BILLING, [("ATTEMPTS = 2", "ATTEMPTS = 3")], ["ATTEMPTS 2 → 3"]),
+        (BILLING, [("not in self.keys", "in self.keys")], ["Gateway.charge"]),
+        (BILLING, [("charges: int = 0", "charges: int = 1")], ["Gateway.charges 0 → 1"]),
+        (BILLING, [("total: int = 0", "total: int | None = 0\n    spare: int = 0")],
+         ["State.total int → int | None", "State.spare added"]),
+        (BILLING, [("most = 1", "most = 2")], []),
+        (BILLING, retry(), ["bill", "_charge added"]),
+        (edited(ELECTION, *majority("2 * len(group) > size")), [("> size", ">= size")], ["is_majority"]),
+        (ELECTION, [("Durable[Node", "Volatile[Node")], ["Local.voted Durable → Volatile"]),
+        (CLASSES, [("Durable[NodeId | None]", "NodeId | None")], ["Voter.voted Durable → Volatile"]),
+        (CLASSES, [("> len(self.nodes)", ">= len(self.nodes)")], ["Voter.count"]),
+        (CLASSES, [("    # methods\n", VARIANT), ("System[Voter]", "System[Eager]")], ["Eager.vote"]),
+    ],
+    ids=itertools.count(),
+)  # fmt: skip
+def test_the_edited_definition_is_named(tmp_path: Path, text: str, edits: Edits, names: list[str]) -> None:
+    versions = load(tmp_path, text, edited(text, *edits))
+    found = list_edits(*restart_if_outgrown(lambda: [StepCode(declare(each.cls())) for each in versions])())
+    shown = [f"{each.name} {each.detail or each.where}".removesuffix(" changed") for each in found]
+    assert shown == names
