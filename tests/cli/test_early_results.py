@@ -9,6 +9,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from pathlib import Path
 
 import pytest
@@ -58,24 +59,25 @@ def interrupt_after(text: str, folder: Path, *arguments: str) -> tuple[int, str,
         env={**os.environ, "TERM": "xterm", "LINES": "50"},
     ) as command:
         os.close(terminal)
-        screen = b""
-        while text.encode() not in screen:
+        screen, deadline = b"", time.monotonic() + 60
+        while text.encode() not in screen and time.monotonic() < deadline:  # progress keeps the reads short
             screen += os.read(reader, 65536)  # raises if the command has ended
         command.send_signal(signal.SIGINT)
         report, _ = command.communicate(timeout=120)
     os.close(reader)
+    assert text.encode() in screen
     return command.returncode, screen.decode(errors="replace"), report
 
 
 def test_ctrl_c_in_the_recheck_keeps_the_pass(tmp_path: Path) -> None:
-    code, screen, report = interrupt_after("3 distinct states", tmp_path, "check", "spec.py:Endless")
+    code, screen, report = interrupt_after("holds: moves_by_one", tmp_path, "check", "spec.py:Endless")
     assert "Ctrl-C skips the recheck" in screen
     assert (code, "PASS" in report, "the recheck was cut short: interrupted" in report) == (0, True, True)
 
 
 def test_diff_shows_the_counterexample_before_it_has_finished(tmp_path: Path) -> None:
     arguments = "diff", "spec.py:Endless", "spec.py:Jumps", "-c", "most=4"
-    code, screen, report = interrupt_after("violated: moves_by_one", tmp_path, *arguments)
+    code, screen, report = interrupt_after("t.x <= s.x + 1", tmp_path, *arguments)
     assert "The new version has a violation" in screen
     assert (code, "moves_by_one fails in the new version" in report) == (1, True)
 
@@ -92,7 +94,7 @@ def test_a_log_gets_an_early_result_only_if_the_report_is_late(monkeypatch, caps
 
 
 def test_the_report_splits_the_time(quorate) -> None:
-    report = quorate("check", "two-phase-commit", "--no-cache", "--engine", "native").stdout
+    report = quorate("check", "two-phase-commit", "--no-cache", "--engine", "native", "--verbose").stdout
     total = float(re.search(r"([\d.]+) s \(check", report)[1])
     parts = re.search(r"time: loading (.*) s, compiling (.*) s, search (.*) s, recheck (.*) s", report)
     assert sum(map(float, parts.groups())) == pytest.approx(total, abs=0.21)
