@@ -84,7 +84,7 @@ LIMIT_CODES = frozenset(
         WarningCode.GOAL_NOT_CHECKED,
     }
 )
-"""Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence."""
+"""Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence if it fits."""
 
 
 class NoteCode(Enum):

@@ -21,6 +21,8 @@ if TYPE_CHECKING:
     from checker.result.result import Result
     from checker.result.trace import Trace
 
+_COLOURS = {0: "green", 3: "yellow"}
+
 
 @frozen
 class Destination:
@@ -76,7 +78,8 @@ class Destination:
         report = self._report(outcomes)
         if self._prints_text:
             self.files.write_others(report)
-            self.echo(f"{report.verdict_line}\n")
+            coloured = click.style(report.verdict_line, fg=_COLOURS.get(exit_code(outcomes), "red"))
+            self.echo(f"{coloured if self._terminal_settings()[1] else report.verdict_line}\n")
         elif self.form == "text":
             self.files.write(report, report.verdict_line)
         else:

@@ -29,7 +29,7 @@ def list_wordings(result: Result, exit_code: int) -> list[str]:
     if result.holds and result.limits and result.verdict.evidence is not Evidence.WITHIN_BOUNDS:
         head, brief = f"{head} within bounds", f"{brief} within bounds"
     if exit_code != result.exit_code:
-        head, brief = f"rejected by --strict or --strict-bounds; {head}", f"too weak for --strict: {brief}"
+        head, brief = (f"rejected by --strict[-bounds]; {text}" for text in (head, brief))
     notes = "".join(f"; {text}" for text in _list_limits(result))
     warnings = f"; {counted(len(result.warnings), 'warning')}" * bool(result.warnings)
     limits = summarise_limits(result.warnings)

@@ -41,7 +41,7 @@ def brief_proof_lines(result: Result, proof: Proof, width: int) -> list[Line]:
         first, others = proof.failures[0], len(proof.failures) - 1
         more = f" ({others} more with --verbose)" * bool(others)
         lines += [line(), *wrapped(f"{first.trace.kind}: {_claim(first)}{more}", width, 0, "bold yellow")]
-        lines += [*_trace_lines(first, width), line()]
+        lines += [*_trace_lines(first, width, verbose=False), line()]
         lines += [each for text in outline(first.why) for each in wrapped(text, width, hang=4)]
         lines += wrapped(_describe_reachability(first), width)
     return lines + next_lines(result, proof, width)
@@ -162,14 +162,14 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
     if repeated:
         lines += wrapped("it is the last state of the counterexample below", width, 2)
     else:
-        lines += _trace_lines(failure, width)
+        lines += _trace_lines(failure, width, verbose=True)
         lines += [line(), *wrapped(_size(failure), width, 2)] if failure.action else [line()]
     return [*lines, *wrapped(_describe_reachability(failure), width, 2, "bold")]
 
 
-def _trace_lines(failure: InductionFailure, width: int) -> list[Line]:
+def _trace_lines(failure: InductionFailure, width: int, *, verbose: bool) -> list[Line]:
     start = "a state that satisfies the invariant" if failure.action else "an initial state"
-    return trace_lines(failure.trace, width, start, verbose=True)
+    return trace_lines(failure.trace, width, start, verbose=verbose)
 
 
 def _describe_reachability(failure: InductionFailure) -> str:

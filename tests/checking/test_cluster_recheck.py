@@ -27,9 +27,8 @@ from checker.checking.larger_instances import list_declared
 from checker.cli.verdict_cache import is_reproducible
 from checker.diagnostics import NoteCode, WarningCode
 from checker.report import as_json
-from checker.report.cluster import describe_coverage
-from checker.report.evidence import summarise_evidence
-from checker.report.larger import describe_larger_bounds
+from checker.report.evidence import list_wordings
+from checker.report.larger import describe_coverage
 from checker.report.text import render_brief
 from checker.result.result import Result
 from tests.checking.ballots import (
@@ -45,7 +44,7 @@ from tests.checking.ballots import (
     VotesWhileStanding,
 )
 
-OWN = "covers 2 nodes, no crashes, 1 message in flight"
+OWN = "nodes=2 crashes=0 max_in_flight=1: holds"
 
 
 @pytest.fixture(autouse=True)
@@ -123,10 +122,9 @@ def test_hidden_mistake_is_found_with_reproducing_constants(cls: Any, engine: st
 
 def test_reports_give_the_coverage() -> None:
     result = recheck(Election(), deadlock=True)
-    assert (
-        describe_coverage(result)
-        == f"{OWN}; also (except deadlock_freedom) 3 nodes, any crashes, any messages"
-    )
+    rows = describe_coverage(result).split("; ")
+    assert rows[0] == OWN
+    assert "nodes=3 crashes=any max_in_flight=any: holds (not checked: deadlock_freedom)" in rows
     data = json.loads(as_json.render(result))
     assert data["cluster"] == {"nodes": 2, "crashes": 0, "in_flight": 1, "fifo": False, "bounded": []}
     unbounded = [attempt for attempt in data["larger_bounds"] if attempt["unbounded_network"]]
@@ -135,7 +133,7 @@ def test_reports_give_the_coverage() -> None:
 
 def test_first_search_covers_its_own_constants_if_it_finishes() -> None:
     assert describe_coverage(check(Election())) == OWN
-    assert describe_coverage(check(Election(), max_states=2)).startswith("not finished for 2 nodes")
+    assert describe_coverage(check(Election(), max_states=2)) == OWN.replace("holds", "not finished")
 
 
 @pytest.mark.usefixtures("no_simulation")
@@ -143,7 +141,7 @@ def test_unfinished_search_covers_nothing(monkeypatch: pytest.MonkeyPatch) -> No
     monkeypatch.setattr(network_recheck, "MAX_EFFORT", 2)
     result = recheck(Election(nodes=3, crashes=1))
     assert result.larger_bounds[0].outcome == "not finished"
-    assert "any messages" not in describe_coverage(result)
+    assert "max_in_flight=any: holds" not in describe_coverage(result)
 
 
 @frozen
@@ -164,7 +162,8 @@ class ReadsCounter(Election):
 def test_crashes_are_counted_where_their_number_matters(cls: Any) -> None:
     result = recheck(cls())
     assert result.holds
-    assert describe_coverage(result) == f"{OWN}; also 3 nodes, 1 crash, any messages"
+    assert "nodes=3 crashes=1 max_in_flight=any: holds" in describe_coverage(result).split("; ")
+    assert "crashes=any" not in describe_coverage(result)
 
 
 @frozen
@@ -205,13 +204,13 @@ def test_undeclared_duplication_is_a_note() -> None:
     assert result.holds
     assert NoteCode.NETWORK_ASSUMPTION in [note.code for note in result.notes]
     assert "duplicating=true" in render_brief(result)
-    assert "any messages" not in describe_coverage(result)
+    assert "max_in_flight=any: holds" not in describe_coverage(result)
 
 
 def test_fifo_links_are_raised_instead() -> None:
     result = recheck(Election(fifo=True), larger_bounds=["max_in_flight"])
     assert "its links are FIFO" in render_brief(result)
-    assert describe_coverage(result).endswith("5 messages per link")
+    assert "max_in_flight=5: holds" in describe_coverage(result)
 
 
 def test_result_without_a_compiler_says_so_and_is_not_cached(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -273,9 +272,9 @@ class NeedsFsync(Election):
 
 
 def test_verdict_names_the_constants_that_a_size_depends_on() -> None:
-    verdict = summarise_evidence(recheck(NeedsFsync()), 0)
-    assert "3 nodes, any crashes, any messages with fsync=True" in verdict
-    assert "not finished" not in verdict
+    result = recheck(NeedsFsync())
+    assert "nodes=3 fsync=True crashes=any max_in_flight=any: holds" in describe_coverage(result)
+    assert "not finished" not in list_wordings(result, 0)[0]
 
 
 @pytest.fixture
@@ -286,8 +285,9 @@ def no_search_budget(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.usefixtures("no_search_budget")
 def test_verdict_names_an_unfinished_declared_instance() -> None:
-    verdict = summarise_evidence(recheck(Election(), engine="python"), 0)
-    assert "not finished for the declared nodes=3 crashes=1" in verdict
+    result = recheck(Election(), engine="python")
+    assert "1 declared instance not finished" in list_wordings(result, 0)[0]
+    assert "declared, but not searched to the end: nodes=3 crashes=1" in render_brief(result)
 
 
 @pytest.mark.usefixtures("no_search_budget", "no_simulation")
@@ -302,8 +302,8 @@ def test_a_declared_instance_that_nothing_has_covered_is_a_warning(monkeypatch: 
 def test_unfinished_search_names_the_properties_that_were_open(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(larger_bounds, "MAX_TRIAL_STATES", 2)
     monkeypatch.setattr(larger_bounds._Plan, "_estimate_states", lambda *_: 1)
-    lines = dict(describe_larger_bounds(recheck(Election(), deadlock=True)))
-    assert "nodes=3 crashes=1 (only for deadlock_freedom)" in lines["larger bounds"]
+    coverage = describe_coverage(recheck(Election(), deadlock=True))
+    assert "nodes=3 crashes=1 max_in_flight=1: not finished for deadlock_freedom" in coverage
 
 
 @pytest.mark.usefixtures("no_search_budget")

@@ -110,7 +110,7 @@ def test_a_violation_beyond_the_bounds_is_the_result() -> None:
     assert [prop.name for prop in found.violated] == ["small"]
     assert dict(found.constants)["most"] == 3
     assert found.exit_code == 1
-    assert "smaller bounds hide this violation, which appears with most=3" in render_brief(found)
+    assert "found: with the larger bounds most=3" in render_brief(found)
 
 
 def test_a_violation_may_need_two_larger_bounds() -> None:
@@ -185,7 +185,7 @@ def test_a_larger_bound_may_reach_what_a_small_one_does_not() -> None:
     """The verdict stays open, and the report says which constant is too small."""
     found = check(Far(), larger_bounds=["most"])
     assert (found.exit_code, found["three"].holds) == (3, False)
-    assert "also holds with most=6, which reaches three" in render_brief(found)
+    assert "6  holds, reaches three" in render_brief(found)
 
 
 @frozen
@@ -294,9 +294,9 @@ def test_walks_without_a_violation_leave_the_verdict_and_say_what_they_covered(n
     assert result.verdict == check(Noisy(bad=9)).verdict
     attempt = result.larger_bounds[-1]
     assert (attempt.constants, attempt.outcome, attempt.sample.seed) == ((("most", 4),), "sampled", 7)
-    text = f"no violation in {attempt.sample.walks} random walks ({attempt.sample.steps:,} steps) with most=4"
+    text = f"4  sampled: {attempt.sample.walks} random walks"
     assert text in render_brief(result)
-    assert "also holds" not in render_brief(result)
+    assert render_brief(result).count("  holds") == 1
 
 
 def test_walks_run_in_python_if_the_spec_cannot_be_compiled(no_room, monkeypatch):
@@ -500,7 +500,7 @@ def test_a_recheck_without_time_declares_no_instance(monkeypatch):
 def test_interrupted_walks_are_reported_with_their_cause():
     attempt = WithLarger((("most", 4),), "not finished", said="interrupted", sample=Sample(0, 3, 90, 0))
     text = render_brief(evolve(check(Counters()), larger_bounds=(attempt,)))
-    assert "no violation in 3 random walks (90 steps; interrupted) with most=4" in text
+    assert "4  sampled: 3 random walks, interrupted" in text
 
 
 @frozen

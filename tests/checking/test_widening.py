@@ -20,7 +20,7 @@ from quorate import (
 
 from checker.checking import widening
 from checker.diagnostics import WarningCode
-from checker.report.evidence import summarise_evidence
+from checker.report.checks import Checked, CheckReport
 from checker.result.result import Evidence
 from checker.result.strictness import exit_code
 
@@ -111,7 +111,7 @@ def test_a_cut_names_the_field_on_the_verdict_line_and_fails_strict(run, model, 
     result = run(model)
     assert WarningCode.GUESSED_BOUND in [warning.code for warning in result.warnings]
     assert (exit_code(result), exit_code(result, strict=True)) == (0, 3)
-    assert name in summarise_evidence(result, 0)
+    assert name in CheckReport((Checked(result, 0),)).verdict_line
 
 
 def test_the_last_complete_search_stands_when_the_budget_runs_out():

@@ -22,7 +22,7 @@ def test_symmetry_is_on_by_default_and_stands_for_as_many_states(quorate):
     data = json.loads(result.stdout)
     assert data["states"] == {"distinct": 314, "generated": 2048, "depth": 17, "represented": 8832}
     assert data["symmetry"] == {"sorts": {"RM": 5}, "samples": 102}
-    text = quorate("check", "two-phase-commit", "-c", "rms=5").stdout
+    text = quorate("check", "two-phase-commit", "-c", "rms=5", "--verbose").stdout
     assert "314 orbits represent 8,832 states" in " ".join(text.split())
 
 

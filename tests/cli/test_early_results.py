@@ -77,9 +77,9 @@ def test_ctrl_c_in_the_recheck_keeps_the_pass(tmp_path: Path) -> None:
 
 def test_diff_shows_the_counterexample_before_it_has_finished(tmp_path: Path) -> None:
     arguments = "diff", "spec.py:Endless", "spec.py:Jumps", "-c", "most=4"
-    code, screen, report = interrupt_after("t.x <= s.x + 1", tmp_path, *arguments)
-    assert "The new version has a violation" in screen
-    assert (code, "moves_by_one fails in the new version" in report) == (1, True)
+    code, screen, report = interrupt_after("violates moves_by_one", tmp_path, *arguments)
+    assert "Ctrl-C skips the old version" in screen
+    assert (code, "t.x <= s.x + 1 is false" in report) == (1, True)
 
 
 def test_a_log_gets_an_early_result_only_if_the_report_is_late(monkeypatch, capsys) -> None:

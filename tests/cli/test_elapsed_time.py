@@ -30,7 +30,7 @@ def slow_import(tmp_path, monkeypatch):
     ("specs", "days"), [(["slow.py"], [1]), (["slow.py", "quick.py", "slow.py"], [1, 0, 1])]
 )
 def test_text_includes_the_time_to_load_each_spec(quorate, specs, days):
-    report = quorate("check", *specs).stdout
+    report = quorate("check", *specs, "--verbose").stdout
     assert [int(seconds) // DAY_S for seconds in re.findall(r"(\d+)\.\d\d s \(check", report)] == days
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -75,15 +76,19 @@ NOTICED = MutantResult(
 def test_the_report_ends_with_what_survives() -> None:
     """And says what was not tried."""
     found = Mutation("turns", "steps", (), (SURVIVOR, NOTICED), 3, stopped="interrupted", seconds=2.2)
-    assert render(found) == (
-        "turns\n\n"
+    assert render(found) == re.sub(
+        r"  2 s\n\nkilled.*?never_two", "", render(found, verbose=True), flags=re.S
+    )
+    assert render(found, verbose=True) == (
+        "turns  2 s\n\n"
         "killed (1)\n"
         "  turns.py:3 Turns.enter: `a > b` → `a >= b`\n"
         "      killed by never_two\n\n"
         "survived (1)\n"
         "  raft.py:3 Turns.enter: `a > b` → `False`\n"
-        "      no property fails, and the state count is the same\n\n"
-        "INCONCLUSIVE: 3 mutants, 1 killed, 1 survives, 1 not tried; 2 s (interrupted)\n"
+        "      no property fails, and the state count is the same\n"
+        "stopped: interrupted\n"
+        "INCONCLUSIVE: 3 mutants, 1 killed, 1 survives, 1 not tried\n"
     )
     assert json.loads(render_json(found))["schema"] == "quorate.mutation/1"
 
@@ -92,7 +97,7 @@ def test_the_report_begins_with_what_was_searched_and_what_was_not_changed() -> 
     """Or a reader takes a layer for tested because the protocol below is."""
     elsewhere = (InheritedCoverage("raft", 24), InheritedCoverage("raft-reads", 3))
     found = Mutation("layer", "steps", ((("nodes", 2),), (("nodes", 3),)), (NOTICED,), 1, elsewhere=elsewhere)
-    assert render(found).partition("\n\n")[0] == (
+    assert render(found).partition("\nPASS")[0] == (
         "layer\n"
         "searched with nodes=2\n"
         "then with nodes=3, for mutants that survived\n"
@@ -169,7 +174,7 @@ def test_functions_without_mutants_are_reported(quorate: Quorate, tmp_path: Path
     unmutated = json.loads((tmp_path / "report.json").read_text())["unmutated"]
     assert unmutated == ["has_room", "Rules.allows", "State.is_valid"]
     assert "not mutated, although a step may call them: has_room, Rules.allows, State.is_valid" in done.stdout
-    assert "; 3 functions not mutated; " in done.stdout.splitlines()[-1]
+    assert "; 3 functions not mutated" in done.stdout.splitlines()[-1]
 
 
 INDIRECT = """

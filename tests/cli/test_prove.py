@@ -124,8 +124,8 @@ def test_a_refinement_is_proved_but_for_the_fairness_of_its_abstract_model(quora
     text, data, suite = (quorate(*asked, "--format", form) for form in ("text", "json", "junit"))
     assert [each.exit_code for each in (text, data, suite)] == [3, 3, 3]
     said = " ".join(text.stdout.split())
-    assert said.startswith("two-phase-commit rms=2 unknown")
-    assert "quorate check --property as_transaction_commit" in said.split("what to do next")[1]
+    assert "as_transaction_commit.fairness" in said.partition(" unknown")[2].partition("Next: ")[0]
+    assert "quorate check --property as_transaction_commit" in said.partition("Next: ")[2]
     result = json.loads(data.stdout)
     verdicts = {
         prop["name"]: prop["verdict"] for prop in result["properties"] if prop["kind"] == "refinement"
@@ -145,7 +145,7 @@ def test_the_steps_of_a_refinement_alone_are_conclusive(quorate):
     proved = quorate(*asked)
     assert proved.exit_code == 0
     assert FAIRNESS not in proved.stdout
-    assert "what to do next" not in proved.stdout
+    assert "Next: " not in proved.stdout
 
 
 @proves

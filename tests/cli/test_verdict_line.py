@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 from pathlib import Path
 
 import pytest
@@ -103,7 +104,7 @@ def test_a_short_report_keeps_bounds_and_warnings(quorate):
     assert "holds: only_grows\n" in text
     assert "bounds reached: count: 0..5" in text
     assert "warning: " in quorate("check", "counter.py").stdout
-    assert len(text.splitlines()) <= 24
+    assert len(text.splitlines()) <= 10
 
 
 def test_a_proof_says_that_liveness_was_not_attempted(quorate):
@@ -133,3 +134,10 @@ def test_help_puts_every_option_under_a_heading(quorate, command):
     assert "\nLimits:\n" in text
     assert re.findall(r"--[a-z-]+", text.partition("Other options:")[2]) == ["--help"]
     assert "--trace" not in text
+
+
+def test_the_suggested_command_shows_the_counterexample(quorate, tmp_path):
+    text = quorate("check", "counter.py", "-c", "jump=5", "--no-cache").stdout
+    command = shlex.split(re.search("See it: quorate (.*)", text)[1])
+    assert quorate(*command, "--save", tmp_path / "page.html").exit_code == 0
+    assert quorate("check", "counter.py", "-c", "jump=5", "--no-cache", "--brief").stdout == text

@@ -150,16 +150,16 @@ def edit(old, new, file="auction.py", to="changed.py"):
 @pytest.mark.parametrize("engine", ["python", "native"])
 def test_both_engines_find_the_same_states(way, engine):
     output = run(f"check auction.py --engine {engine} --no-larger-bounds --no-cache")
-    assert f" {STATES * CHOICES.get(way, 1)} states; covers" in output
+    assert f" {STATES * CHOICES.get(way, 1)} states" in output.splitlines()[-1]
     edit(*FORGETS)
-    assert "violated: nothing_is_forgotten" in run(
+    assert "FAIL: nothing_is_forgotten is violated" in run(
         f"check changed.py --engine {engine} --property nothing_is_forgotten", 1
     )
 
 
 def test_the_unbounded_network(way):
     command = "-c nodes=3 --unbounded-network --property nothing_is_forgotten"
-    assert "any messages" in run(f"check auction.py {command}")
+    assert "any  holds" in run(f"check auction.py {command}")
     edit(*FORGETS)
     run(f"check changed.py {command}", 1)
 
@@ -167,7 +167,7 @@ def test_the_unbounded_network(way):
 def test_liveness(way):
     run("check auction.py --property bids_spread --no-larger-bounds")
     edit("@fairness", "")
-    assert "violated: bids_spread" in run("check changed.py --property bids_spread", 1)
+    assert "FAIL: bids_spread is" in run("check changed.py --property bids_spread", 1)
 
 
 @pytest.mark.parametrize("option", ["", "--any-size"])
@@ -198,8 +198,8 @@ def test_rolling_upgrades(way):
 
 
 def test_mutants(way):
-    output = CliRunner().invoke(group, ["mutate", "auction.py"]).output
-    killed = re.search(r"^killed.*?\n\n", output, re.DOTALL | re.MULTILINE)[0]
+    output = CliRunner().invoke(group, ["mutate", "auction.py", "--verbose"]).output
+    killed = re.search(r"^killed.*?\n(?=\n|\S)", output, re.DOTALL | re.MULTILINE)[0]
     assert "`best: Durable` → `best: Volatile`" in killed
     assert ("Bidder.bid" if "Bidder" in WAYS[way] else "Auction.request") in killed
     assert not re.search("System|undecided", output)

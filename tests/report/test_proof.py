@@ -240,6 +240,11 @@ def test_text(name, golden):
     golden(f"report/proof/{name}.txt", render(SHOWN[name]))
 
 
+def test_short_text(golden):
+    """At most one counterexample, and every limit."""
+    golden("report/proof/short.txt", "\n".join(render(each, verbose=False) for each in SHOWN.values()))
+
+
 @pytest.mark.parametrize("name", ["proved", "missing_lemma", "timeout"])
 def test_json(name, golden):
     golden(f"report/proof/{name}.json", as_json.render(SHOWN[name]))

@@ -43,9 +43,12 @@ def test_an_action_that_is_never_taken_is_a_warning_in_every_report() -> None:
 
 
 def test_a_clean_pass_has_no_reservations() -> None:
-    """Two lines in a short report: the model and the verdict."""
+    """A short report has only the model and its properties."""
     found = checked("Rounds")
-    assert render_brief(found).splitlines()[1:] == ["exhaustive for this size"]
+    assert render_brief(found).splitlines()[1:] == [
+        "holds: stays_below, deadlock_freedom",
+        "reached: is_full",
+    ]
     assert "warning" not in render(found) + junit.render(found)
 
 
@@ -53,7 +56,7 @@ def test_a_bound_that_was_reached_is_named_in_short_reports() -> None:
     """A small bound must not look like a pass."""
     found = checked("Clipped")
     assert found.exit_code == 0
-    named = "bounds reached: rounds: 0..3 (0 .. top). States beyond them were not explored."
+    named = "bounds reached: rounds: 0..3 (0 .. top)"
     assert named in flat(render_brief(found))
     assert named in junit.render(found)
 
@@ -62,8 +65,8 @@ def test_warnings_follow_a_violation_in_a_short_report() -> None:
     """A slip that they name may be its cause; what is only of interest to a pass is left out."""
     found = checked("Stuck")
     assert [prop.name for prop in found.violated] == ["is_full"]
-    doubted = evolve(found, warnings=("never taken: `x`.",))
-    assert render_brief(doubted) == render_brief(found) + "\nwarning: never taken: `x`.\n"
+    doubted = evolve(found, warnings=(*found.warnings, "never taken: `x`."))
+    assert render_brief(doubted) == render_brief(found) + "warning: never taken: `x`.\n"
     assert "note: no compiler" in render_brief(evolve(found, not_native="no compiler"))
 
 

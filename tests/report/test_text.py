@@ -134,5 +134,5 @@ def test_a_brief_report_says_what_is_open_and_why():
     """Here a `sometimes` that may lie beyond the bounds; these are named."""
     small = Raft(nodes=2, crashes=0, max_log=1, requests=1, max_term=1)
     lines = render_brief(check(small, properties=["logs_conflict"], engine="python"), width=200).splitlines()
-    assert lines[1].startswith("unknown: logs_conflict (not reached: all ")
-    assert [line for line in lines if line.startswith("bounds reached: ") and "max_term" in line]
+    assert re.fullmatch(r"unknown \(not reached: all .*\): logs_conflict", lines[1])
+    assert [line for line in lines if line.startswith("bounds reached: ") and "current_term" in line]

@@ -29,4 +29,4 @@ def test_plugin_prints_the_counterexample(tmp_path: Path) -> None:
     command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", file.name]
     output = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
     assert "counted is violated" in output
-    assert "engine tables" in output
+    assert "is false" in output

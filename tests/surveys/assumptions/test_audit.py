@@ -94,7 +94,7 @@ def test_the_command_of_a_cell_finds_its_counterexample() -> None:
     command = shlex.split(text.rpartition("a counterexample: quorate ")[2].splitlines()[0])
     assert command[:4] == ["check", "tagged-counter", "-c", "rounds = 2"]
     code, text = run(*command, "--engine", "python")
-    assert (code, "rounds=2" in text, "violated: no_increment_is_lost" in text) == (1, True, True), text
+    assert (code, "rounds=2" in text, "FAIL: no_increment_is_lost" in text) == (1, True, True), text
 
 
 def test_what_fails_as_it_is_needs_nothing_left_out() -> None:
