@@ -66,7 +66,7 @@ def test_a_poor_encoding_loses_arrows_and_nothing_else(specs):
     done = run(
         "check", specs / "counter.py", "-c", "jump=5", env={**os.environ, "PYTHONIOENCODING": "latin-1"}
     )
-    assert "count  0 ? 5" in done.stdout
+    assert "count 0 -> 5" in done.stdout
     assert done.returncode == 1
 
 

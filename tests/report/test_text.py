@@ -81,7 +81,7 @@ def shown(found):
     return [line.text for line in change_lines(found, 100, 0)]
 
 
-def test_changes_are_nested_under_their_common_prefix():
+def test_each_change_has_its_whole_path():
     found = [
         Change("nodes[n1].term", 1, 2),
         Change("nodes[n1].votes", frozenset(), frozenset({1})),
@@ -89,23 +89,21 @@ def test_changes_are_nested_under_their_common_prefix():
         Change("count", 0, 1),
     ]
     assert shown(found) == [
-        "nodes",
-        "  [n1]",
-        "    term   1 → 2",
-        "    votes  {} → {1}",
-        "  [n2].term  1 → 3",
-        "count  0 → 1",
+        "nodes[n1].term 1 -> 2",
+        "nodes[n1].votes {} -> {1}",
+        "nodes[n2].term 1 -> 3",
+        "count 0 -> 1",
     ]
 
 
 def test_sets_show_what_they_gain_and_lose():
-    assert shown(changes(frozenset({1, 2}), frozenset({2, 3}), "sent")) == ["sent  -1", "      +3"]
+    assert shown(changes(frozenset({1, 2}), frozenset({2, 3}), "sent")) == ["sent - 1 + 3"]
 
 
-def test_a_sequence_shows_what_is_appended():
-    assert shown(changes((1, 2), (1, 2, 3), "log")) == ["log  (1, 2) then 3"]
-    assert shown(changes((), (1,), "log")) == ["log  () → (1,)"]
-    assert shown(changes(Map({1: (1,)}), Map({1: ()}), "log")) == ["log[1]  (1,) → ()"]
+def test_a_sequence_shows_both_values():
+    assert shown(changes((1, 2), (1, 2, 3), "log")) == ["log (1, 2) -> (1, 2, 3)"]
+    assert shown(changes((), (1,), "log")) == ["log () -> (1,)"]
+    assert shown(changes(Map({1: (1,)}), Map({1: ()}), "log")) == ["log[1] (1,) -> ()"]
 
 
 @pytest.mark.parametrize("width", [60, 70, 80])

@@ -10,13 +10,15 @@ counterexample to induction: rm_learns_abort does not preserve consistency
     true: s.phase[a] is Phase.COMMITTED and s.phase[b] is Phase.ABORTED
       with a = rm1, b = rm2
 
-   0  a state that satisfies the invariant
-         phase     {rm1: COMMITTED, rm2: WORKING}
-         decision  None
-         heard     {}
-         sent      {Decided(ABORT)}
-   1  rm_learns_abort(rm2)
-         phase[rm2]  WORKING &#8594; ABORTED
+a state that satisfies the invariant
+  phase     {rm1: COMMITTED, rm2: WORKING}
+  decision  None
+  heard     {}
+  sent      {Decided(ABORT)}
+
+                         changes
+1  rm_learns_abort(rm2)  phase[rm2] WORKING -&gt; ABORTED  two_phase_commit.py:138
+     two_phase_commit.py:138  return evolve(s, phase=s.phase.set(rm, Phase.ABORTED))
 
   its first state differs from the initial state in 2 parts, which is the minimum
   reachable: no. A lemma is missing that excludes it.</error>
