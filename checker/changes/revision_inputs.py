@@ -2,38 +2,76 @@
 
 from __future__ import annotations
 
+import ast
 import os
 import re
+import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
-from checker.changes.git_files import Snapshot, ignored_files
+from checker.changes.git_files import Snapshot, ignored_files, working_files
 from checker.changes.version_modules import VersionModules
 from checker.frontend.owners import Owner, is_within, owner_of
+from checker.lang.source import definitions, statements
 from checker.library.dependencies import Dependencies
 from checker.library.inputs import Aspect, Input
 from checker.result.gaps import GapReason
 
-REQUIREMENTS = (
-    "*requirements*.txt",
-    "requirements/*.txt",
-    "*constraints*.txt",
-    "*.lock",
-    "pylock*.toml",
-    "pyproject.toml",
-)
+REQUIREMENTS = ("*requirements*.txt", "*requirements*.in", "requirements/*.txt", "*constraints*.txt", "*.lock", "pylock*.toml",
+                "Pipfile", "environment*.y*ml", "pyproject.toml", "setup.cfg", "setup.py")  # fmt: skip
 """The files that say which versions of packages are installed."""
+
+_SEALED_MODULES = frozenset(
+    {"__future__", "abc", "asyncio", "bisect", "collections", "contextlib", "copy", "dataclasses", "datetime", "decimal",
+     "enum", "fractions", "functools", "heapq", "itertools", "json", "logging", "math", "operator", "random", "re",
+     "string", "time", "typing", "uuid"}
+)  # fmt: skip
+"""Standard modules that read no file of a project. Steps cannot use the sockets and processes of `asyncio`."""
+
+_READERS = frozenset(
+    {"open", "eval", "exec", "globals", "vars", "__import__", "__builtins__", "__globals__", "__loader__", "__spec__",
+     "os", "sys", "io", "fileConfig"}
+)  # fmt: skip
+"""Names by which code can read a file without importing anything else."""
 
 
 def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
     """True unless every input that the spec has read is known to be identical in the git revision."""
     return (
-        not dependencies.certain
+        not (dependencies.certain or is_sealed(dependencies))
         or not dependencies.is_current()
         or any(_differing(dependencies.inputs, snapshot, snapshot.repository))
         or any(_untracked(dependencies.inputs, snapshot))
         or any(_changed_requirements(dependencies.inputs, snapshot, snapshot.repository))
     )
+
+
+def is_sealed(dependencies: Dependencies) -> bool:
+    """True if a loaded spec has no means to read anything more, so that it need not be run to find its inputs."""
+    files = [source.subject for source in dependencies.inputs if source.aspect is Aspect.CONTENT]
+    volatile = {name.partition(".")[0] for name in dependencies.volatile}
+    return not dependencies.escapes and volatile <= _SEALED_MODULES and all(map(_reads_nothing, files))
+
+
+def _reads_nothing(file: str) -> bool:
+    if owner_of(file) in (Owner.PYTHON, Owner.QUORATE):
+        return True
+    if not file.endswith(".py") or owner_of(file) is Owner.INSTALLED:
+        return False
+    try:
+        tree = ast.parse(Path(file).read_bytes())
+    except (OSError, SyntaxError, ValueError):
+        return False
+    late = {inner for node in definitions(tree).values() for inner in statements(node.body)}
+    for node in ast.walk(tree):
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            names = [getattr(node, "module", None) or alias.name for alias in node.names]
+            standard = {name.partition(".")[0] for name in names} & sys.stdlib_module_names
+            if node in late or not standard <= _SEALED_MODULES:
+                return False
+        if any(getattr(node, part, None) in _READERS for part in ("id", "attr", "name")):
+            return False
+    return True
 
 
 def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tuple[GapReason, str]]:
@@ -72,12 +110,16 @@ def _changed_requirements(inputs: Iterable[Input], snapshot: Snapshot, other: Pa
 
     def read_pins(file: Path) -> list[bytes]:
         text = file.read_bytes() if file.is_file() else b""
-        return re.findall(rb".*(?:[=~]=|[<>^@]).*", text) if file.name == "pyproject.toml" else [text]
+        return (
+            re.findall(rb".*(?:[=~]=|[<>^@]).*", text)
+            if file.name.startswith(("pyproject.", "setup."))
+            else [text]
+        )
 
     if any(
         source.aspect is Aspect.CONTENT and owner_of(source.subject) is Owner.INSTALLED for source in inputs
     ):
-        for name in snapshot.files:
+        for name in dict.fromkeys((*snapshot.files, *working_files(snapshot.repository))):
             if any(map(Path(name).match, REQUIREMENTS)) and read_pins(snapshot.folder / name) != read_pins(
                 other / name
             ):

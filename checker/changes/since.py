@@ -1,6 +1,6 @@
 """Decides which specs of a repository have changed since a revision, and which exist on one side only.
 
-Each spec of the working tree is loaded and run while its dependencies are recorded. If every input is the same in the revision,
+Each spec of the working tree is loaded while its dependencies are recorded, and also run if it could read more. If every input is the same in the revision,
 the old version would have done the same, and the spec is unchanged.
 """
 
@@ -19,7 +19,7 @@ from attrs import define, field, frozen
 from checker.api import check_model
 from checker.changes.discovery import discover
 from checker.changes.git_files import Snapshot, working_files
-from checker.changes.revision_inputs import has_changed
+from checker.changes.revision_inputs import has_changed, is_sealed
 from checker.changes.searching import ComparisonRequest
 from checker.changes.version_modules import VersionModules
 from checker.checking.larger_instances import declared_models, larger_models
@@ -237,6 +237,8 @@ class _Survey:
     def _is_unchanged(self, version: VersionModules, models: Models, constants: Constants) -> bool:
         if has_changed(version.loaded, self.snapshot):
             return False
+        if is_sealed(version.loaded):
+            return True
         with version.loading():
             complete = all(
                 _run(cls, given, self.request)

@@ -157,6 +157,7 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
     from checker.changes.versions import two_versions, version_and_origin
     from checker.lang.source import at_class
     from checker.library.dependencies import Dependencies
+    from checker.result.difference import ChangedMethod
     from checker.result.gaps import Gap, GapReason
 
     old, new = two_versions(*specs) if len(specs) == 2 else version_and_origin(specs[0])
@@ -171,9 +172,11 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
         return [], [Gap(new.given, GapReason.PATCHED, ", ".join(patches), at_class(new.cls))]
     if len(specs) == 1 or difference.exit_code == 1:
         return [difference], []
-    return [difference], [
-        Gap(new.given, reason, detail, at_class(new.cls)) for reason, detail in caveats(modules, late)
-    ]
+    gaps = dict(caveats(modules, late))
+    if pins := gaps.get(GapReason.REQUIREMENTS):  # the same source may run other code
+        methods = (*difference.methods, ChangedMethod(pins, None))
+        difference = evolve(difference, same_steps=False, methods=methods)
+    return [difference], [Gap(new.given, *gap, at_class(new.cls)) for gap in gaps.items()]
 
 
 def _find_changed_specs(revision: str, request: ComparisonRequest) -> tuple[list[Pair], list[Gap]]:

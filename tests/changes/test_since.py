@@ -320,7 +320,24 @@ def test_changed_pin_of_an_installed_package(monkeypatch, request, imports):
     write("requirements.txt", "pinned==1")
     commit()
     write("requirements.txt", "pinned==2")
-    assert_gap("uses an installed package, and requirements.txt has changed")
+    code, text = diff()
+    assert code == 3
+    assert "uses an installed package, and requirements.txt has changed" in text
+    assert "changed: requirements.txt" in text
+    assert "the same program" not in text
+    commit()
+    write("constraints.txt", "pinned==3")
+    assert_gap("constraints.txt has changed")
+
+
+@pytest.mark.parametrize("imports", ["", "import asyncio, logging", "from limits import L"])
+def test_a_spec_that_cannot_read_later_is_not_run(monkeypatch, imports):
+    write("s.py", spec(imports, limit=3))
+    write("limits.py", "L = 3")
+    commit()
+    write("README.md", "Changed.")
+    monkeypatch.setattr("checker.changes.since.check_model", None)
+    assert diff() == UNCHANGED
 
 
 def test_one_more_retry_is_not_a_fix():
