@@ -78,8 +78,11 @@ class PropertyMatcher:
     @cached_property
     def weakened_assertions(self) -> list[str]:
         """The assertions of the old version that the new one does not make."""
-        weakened = find_weakened_assertions(*self.code, self._as_text)
-        return [] if weakened and has_same_source(self.old.model, self.new.model) else weakened
+        old, new = self.code
+        weakened = find_weakened_assertions(old, new, self._as_text)
+        if not weakened or has_same_source(self.old.model, self.new.model):
+            return []
+        return min(weakened, find_weakened_assertions(old, new.with_names_of(old), self._as_text), key=len)
 
     @property
     def failure_invariant(self) -> str | None:

@@ -11,6 +11,7 @@ import inspect
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
+from copy import deepcopy
 from enum import Enum
 from functools import cached_property
 from itertools import accumulate
@@ -33,6 +34,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.methods import steps_of
 from checker.frontend.references import free_paths, lookup, member
 from checker.frontend.relaxed import marks_of_constants
+from checker.frontend.whole_program import list_bound
 from checker.lang import source
 from checker.lang.bounds import SizeOf
 from checker.lang.guesses import restart_if_outgrown
@@ -76,6 +78,32 @@ class Routine:
                 (v for v in chain if not inspect.ismodule(v) and not inspect.isclass(v)), None
             )
         return values
+
+    def with_names_of(self, old: Routine) -> Routine:
+        """Return a copy whose renamed variables have their old names. Whichever are paired, it means the same."""
+        node = deepcopy(self.node)
+        before, after = (
+            [*dict.fromkeys(name for each in ast.walk(root) for name in list_bound(each))]
+            for root in (old.node, node)
+        )
+        uses = [each for each in ast.walk(node) if isinstance(each, ast.Name | ast.arg)]
+        taken = {*after, *map(last_name, uses)}
+        fixed = {
+            name
+            for each in ast.walk(node)
+            if each not in uses
+            for name in (*list_bound(each), *getattr(each, "names", ()))
+        }
+        fixed |= {path[0] for path in free_paths(self.function)}
+        gone, added = (
+            [name for name in before if name not in taken],
+            [name for name in after if name not in before and name not in fixed],
+        )
+        names = dict(zip(added, gone, strict=False))
+        for use in uses:
+            key = "id" if isinstance(use, ast.Name) else "arg"
+            setattr(use, key, names.get(getattr(use, key), getattr(use, key)))
+        return Routine(self.function, node, {child: parent for parent, child in body_nodes(node)})
 
 
 class StepCode:
@@ -121,6 +149,15 @@ class StepCode:
         """Every syntax node of the steps, except those of the ready-made services."""
         own = (routine for routine in self.routines if not is_ready_made(routine.function))
         return [(routine, node) for routine in own for node in routine.parents]
+
+    def with_names_of(self, old: StepCode) -> StepCode:
+        """Return this code with the names that the old version gives to local variables."""
+        origins = {routine.function.__qualname__: routine for routine in old.routines}
+        renamed = StepCode(self.declaration)
+        renamed.routines = [
+            each.with_names_of(origins.get(each.function.__qualname__, each)) for each in self.routines
+        ]
+        return renamed
 
     def find_routines(self, name: str) -> list[Routine]:
         """Return the functions that a call of this name may run."""

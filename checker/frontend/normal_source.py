@@ -19,8 +19,7 @@ import inspect
 import itertools
 import logging
 from collections.abc import Iterable, Iterator
-from enum import Enum
-from types import FunctionType, ModuleType
+from types import FunctionType
 from typing import Any, Optional, get_origin
 
 from attrs import frozen
@@ -45,7 +44,7 @@ from checker.lang.records import is_frozen
 Block = list[Any]
 
 _LEVELS = ("debug", "info", "warning", "error", "exception", "critical")
-_IMMUTABLE = (bool, int, float, str, bytes, type(None), Enum)
+_SCALARS = (bool, int, float, str, bytes, type(None))
 _JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
 _LOOPS = (ast.While, ast.For, ast.AsyncFor)
 _WITHS = (ast.With, ast.AsyncWith)
@@ -56,10 +55,10 @@ _OPERATORS = (ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.Compare, ast.IfExp, ast.Su
 
 @frozen(eq=False)
 class _Outer:
-    """The value of an outer name, held by an `ast.Constant`. `name` tells apart mutable objects that are equal."""
+    """The value of an outer name, held by an `ast.Constant`. `name` tells apart objects that are equal."""
 
     value: Any
-    name: str = ""
+    name: str
 
 
 class NormalSource:
@@ -76,14 +75,19 @@ class NormalSource:
         is_special = function.__name__.startswith("__") or not self.program.is_closed
         tokens: list[Any] = [source.returns_value(function)]  # this decides how an action's result is read
 
+        tree = self.tree_of(function)
+        callees = {node.func for node in ast.walk(tree) if isinstance(node, ast.Call)}
+
         def add(node: Any) -> None:
             if isinstance(node, list):
                 tokens.append(len(node))
                 for item in node:
                     add(item)
             elif isinstance(node, ast.Constant):
-                value: Any = node.value
-                tokens.extend(["Constant", value.name if isinstance(value, _Outer) else "", _value_of(node)])
+                value = _value_of(node)
+                has_no_identity = type(value) in _SCALARS or (node in callees and is_plain_function(value))
+                is_named = isinstance(node.value, _Outer) and not (has_no_identity and self.program.is_closed)
+                tokens.extend(["Constant", vars(node)["value"].name if is_named else "", value])
             elif isinstance(node, ast.arguments):
                 for argument in (*node.args, *node.kwonlyargs):
                     name = argument.arg.partition("#")[0]
@@ -103,7 +107,7 @@ class NormalSource:
             else:
                 tokens.append(node)
 
-        add(self.tree_of(function))
+        add(tree)
         return tokens
 
     def tree_of(self, function: FunctionType) -> Any:
@@ -122,9 +126,7 @@ class NormalSource:
     def _outer(self, value: Any, name: str) -> ast.Constant:
         if type(value) is logging.Logger:  # each version has its own module, and so its own logger
             value, name = logging.root, ""
-        has_no_state = isinstance(value, (*_IMMUTABLE, type, ModuleType)) or is_plain_function(value)
-        is_anonymous = self.program.is_closed and has_no_state
-        return ast.Constant(_Outer(value, "" if is_anonymous else name))  # type: ignore[arg-type]
+        return ast.Constant(_Outer(value, name))  # type: ignore[arg-type]
 
     def link(self, node: Any, me: str | None) -> Any:
         """Replace `limits.MOST` by its value, and `self.helper(x)` by `helper(self, x)`."""
@@ -146,10 +148,10 @@ class NormalSource:
 class _Rewriter:
     """Applies the rules to one function until none applies."""
 
-    def __init__(self, source_: NormalSource, function: FunctionType, tree: Any) -> None:
-        self.source, self.program, self.function = source_, source_.program, function
+    def __init__(self, forms: NormalSource, function: FunctionType, tree: Any) -> None:
+        self.forms, self.program, self.function = forms, forms.program, function
         parameters = [argument.arg for argument in (*tree.args.posonlyargs, *tree.args.args)]
-        self.tree = rebuild(tree, lambda node: source_.link(node, next(iter(parameters), None)))
+        self.tree = rebuild(tree, lambda node: forms.link(node, next(iter(parameters), None)))
         self.classes = dict(zip(parameters, self.program.list_parameter_classes(function), strict=False))
         self.variables = Variables(self.tree)
 
@@ -240,7 +242,7 @@ class _Rewriter:
                 or (isinstance(node, ast.Expr) and is_void and ending is ast.Return)
             ):
                 return [*bindings, *body, ast.Return(None), *rest]
-            result, after = f"#{next(self.source.numbers)}", []
+            result, after = f"#{next(self.forms.numbers)}", []
             match node:
                 case ast.Expr(value) if value is site:
                     result = ""
@@ -262,7 +264,7 @@ class _Rewriter:
             or helper.__code__.co_freevars
         ):
             return None
-        tree = self.source.tree_of(helper)
+        tree = self.forms.tree_of(helper)
         is_generator = inspect.isgeneratorfunction(helper) or inspect.isasyncgenfunction(helper)
         if tree is None or is_generator or inspect.iscoroutinefunction(helper) == (site is call):
             return None
@@ -277,9 +279,9 @@ class _Rewriter:
         given.apply_defaults()
         order = [*call.args, *(each.value for each in call.keywords)]
         values = sorted(given.arguments.items(), key=lambda item: [*order, item[1]].index(item[1]))
-        if not all(isinstance(value, (ast.AST, *_IMMUTABLE)) for _, value in values):
+        if not all(isinstance(value, ast.AST) or type(value) in _SCALARS for _, value in values):
             return None
-        suffix = f"#{next(self.source.numbers)}"
+        suffix = f"#{next(self.forms.numbers)}"
         tree = rebuild(tree, rename=lambda name: name + suffix)
         names = {
             each.arg.partition("#")[0]: each.arg for each in ast.walk(tree.args) if isinstance(each, ast.arg)

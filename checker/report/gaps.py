@@ -57,6 +57,11 @@ class GapReport(DifferenceReport):
         code = super().exit_code
         return 2 if code != 1 and any(gap.reason in ERROR_REASONS for gap in self.gaps) else code
 
+    def _list_wordings(self) -> list[str]:
+        if self.exit_code == 3 and any(gap.reason is GapReason.REQUIREMENTS for gap in self.gaps):
+            return ["a pin has changed, and only the installed packages were checked"]
+        return super()._list_wordings()
+
     @property
     def findings(self) -> Sequence[Finding]:
         """The findings of the comparisons, then one for each spec that was not compared."""

@@ -273,6 +273,11 @@ DIFFERENT: dict[str, tuple[str, Edits]] = {
     "a log without a message": (BILLING, logged("log.info()")),
     "a log with a reserved key": (BILLING, logged('log.info("x", extra={"name": 1})')),
     "a log that is no log": (BILLING, [*logged('Audit.info("x")'), function("class Audit:\n    def info(text):\n        raise KeyError")]),
+    "another function with the same code": (
+        edited(BILLING, ("paid < ATTEMPTS", "is_first(one)"),
+               function("def one(): ...\ndef two(): ...\ndef is_first(f):\n    return f is one")),
+        [("is_first(one)", "is_first(two)")],
+    ),
     "a weaker condition": (ELECTION, majority("2 * len(group) >= size")),
     "a volatile field": (ELECTION, [("Durable[Node", "Volatile[Node")]),
     "swapped parameters of a handler": (ELECTION, [("me, node, sender", "sender, node, me")]),
@@ -326,6 +331,17 @@ def test_a_refactoring_keeps_properties_and_assertions(tmp_path: Path, case: str
     assert same_steps(old, new)
     assert matcher.match("once") is Match.SAME
     assert not matcher.weakened_assertions
+
+
+@pytest.mark.parametrize(
+    ("test", "weakened"), [("charged < ATTEMPTS", []), ("s.total < ATTEMPTS", ["assert paid < ATTEMPTS"])]
+)
+def test_an_assertion_survives_a_rename_beside_another_edit(
+    tmp_path: Path, test: str, weakened: list[str]
+) -> None:
+    new = edited(BILLING, ("paid < ATTEMPTS", test), ("paid", "charged"), ('"invoice"', '"bill"'))
+    matcher = PropertyMatcher(*(declare(version.cls()) for version in load(tmp_path, BILLING, new)))
+    assert matcher.weakened_assertions == weakened
 
 
 def test_a_helper_that_weakens_a_property_is_seen(tmp_path: Path) -> None:

@@ -9,8 +9,7 @@ from random import Random
 import pytest
 
 from checker.changes.mutants import mutants_of, mutated
-from checker.changes.normal_form import Numbering, Terms
-from checker.changes.same_program import same_steps
+from checker.changes.same_program import Numbering, Terms, same_steps
 from checker.changes.versions import two_versions
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.nodes import BOOL, And, Expr, If, Local, Not, Or

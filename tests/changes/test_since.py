@@ -324,7 +324,7 @@ def test_changed_pin_of_an_installed_package(monkeypatch, request, imports):
     assert code == 3
     assert "uses an installed package, and requirements.txt has changed" in text
     assert "changed: requirements.txt" in text
-    assert "the same program" not in text
+    assert "the same" not in text
     commit()
     write("constraints.txt", "pinned==3")
     assert_gap("constraints.txt has changed")
@@ -411,7 +411,7 @@ def test_a_listed_lemma_is_compared():
     commit()
     write("s.py", spec("from checker.lang import lemma", limit=3) + lemma)
     code, text = diff()
-    assert (code, "tiny is lost" in text) == (1, True)
+    assert (code, "breaks tiny" in text) == (1, True)
 
 
 def test_an_environment_variable_that_one_version_sets_does_not_reach_the_other():

@@ -36,7 +36,7 @@ EXIT = re.compile(r"#\s*exit (\d+)\s*$")
 SECONDS = re.compile(r"\d+(\.\d+)? s\b|(?<=[✓✗?] )\d+\.\d\d")
 SERVES = re.compile(r"quorate explore\b(?!.*--(save|site))")
 SETS_UP = re.compile(
-    r"-m venv|pip install|\bnpm\b|--pyodide|http\.server|activate|\bpytest\b|\bruff\b|\.ci/run|\bgit\b"
+    r"-m venv|pip install|\bnpm\b|--pyodide|http\.server|activate|\bpytest\b|\bruff\b|\.ci/run|\bgit\b(?! init| add| commit)"
 )
 
 
@@ -51,7 +51,8 @@ def workshop(folder: Path) -> dict[str, str]:
     for name in ("specs", "checker", "impl", "docs", "tests"):
         (folder / name).symlink_to(ROOT / name)
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
-    return {**os.environ, "PATH": path, "NO_COLOR": "1", "BROWSER": "true", "COLUMNS": "100"}
+    git = {f"GIT_{who}_{what}": "docs" for who in ("AUTHOR", "COMMITTER") for what in ("NAME", "EMAIL")}
+    return {**os.environ, **git, "PATH": path, "NO_COLOR": "1", "BROWSER": "true", "COLUMNS": "100"}
 
 
 def run(line: str, folder: Path, env: dict[str, str]) -> str:
@@ -162,7 +163,7 @@ def test_jobs_run_commands_that_their_page_runs() -> None:
     tested = {EXIT.sub("", line).strip() for kind, body in blocks if kind == "sh" for line in commands(body)}
     jobs = "\n".join(body for kind, body in blocks if kind == "yaml")
     used = re.findall(r"(?:run|entry): (quorate .*)", jobs)
-    assert len(used) == 2
+    assert len(used) == 3
     assert set(used) <= tested
 
 
