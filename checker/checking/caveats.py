@@ -145,7 +145,7 @@ def warn_of_guess(path: str, declaration: Declaration) -> Diagnostic:
         return Diagnostic(WarningCode.GUESSED_BOUND, text)
     described = ProcessView(declaration).describe_path(path)
     text = (
-        f"{f'`{path}`' if described == path else described} grows beyond the bound that was guessed for it. "
+        f"{f'`{path}`' if described == path else described} outgrows its guessed bound. "
         "The behaviours beyond that bound were not checked. If it grows forever, bound it yourself with Between, "
         "MaxLen, Capacity or a @boundary; if not, check with a larger --max-states."
     )

@@ -283,8 +283,7 @@ def headline(outcomes: Sequence[Outcome], *, with_names: bool = True) -> str:
             groups.append(
                 f"{len(specs)} {label}" + (f" ({_list_specs(specs)})" if code and with_names else "")
             )
-    summary = ", ".join(groups)
-    return f"{counted(len(outcomes), 'spec')}: {summary}"
+    return f"{counted(len(outcomes), 'spec')}: {', '.join(groups)}"
 
 
 def _list_specs(specs: Sequence[str]) -> str:

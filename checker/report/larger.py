@@ -108,18 +108,16 @@ def describe_coverage(result: Result) -> str:
 
 def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     """Return what the table of instances does not say, as (label, text) pairs."""
-    if result.violated:
-        return [("found", origin) for attempt in result.larger_bounds[-1:] if (origin := _origin(attempt))]
+    if result.violated and result.larger_bounds:
+        last = result.larger_bounds[-1]
+        constants = _format_constants(last.constants)
+        searched = f"with the larger bounds {constants}" if constants else "on an unbounded network"
+        return [
+            ("found", "by simulation" + f" with {constants}" * bool(constants) if last.sample else searched)
+        ]
     claims = ", or ".join(map(_format_constants, result.unfinished_claims))
     texts = {"declared, but not searched to the end": claims, "progress": _describe_progress(result)}
-    return [(label, text) for label, text in texts.items() if text]
-
-
-def _origin(attempt: WithLarger) -> str:
-    constants = _format_constants(attempt.constants)
-    if attempt.sample:
-        return "by simulation" + f" with {constants}" * bool(constants)
-    return f"with the larger bounds {constants}" if constants else "on an unbounded network"
+    return [(label, text) for label, text in texts.items() if text and not result.violated]
 
 
 def _describe_progress(result: Result) -> str:

@@ -10,7 +10,7 @@ import attrs
 from attrs import frozen
 
 from checker.display.show import show
-from checker.lang.errors import Location
+from checker.lang.errors import Location, counted
 from checker.report.as_json import dump
 from checker.report.findings import WIDTH, Finding, Report, place
 from checker.report.text import render_lines
@@ -106,12 +106,8 @@ def _count_outcomes(mutation: Mutation) -> str:
     parts = [f"{mutation.total} {item if mutation.total == 1 else several}"]
     parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
-    return ", ".join(parts) + _count_unmutated(mutation)
-
-
-def _count_unmutated(mutation: Mutation) -> str:
     count = len(mutation.unmutated)
-    return f"; {count} {'function' if count == 1 else 'functions'} not mutated" if count else ""
+    return ", ".join(parts) + f"; {counted(count, 'function')} not mutated" * bool(count)
 
 
 def _describe_inherited(mutation: Mutation) -> str:

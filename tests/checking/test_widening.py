@@ -111,7 +111,10 @@ def test_a_cut_names_the_field_on_the_verdict_line_and_fails_strict(run, model, 
     result = run(model)
     assert WarningCode.GUESSED_BOUND in [warning.code for warning in result.warnings]
     assert (exit_code(result), exit_code(result, strict=True)) == (0, 3)
-    assert name in CheckReport((Checked(result, 0),)).verdict_line
+    report = CheckReport((Checked(result, 0),))
+    assert any(line.startswith("warning: ") and name in line for line in report.text().splitlines())
+    # The description of a local does not fit the verdict line.
+    assert ("warnings" if isinstance(model, EndlessLocal) else name) in report.verdict_line
 
 
 def test_the_last_complete_search_stands_when_the_budget_runs_out():

@@ -64,9 +64,16 @@ def test_list_and_show(specs):
 
 def test_a_poor_encoding_loses_arrows_and_nothing_else(specs):
     done = run(
-        "check", specs / "counter.py", "-c", "jump=5", env={**os.environ, "PYTHONIOENCODING": "latin-1"}
+        "check",
+        specs / "ping_pong.py",
+        "-c",
+        "nodes=3",
+        "-c",
+        "rallies=8",
+        "--no-symmetry",
+        env={**os.environ, "PYTHONIOENCODING": "latin-1"},
     )
-    assert "count 0 -> 5" in done.stdout
+    assert re.search(r"^2 +\?+.* ball", done.stdout, re.MULTILINE)
     assert done.returncode == 1
 
 

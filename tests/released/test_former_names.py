@@ -258,7 +258,7 @@ def test_tables_are_keyed_by_the_former_name():
 def test_a_former_name_of_a_fairness_assumption_can_be_dropped():
     assumption = "whoever_can_end_it_does: weak tm_aborts"
     done = run(group, ["check", "two-phase-commit", "-c", "rms=1", "--without", assumption])
-    assert "termination is violated" in done.stdout
+    assert done.stdout.splitlines()[-1].startswith("FAIL: termination")
     assert "renamed" not in done.stdout
 
 

@@ -33,6 +33,6 @@ class SeveralValuesInABallot(PaxosCommit):
 
 
 def test_two_values_in_one_ballot_break_agreement_and_the_trace_says_so():
-    text = render_brief(check(SeveralValuesInABallot(rms=1)))
+    text = render_brief(check(SeveralValuesInABallot(rms=1)), width=300)
     assert "proposes PREPARED and ABORTED" in text
     assert "note:" not in text
