@@ -196,7 +196,7 @@ def _list_definitions(code: StepCode) -> Iterator[_Definition]:
     """Yield what a version's steps use. Of two definitions with one key, the later one counts."""
     model = type(code.model)
     functions = [routine.function for routine in code.routines]
-    functions = [each for each in functions if not each.__code__.co_filename.startswith("<")]
+    functions = [each for each in functions if is_user_function(each) and each.__code__.co_filename[0] != "<"]
     classes = [*code.classes]
     methods = {
         each for cls in (model, *classes) for base in user_classes(cls) for each in methods_in(base).values()
@@ -220,9 +220,13 @@ def _list_definitions(code: StepCode) -> Iterator[_Definition]:
         for owner in reversed(user_classes(cls)):
             for name, value in () if is_generated_cluster(owner) else declared_attributes(owner):
                 shown, function = name if cls is model else f"{owner.__name__}.{name}", unwrap(value)
-                if function is None:
+                if function is None and not name.startswith("__"):
                     yield _Definition((family, name), shown, source.at_class(owner), value)
-                elif name in steps if cls is model else cls in code.classes:
+                elif (
+                    function
+                    and is_user_function(function)
+                    and (name in steps if cls is model else cls in code.classes)
+                ):
                     yield _Definition((family, name), shown, source.at_function(function), function)
         if issubclass(cls, Enum):
             values = {name: each.value for name, each in cls.__members__.items()}
@@ -235,7 +239,7 @@ def _list_definitions(code: StepCode) -> Iterator[_Definition]:
 def _find_family(cls: type[Any], code: StepCode) -> str:
     """Return the name of the oldest base of a class that no other class of the state has."""
     others = [other for other in code.classes if other is not cls]
-    own = (base for base in user_classes(cls) if not any(issubclass(other, base) for other in others))
+    own = (base for base in user_classes(cls) if not any(base in other.__mro__ for other in others))
     return [cls, *own][-1].__name__ if cls in code.classes else cls.__name__
 
 

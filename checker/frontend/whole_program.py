@@ -28,6 +28,7 @@ from checker.frontend.owners import (
     owner_of,
     owner_of_class,
 )
+from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import content, has_hidden_inputs, lookup, static_value
 from checker.frontend.walker import Origin, Walker
 from checker.lang import protocol, source
@@ -37,6 +38,7 @@ from checker.lang.introspection import is_record_class
 from checker.lang.model import Model, Role, S, Universe, constants_of
 from checker.lang.node_class import HANDLES, BaseNode
 from checker.lang.processes import LOCAL_METHOD, Service
+from checker.lang.shared import Each
 from checker.lang.wrappers import strip_wrappers
 
 _READS_LOCALS = frozenset(
@@ -79,6 +81,7 @@ class WholeProgram(Walker):
         self._defined = Counter(dir(Cluster))  # a protocol may be mixed into a cluster
         self._calls: list[tuple[FunctionType, str, bool]] = []
         self.walk([type(model), constants_of(model), all_type_arguments(type(model))], Origin())
+        self.is_closed &= self._named.isdisjoint(picture_hooks(self._model))
         if self._reads_locals:
             self.functions, self.is_closed = {}, False
         self.helpers = self._find_helpers()
@@ -118,6 +121,8 @@ class WholeProgram(Walker):
             self._named.update(hints)
             self.follow([base, type(base), hints], Origin())
             for name, value in declared_attributes(base):
+                if base in self._model.__mro__ and name in picture_hooks(self._model):
+                    continue  # no step or property runs it
                 self.follow([value, getattr(value, "fset", None)], Origin())
                 if isinstance(value, property | cached_property):
                     self.computed.add(name)
@@ -133,7 +138,7 @@ class WholeProgram(Walker):
             self.keywords.update(words)
             self._named.update(words)
         self.is_closed &= not isinstance(value, ModuleType) or is_trusted_module(value.__name__)
-        self.is_quiet &= not hasattr(type(value), "__missing__") or type(value).__name__ == "Each"
+        self.is_quiet &= not hasattr(type(value), "__missing__") or type(value) is Each
         if type(value) is not logging.Logger:  # the sandbox calls none of its handlers
             super().visit_object(value, origin)
 
@@ -215,7 +220,7 @@ class WholeProgram(Walker):
                 and (name[0] == "_" or issubclass(owner, Universe | BaseNode | Service))
                 and not name.startswith("__")
                 and all(
-                    issubclass(self.owners.get(caller) or object, owner)
+                    owner in (self.owners.get(caller) or object).__mro__
                     and not self._is_static(caller)
                     # Only within one of the service's own calls is this no further remote call.
                     and (not is_remote or (is_awaited and self._is_remote(caller)))
@@ -247,7 +252,7 @@ class WholeProgram(Walker):
             return classes  # the user's code may pass anything
         if HANDLES in vars(function):  # messages are dispatched by this annotation
             return [owner, *map(readable_hints(function).get, function.__code__.co_varnames[1:2])]
-        if issubclass(self._model, owner):
+        if owner in self._model.__mro__:
             if name in protocol.HANDLERS and issubclass(owner, protocol.NodeProtocol):
                 classes += [None, type_arguments(self._model, protocol.NodeProtocol)[protocol.S]]
             elif (role := roles_in(self._model).get(name)) and role.kind != "initial":
