@@ -22,6 +22,7 @@ from attrs import field, frozen
 
 from checker.changes.searching import Searching
 from checker.changes.step_code import Routine, StepCode
+from checker.changes.written import role_in
 from checker.checking.simulation import can_simulate
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import Watchdog
@@ -93,6 +94,8 @@ def list_changed_parts(old: StepCode, new: StepCode) -> tuple[list[Part], list[P
 
 def _list_parts(code: StepCode) -> Iterator[Part]:
     for routine in code.routines:
+        if role_in(code.declaration, routine.name) == "fairness":
+            continue  # no step runs it, and a changed assumption is checked apart
         values = {path[-1]: [value] for path, value in routine.outer_values().items()}
 
         def describe(node: ast.AST | None) -> tuple[Any, ...]:
