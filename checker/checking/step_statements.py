@@ -101,8 +101,8 @@ class Watcher:
         return tuple(statement_at(at, own_paths) for at, own_paths in paths.items())
 
     def list_exit(self) -> tuple[Statement, ...]:
-        """Return the statement at which the first of the spec's functions has returned, if one has run."""
-        return tuple(map(statement_at, self._exits[:1]))
+        """Return the statement at which the action or handler has returned, if one has run."""
+        return tuple(map(statement_at, self._exits[-1:]))
 
     def _trace(self, frame: FrameType, event: str, result: Any) -> Any:
         code = frame.f_code
@@ -123,7 +123,7 @@ class Watcher:
             self._stack.append(at)
         elif event == "return":
             self._stack.pop()
-            self._exits += [at] * (not self._stack)
+            self._exits += [at] * (not self._stack and code.co_name != "remember")
         elif event == "line":
             self._stack[-1] = at
             self._lines.append(at)

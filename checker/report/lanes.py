@@ -136,7 +136,7 @@ def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
     places = {path: each.place for each in step.statements for path in each.paths}
     cells = [(texts[path].replace(own, ""), places.get(path, "")) for path in places | texts if path in texts]
     where, _, values = step.outcome.partition(", with ")
-    if where.startswith("now at `"):  # properties can test a label
+    if where.startswith("now at `") and not cells:  # properties can test a label
         cells.append((where.removeprefix("now "), ""))
     elif 0 < len(values) <= MAX_LOCALS and label and not cells and step.event and step.event.sender is None:
         cells.append((values, ""))

@@ -146,7 +146,7 @@ def test_an_error_in_a_step_names_the_process() -> None:
 
 
 def test_fairness_names_the_process() -> None:
-    assert "weak fairness of the process waiter " in report(specs.Starving())
+    assert "weak fairness of the process waiter: " in report(specs.Starving())
 
 
 def test_show_lists_types_and_awaits_as_written() -> None:
