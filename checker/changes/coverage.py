@@ -10,8 +10,9 @@ Invariant: a line counts as run only if CPython has executed it in a step from a
 from __future__ import annotations
 
 import ast
+import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import islice
@@ -31,6 +32,7 @@ from checker.explore.twin.frontier import Frontier
 from checker.frontend.bytecode import nested_code
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.declarations import declare, declare_tabulated, has_processes
+from checker.frontend.marks import roles_in
 from checker.lang import source
 from checker.lang.errors import Location, QuorateError
 from checker.lang.guesses import restart_if_outgrown
@@ -93,31 +95,35 @@ def list_changed_parts(old: StepCode, new: StepCode) -> tuple[list[Part], list[P
 
 
 def _list_parts(code: StepCode) -> Iterator[Part]:
+    roles = roles_in(type(code.model))
     for routine in code.routines:
-        if role_in(code.declaration, routine.name) == "fairness":
-            continue  # no step runs it, and a changed assumption is checked apart
-        values = {path[-1]: [value] for path, value in routine.outer_values().items()}
-
-        def describe(node: ast.AST | None) -> tuple[Any, ...]:
-            nodes = [] if node is None else list(_walk(node))
-            names = [getattr(each, key, "") for each in nodes for key in ("id", "attr", "name", "arg")]
-            read = (x for name in names for x in values.get(name, code.settings.get(name, [])))  # noqa: B023
-            literals = [repr(each.value) for each in nodes if isinstance(each, ast.Constant)]
-            constants = [
-                text for text in map(repr, read) if " at 0x" not in text
-            ]  # a function has its own parts
-            return (*map(type, nodes), *filter(None, names), *literals, *constants)
-
+        if routine.name in roles and roles[routine.name].kind in ("fairness", "final", "boundary"):
+            continue  # they belong to the definitions of the properties
+        values = code.settings | {path[-1]: [value] for path, value in routine.outer_values().items()}
+        # Turning a flag off leaves a branch dead on purpose, so only the test itself has changed.
+        numbers = {name: [x for x in each if type(x) is not bool] for name, each in values.items()}
         for node, parent in routine.parents.items():
             if isinstance(node, ast.stmt) and not _is_docstring(node):
                 name, block = next(x for x in ast.iter_fields(parent) if type(x[1]) is list and node in x[1])
                 earlier = [each for each in block[: block.index(node)] if not _is_docstring(each)]
-                around = routine.name if parent is routine.node else describe(parent)
-                key = around, name, describe(earlier[-1] if earlier else None), describe(node)
-                yield Part(routine, node, key)
+                around = routine.name if parent is routine.node else _describe(parent, numbers)
+                context = around, name, *(_describe(each, {}) for each in earlier[-1:])
+                yield Part(routine, node, (context, _describe(node, values)))
             elif isinstance(parent, ast.IfExp) and node is not parent.test and ast.unparse(node) != "None":
                 assert isinstance(node, ast.expr)
-                yield Part(routine, node, (describe(parent.test), node is parent.body, describe(node)))
+                key = _describe(parent.test, numbers), node is parent.body, _describe(node, values)
+                yield Part(routine, node, key)
+
+
+def _describe(root: ast.AST, values: Mapping[str, Sequence[Any]]) -> tuple[Any, ...]:
+    """Return the syntax of a node, and the values of its names. A function has parts of its own."""
+    nodes = list(_walk(root))
+    names = [
+        name for node in nodes for key in ("id", "attr", "name", "arg") if (name := getattr(node, key, ""))
+    ]
+    literals = [repr(node.value) for node in nodes if isinstance(node, ast.Constant)]
+    constants = (repr(value) for name in names for value in values.get(name, ()) if not callable(value))
+    return *map(type, nodes), *names, *literals, *(re.sub(" at 0x\\w+", "", text) for text in constants)
 
 
 def _walk(node: ast.AST) -> Iterator[ast.AST]:

@@ -24,6 +24,7 @@ from checker.checking.simulation import can_simulate
 from checker.diagnostics import NoteCode
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
+from checker.frontend.lowering.assembly import FAULTS
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.cluster import Cluster
 from checker.lang.errors import QuorateError, SpecError
@@ -129,9 +130,12 @@ class LargerSystems:
         constants = tuple((format_limit(limit), value) for limit, value in limits.items())
         attempt = WithLarger(constants, "skipped")
         try:
-            if search:
-                attempt = self._search(old, new, names, attempt)
             # The bounds of a cluster's network may be too tight for more nodes, and the simulator lifts them.
+            try:
+                attempt = self._search(old, new, names, attempt) if search else attempt
+            except SpecError as error:
+                if error.problem.code == "action/raises" or not can_simulate(new):
+                    raise
             is_open = attempt.outcome != "holds" or can_simulate(new)
             if sample and is_open and names and not self.lost:
                 attempt = self._sample(old, new, names, attempt)
@@ -152,11 +156,7 @@ class LargerSystems:
     def _instantiate(self, model: Model[Any], limits: Limits) -> Model[Any] | None:
         """Return a version with those of the limits that it has, or None if it rejects them."""
         faults = self._faults.old if model is self._old else self._faults.new
-        known = {
-            *constants_of(model),
-            *faults.limits,
-            *self._faults.new.limits.keys() ^ self._faults.base.keys(),
-        }
+        known = {*constants_of(model), *faults.limits, *(FAULTS if faults.code.has_processes else ())}
         with suppress(QuorateError, ValueError):  # the class may validate its own constants
             instance = with_limits(model, {key: value for key, value in limits.items() if key in known})
             self._searching.declare(instance)

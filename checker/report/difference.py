@@ -29,8 +29,8 @@ NOT_COMPARED = "Liveness and refinement were not compared."
 SAFETY = {
     Safety.SAME_PROGRAM: "the same program",
     Safety.FIX: "no property is lost",
-    Safety.SAME_BEHAVIOURS: "the same behaviours",
-    Safety.FEWER_BEHAVIOURS: "fewer behaviours, and no new one",
+    Safety.SAME_BEHAVIOURS: "the same behaviours with the given constants",
+    Safety.FEWER_BEHAVIOURS: "fewer behaviours with the given constants",
     Safety.TESTED: "all properties still hold",
 }
 
@@ -137,16 +137,16 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
     }
     notes = [*((label, ", ".join(names)) for label, names in lists.items() if names), *notes]
     texts = [*_list_budget_notes(diff)] if verbose or not diff.lost else []
+    texts += [f"{diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered and verbose else []
     if not diff.lost:
         both = (each for each in diff.attempts if each.both)
         texts += [
             f"with {format_limits(x.constants)}, both versions violate {', '.join(x.both)}" for x in both
         ]
-        texts += [f"{diff.not_lowered} {NOT_COMPARED}"] if diff.not_lowered and verbose else []
         notes += summarise_bounds(diff.first) if diff.first and not diff.same_steps else ()
-        if diff.only_new is not None and not verbose:
+        if diff.only_new is not None and not (verbose or diff.gained):
             texts.append(
-                f"the new version has a new behaviour of {counted(diff.only_new.steps, 'step')}; --verbose shows it"
+                f"the new version can behave differently after {counted(diff.only_new.steps, 'step')}; --verbose shows how"
             )
     return notes + label_notes([*texts, *diff.warnings], verbose=verbose, has_failed=bool(diff.lost))
 
@@ -170,7 +170,7 @@ def _list_budget_notes(diff: Difference) -> Iterator[str]:
     is_cut = any(prop.new and prop.new.verdict.evidence is Evidence.BOUNDED for prop in diff.undecided)
     if reason is StopReason.STATE_LIMIT or (is_cut and not diff.cut_short):
         yield "--max-states raises the budget of the searches that did not finish"
-    if diff.not_native is not None and diff.undecided:
+    if diff.not_native is not None and (reason is not None or diff.undecided):
         yield diff.not_native
 
 

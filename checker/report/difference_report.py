@@ -108,7 +108,10 @@ def _summarise_difference(diff: Difference) -> list[str]:
         ]
         for verb, props in (("fixes", diff.gained), ("still violates", diff.still_failing))
     )
-    return [gained[0] + failing[0] + why, gained[1] + failing[1] + why, gained[1] + failing[1] + "none lost"]
+    return [
+        *(a + b + why for a, b in zip(gained, failing, strict=True)),
+        gained[1] + failing[1] + "no property is lost",
+    ]
 
 
 def _collect_findings(diff: Difference) -> Iterator[Finding]:

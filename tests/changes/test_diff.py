@@ -15,7 +15,7 @@ from checker.checking import larger_bounds, native_search
 from checker.cli.app import group
 from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport
-from checker.result.difference import Difference
+from checker.result.difference import Difference, Safety
 
 TICKETS = '''
 """Tickets are handed out, and each is served once."""
@@ -131,18 +131,14 @@ def test_what_can_no_longer_happen_is_lost(tmp_path: Path) -> None:
     assert found.only_old.steps == 2
 
 
-def test_a_change_that_does_nothing_here_is_no_pass(tmp_path: Path) -> None:
-    """Another text, the same steps within the bounds: nothing was tested."""
+def test_a_change_that_does_nothing_here_has_the_same_behaviours(tmp_path: Path) -> None:
     found = difference(tmp_path, (SERVES, "if s.served >= s.given or s.served > 8:"))
-    assert (found.exit_code, found.same_steps, found.differs) == (3, False, False)
+    assert (found.safety, found.same_steps) == (Safety.SAME_BEHAVIOURS, False)
 
 
-def test_a_condition_that_no_property_misses_is_no_pass(tmp_path: Path) -> None:
-    """Only deadlock freedom is checked, and it holds with and without the added condition."""
-    change = (SERVES, "if s.served >= s.given or (s.served == 0 and s.given == 1):")
-    found = difference(tmp_path, change, properties=["deadlock_freedom"])
-    assert (found.exit_code, found.differs, outcomes(found)) == (3, True, {})
-    assert [one.condition for one in found.unnoticed] == ["s.served == 0 and s.given == 1", "s.served == 0"]
+def test_new_behaviour_that_no_property_could_reject_is_no_pass(tmp_path: Path) -> None:
+    found = difference(tmp_path, (SERVES, "if s.served >= self.most:"), properties=["deadlock_freedom"])
+    assert (found.exit_code, found.open) == (3, ("the spec has no property that could reject the change",))
 
 
 def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
@@ -154,7 +150,7 @@ def test_a_change_that_a_property_observes_is_a_pass(tmp_path: Path) -> None:
     assert found.only_new is not None
     assert (outcomes(found), found.observed_by, found.exit_code) == (
         {},
-        ("nobody_is_served_without_a_ticket",),
+        ("nobody_is_served_without_a_ticket", "everybody_is_served"),
         0,
     )
 
@@ -255,7 +251,7 @@ def test_reports_name_the_changed_line(tmp_path: Path, monkeypatch: pytest.Monke
     made = ["--report", "json=out.json", "--report", "github=out.txt", "--report", "markdown=out.md"]
     done = CliRunner().invoke(group, ["diff", "old.py", "new.py", *made])
     assert done.exit_code == 1
-    assert "old.py -> new.py: NOT safe: nobody_is_served_without_a_ticket is lost" in done.stdout
+    assert done.stdout.endswith("\nFAIL: the change breaks nobody_is_served_without_a_ticket\n")
     assert json.loads(Path("out.json").read_text())["schema"] == "quorate.difference/1"
     line = 1 + TICKETS.splitlines().index("    def serves(self, s: State) -> State | None:")
     assert f"::error file=new.py,line={line}," in Path("out.txt").read_text()

@@ -1,4 +1,4 @@
-"""Realistic fixes and refactorings: safe ones that a property tests pass, and no others do."""
+"""Realistic fixes and refactorings: safe ones pass, and say why."""
 
 from __future__ import annotations
 
@@ -124,11 +124,12 @@ OBSERVED: dict[str, Edits] = {
 
 
 @pytest.mark.parametrize("change", OBSERVED)
-def test_a_safe_change_that_a_property_observes_passes(tmp_path: Path, change: str) -> None:
+def test_a_safe_change_passes(tmp_path: Path, change: str) -> None:
     difference = compare(tmp_path, FIXED, edited(FIXED, *OBSERVED[change]), "Payments")
     assert (difference.exit_code, outcomes(difference)) == (0, {})
-    assert difference.observed_by
-    assert json.loads(DifferenceReport((difference,)).json())["observed_by"] == list(difference.observed_by)
+    data = json.loads(DifferenceReport((difference,)).json())
+    assert data["safety"] == ("fewer-behaviours" if change == "no retry after the answer" else "tested")
+    assert data["observed_by"] or change == "no retry after the answer"
 
 
 GUARD = "if s.phase is Phase.DONE or s.attempts == 2:\n            return None"
@@ -190,9 +191,9 @@ UNOBSERVED: dict[str, Edits] = {
 
 
 @pytest.mark.parametrize("change", UNOBSERVED)
-def test_a_change_that_no_property_observes_is_inconclusive(tmp_path: Path, change: str) -> None:
+def test_a_harmless_change_that_runs_passes(tmp_path: Path, change: str) -> None:
     difference = compare(tmp_path, FIXED, edited(FIXED, *UNOBSERVED[change]), "Payments")
-    assert (difference.exit_code, difference.observed_by, difference.lost) == (3, (), ())
+    assert (difference.exit_code, difference.same_steps, difference.changed_lines > 0) == (0, False, True)
 
 
 def test_a_fix_that_breaks_something_else_says_both(tmp_path: Path) -> None:
@@ -221,24 +222,11 @@ def test_half_a_fix_names_what_still_fails(tmp_path: Path) -> None:
     )
 
 
-def test_a_property_that_fails_anyway_tests_no_condition(tmp_path: Path) -> None:
+def test_a_property_that_fails_anyway_tests_no_new_behaviour(tmp_path: Path) -> None:
     change = UNOBSERVED["a counter under a condition"]
     difference = compare(tmp_path, PAYMENTS, edited(PAYMENTS, *change), "Payments")
     assert difference.exit_code == 3
     assert format_headline(difference).endswith("; charged_once still fails")
-
-
-def test_a_condition_that_a_property_needs_is_evidence(tmp_path: Path) -> None:
-    """Even while another property still fails."""
-    old = edited(
-        PAYMENTS, ("s.answered and s.phase", "s.answered and not s.queue and s.attempts == 2 and s.phase")
-    )
-    old = edited(old, ("@action\n    def sends", "@action(fair='weak')\n    def sends"))
-    new = edited(
-        old, ("s.answered and not s.queue and s.attempts == 2 and s.phase", "s.charged > 0 and s.phase")
-    )
-    difference = compare(tmp_path, old, new, "Payments")
-    assert (difference.exit_code, difference.tested, difference.observed_by) == (0, 1, ())
 
 
 @pytest.mark.parametrize(
@@ -263,10 +251,12 @@ def test_a_step_is_explained_by_the_same_action_of_the_other_version(
 
 def test_a_step_that_needs_larger_bounds_is_explained_with_them(tmp_path: Path) -> None:
     old = edited(TICKETS, ("] = 3", "] = 2"))
-    new = edited(old, ("s.given + self.batch", "s.given + self.batch, served=s.served + (s.given == 2)"))
+    new = edited(
+        old, ("s.served >= s.given:", "s.served >= s.given and (s.given != 2 or s.served == self.most):")
+    )
     difference = compare(tmp_path, old, new, "Tickets")
     assert difference.only_new is not None
-    assert "in the old version, gives does this instead:" in difference.only_new.why
+    assert any("in the old version, serves is not enabled" in text for text in difference.only_new.why)
 
 
 BALLOTS = edited(
@@ -279,8 +269,8 @@ BALLOTS = edited(
 NEW_FIELD = ("Volatile[frozenset[Node]]", "Volatile[frozenset[Node]]\n    flag: Volatile[bool] = False")
 PROTOCOL_CHANGES: dict[str, tuple[Edits, int]] = {
     "a vote that is sent twice": ((("(Send(sender, Vote(message.term)),)", "(Send(sender, Vote(1)), Send(sender, Vote(1)))"),), 0),
-    "a flag that nothing reads": ((NEW_FIELD, ("evolve(voter, mark=term)", "evolve(voter, mark=term, flag=True)")), 3),
-    "a message that nothing reads": (GREETS, 3),
+    "a flag that nothing reads": ((NEW_FIELD, ("evolve(voter, mark=term)", "evolve(voter, mark=term, flag=True)")), 0),
+    "a message that nothing reads": (GREETS, 0),
     "a vote that is forgotten": ((NEW_FIELD, ("evolve(voter, mark=term)", "evolve(voter, flag=True)")), 1),
 }  # fmt: skip
 

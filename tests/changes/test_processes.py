@@ -151,12 +151,12 @@ def test_a_change_outside_the_model_is_seen(write: Write, edit: tuple[str, str],
     assert (diff.same_steps, diff.exit_code) == (False, 1)
 
 
-def test_an_added_await_that_changes_no_history_is_inconclusive(write: Write) -> None:
+def test_an_added_await_that_changes_no_history_is_safe(write: Write) -> None:
     """The properties are kept, although the frames differ."""
     new = write("new.py", WHOLE, "        old = await", '        await step("retry")\n        old = await')
     diff = compare(write("old.py", WHOLE), new)
     assert {prop.outcome for prop in diff.properties} == {"kept"}
-    assert (diff.differs, diff.behaviours, diff.exit_code) == (False, None, 3)
+    assert (diff.differs, diff.behaviours, diff.exit_code) == (False, None, 0)
 
 
 def test_a_weakened_method_of_the_state_does_not_hide_a_loss(write: Write) -> None:

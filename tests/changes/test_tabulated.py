@@ -33,8 +33,8 @@ def test_regression_has_a_trace(tmp_path: Path, old: Edits, new: Edits) -> None:
     assert difference.only_new is not None
     text = DifferenceReport((difference,)).text()
     assert "counted fails in the new version" in text
-    assert "store.put(value=1" in text or "store.put(1" in text
-    assert "the processes were run as they are" in text
+    assert "put(value=1" in text or "put(1" in text
+    assert "the processes were run as they are" in DifferenceReport((difference,), verbose=True).text()
 
 
 def test_fix_is_gained(tmp_path: Path) -> None:
@@ -47,9 +47,10 @@ def test_only_the_same_source_has_the_same_steps(tmp_path: Path) -> None:
     assert (difference.exit_code, difference.same_steps) == (0, True)
 
 
-def test_change_in_a_helper_without_effect_is_not_tested(tmp_path: Path) -> None:
+def test_change_in_a_dead_branch_is_not_tested(tmp_path: Path) -> None:
     difference = diff(tmp_path, [FIXED], [FIXED, ('"v1"', '"v2"')])
     assert (difference.exit_code, difference.same_steps, difference.differs) == (3, False, False)
+    assert [line.method for line in difference.unrun] == ["increment"]
 
 
 def test_weakened_property_does_not_hide_a_regression(tmp_path: Path) -> None:
