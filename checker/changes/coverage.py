@@ -75,8 +75,13 @@ class Part:
         offsets = {
             code: frozenset(
                 2 * index
-                for index, (line, _, column, _) in enumerate(code.co_positions())
-                if line and (first <= (line, column) < last if column is not None else line == first[0])
+                for index, (line, end_line, column, end_column) in enumerate(code.co_positions())
+                if line
+                and (
+                    line == first[0]
+                    if column is None  # as with `python -X no_debug_ranges`
+                    else first <= (line, column) and (end_line, end_column) <= last
+                )
             )
             for code in nested_code(self.routine.function.__code__)
         }
@@ -97,6 +102,8 @@ def list_changed_parts(old: StepCode, new: StepCode) -> tuple[list[Part], list[P
 def _list_parts(code: StepCode) -> Iterator[Part]:
     roles = roles_in(type(code.model))
     for routine in code.routines:
+        if source.is_generated(routine.function.__code__.co_filename):
+            continue
         if routine.name in roles and roles[routine.name].kind in ("fairness", "final", "boundary"):
             continue  # they belong to the definitions of the properties
         values = code.settings | {path[-1]: [value] for path, value in routine.outer_values().items()}
@@ -141,19 +148,18 @@ def _is_docstring(node: ast.stmt) -> bool:
 def find_unrun(parts: Sequence[Part], instances: Iterable[Model[Any]], searching: Searching) -> list[Part]:
     """Return the parts that ran in none of the instances, without those inside another one."""
     tracer = CodeTracer({part: part.find_instructions() for part in parts})
-    is_simulated = False
+    simulated = set()
     for model in instances:
-        if not tracer.unrun or searching.is_over():
-            break
-        states = searching.request.max_states or (CLUSTER_STATES if can_simulate(model) else MAX_STATES)
+        is_cluster, has_crashes = can_simulate(model), bool(getattr(model, "crashes", 0))
+        if not tracer.unrun or searching.is_over() or (is_cluster and has_crashes in simulated):
+            continue  # the simulator raises the bounds, the crashes and the number of nodes by itself
+        states = searching.request.max_states or (CLUSTER_STATES if is_cluster else MAX_STATES)
         with suppress(QuorateError, OutOfBudget):  # the searches have reported any error that counts
             watchdog = Watchdog(searching.left(), searching.request.stopped)
             watchdog.run(partial(_explore, model, states, tracer, searching))
-            if tracer.unrun and can_simulate(model) and not is_simulated:
-                is_simulated = True  # it raises the bounds, the crashes and the number of nodes by itself
-                searching.simulation(model, (), {}, scales=True).visit(
-                    tracer.installed, lambda: not tracer.unrun
-                )
+            if is_cluster:
+                simulated.add(has_crashes)
+                searching.simulation(model, (), {}).visit(tracer.installed, lambda: not tracer.unrun)
     nodes = {part.node for part in parts if part in tracer.unrun}
     outermost = (
         part

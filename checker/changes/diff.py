@@ -879,6 +879,7 @@ class _Comparison:
         parts = [(part, False) for part in find_unrun(new_parts, new_models, self.searching)]
         parts = parts or [(part, True) for part in find_unrun(old_parts, old_models, self.searching)]
         unrun = (Unrun(part.text, part.routine.name, part.at, is_old) for part, is_old in parts)
+        restarts = self.faults[1].limits.get("crashes")
         retries = [part for part in new_parts if part.decides_retry]
         short = (
             key for key, n in systems.searched.items() if retries and limits.number > max(n, SMALL_NUMBER)
@@ -888,6 +889,9 @@ class _Comparison:
             diff,
             changed_lines=max(len(old_parts), len(new_parts)),
             unrun=tuple(unrun),
+            volatile=()
+            if restarts
+            else tuple(sorted(self.faults[0].durable_fields - self.faults[1].durable_fields)),
             out_of_reach=() if diff.gained else tuple((format_limit(key), limits.number) for key in short),
             places=tuple(("", at) for at in places[:1]),
         )

@@ -114,7 +114,8 @@ class FaultModel:
     @property
     def durable_fields(self) -> set[str]:
         """The fields of the nodes that survive a crash."""
-        nodes = members(type_arguments(type(self.code.model), NodeProtocol)[S])
+        model = self.code.model
+        nodes = members(type_arguments(type(model), NodeProtocol)[S]) if isinstance(model, Cluster) else ()
         return {name for cls in nodes for name, is_durable in durability(cls).items() if is_durable}
 
     @property

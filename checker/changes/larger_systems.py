@@ -17,7 +17,7 @@ from checker.changes.raised_limits import FaultLimits, Limits, with_limits
 from checker.changes.searching import Searching
 from checker.changes.written import as_written
 from checker.checking.engines import is_native_obstacle
-from checker.checking.larger_instances import list_sorts
+from checker.checking.larger_instances import list_sizes
 from checker.checking.recheck import explain_error, is_refuted
 from checker.checking.selection import names_of
 from checker.checking.simulation import can_simulate
@@ -43,16 +43,16 @@ PROOF_S = 3.0
 
 def list_series(faults: FaultLimits) -> list[list[Limits]]:
     """Return series of growing instances: one for each sort, one for the faults, and one for all of them."""
-    model = faults.new.code.model
-    sizes: Limits = {
-        name: size for name, size in constants_of(model).items() if list_sorts(type(model), name)
-    }
-    series: list[list[Limits]] = [[{name: size + 1}, {name: size + 2}] for name, size in sizes.items()]
+    sizes = list_sizes(faults.new.code.model)
+    series: list[list[Limits]] = [
+        [{name: n} for n in range(size + 1, faults.clamp(name, size + 2) + 1)] for name, size in sizes.items()
+    ]
     exact = {limit: faults.clamp(limit, max(value, faults.number)) for limit, value in faults.near.items()}
     steps = faults.near, exact, faults.far
     series.append([limits for index, limits in enumerate(steps) if limits and limits not in steps[:index]])
-    if len(sizes) + bool(faults.near) > 1:
-        series.append([{name: size + 1 for name, size in sizes.items()} | faults.near])
+    first = [each[0] for each in series if each]
+    if len(first) > 1:
+        series.append([{limit: value for limits in first for limit, value in limits.items()}])
     return series
 
 
@@ -67,7 +67,7 @@ def prove_quickly(new: Declaration, searching: Searching) -> tuple[str, ...]:
     if new.tabulation or (needs_lemmas and not new.lemmas):
         return ()
     names = [prop.name for prop in new.properties if prop.kind != "sometimes"]
-    if names and any(list_sorts(type(new.model), name) for name in constants_of(new.model)):
+    if names and list_sizes(new.model):
         seconds, stopped = min(PROOF_S, searching.left() or PROOF_S), searching.request.stopped
         with suppress(QuorateError):
             options: dict[str, Any] = {"method": "induction", "any_size": True, "deadlock": False}

@@ -10,13 +10,14 @@ from checker.changes.fault_model import FaultModel, find_unmarked_budgets
 from checker.changes.rewriting import Draft, derived, with_environment
 from checker.changes.step_code import ITEM, Path
 from checker.changes.written import process_roles
+from checker.checking.larger_instances import list_sizes
 from checker.diagnostics import WarningCode
 from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source
-from checker.lang.cluster import Cluster
+from checker.lang.bounds import Between
 from checker.lang.extensions import method_hints
-from checker.lang.hints import type_arguments
+from checker.lang.hints import field_hints, type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import Model, constants_of, initial
 from checker.lang.plain import is_guessed
@@ -59,9 +60,6 @@ class FaultLimits:
                 limits["crashes"] = 0
             if (lowering and lowering.handlers) or not lacks_crashes:
                 limits.setdefault("timeouts", 0)
-        is_cluster = all(isinstance(each.code.model, Cluster) for each in (old, new))
-        if is_cluster and "crashes" in new.limits and old.durable_fields - new.durable_fields:
-            limits.setdefault("crashes", 0)
         self.assumed = {key: value for key, value in limits.items() if self.clamp(key, value + 1) == value}
         self.base = {limit: value for limit, value in limits.items() if limit not in self.assumed}
         self.near = {limit: value + 1 for limit, value in self.base.items()}
@@ -73,19 +71,21 @@ class FaultLimits:
 
     @property
     def capped(self) -> list[str]:
-        """The limits that only the old version allows to be raised far."""
-        wanted = {limit: value + MARGIN for limit, value in (self.base | self.assumed).items()}
+        """The limits and sizes that only the old version allows to be raised far."""
+        values = self.base | self.assumed | list_sizes(self.new.code.model)
+        wanted = {limit: value + MARGIN for limit, value in values.items()}
         return [str(key) for key, n in wanted.items() if self.clamp(key, n) < self.clamp(key, n, self.old)]
 
     def clamp(self, limit: str | Path, wanted: int, version: FaultModel | None = None) -> int:
         """Return the largest value up to `wanted` that a constant's type and its `Relaxed` marker allow."""
         code = (version or self.new).code
-        for constant in code.declaration.constants:
-            if constant.name != limit:
-                continue
+        for constant in (each for each in code.declaration.constants if each.name == limit):
             kind, mark = constant.type, relaxed_constants(type(code.model)).get(constant.name)
             if isinstance(kind, IntType) and kind.high is not None and not is_guessed(kind):
                 wanted = min(wanted, kind.high)
+            # The type of a size leaves out its bounds.
+            marks = getattr(field_hints(type(code.model)).get(constant.name), "__metadata__", ())
+            wanted = min([wanted, *(x.high for x in marks if isinstance(x, Between) and type(x.high) is int)])
             if mark is not None and constant.value < mark.value:
                 wanted = min(wanted, mark.value - 1)
         return wanted

@@ -9,12 +9,17 @@ it in every ending of a much longer simulation.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from operator import attrgetter
 from typing import Any, Never
 
+from attrs import evolve
+
 from checker.changes.footprint import footprint
 from checker.changes.searching import Searching
+from checker.checking.larger_instances import list_sizes
 from checker.checking.simulation import can_simulate
+from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.lang.cluster import Cluster
 from checker.lang.goals import Connected, Goal
@@ -25,7 +30,7 @@ from checker.lang.wrappers import as_written
 from checker.result.difference import ComparedProperty
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
-NEW_STEPS, OLD_STEPS, MIN_ENDINGS = 6_000, 30_000, 20
+STEPS, OLD_STEPS, MIN_ENDINGS = 10_000, 50_000, 20
 """The budget of each version's simulation, and how often the old version must have reached a goal."""
 
 
@@ -36,22 +41,33 @@ def find_lost_recovery(
     if not (can_simulate(old.model) and can_simulate(new.model)):
         return None
     before, after = dict(_list_candidates(old)), dict(_list_candidates(new))
-    after = {name: goal for name, goal in after.items() if name in before}
-    missed = after.keys() - searching.simulation(new.model, (), after).screen_goals(NEW_STEPS).keys()
-    before = {name: goal for name, goal in before.items() if name in missed}
-    endings = searching.simulation(old.model, (), before).screen_goals(OLD_STEPS)
-    for name in (name for name, count in endings.items() if count >= MIN_ENDINGS):
-        result = searching.sample(new.model, (), {name: after[name]})
-        if result is not None and searching.sample(old.model, (), {name: before[name]}) is None:
-            evidence = f"reached in {endings[name]} fault-free endings"
-            verdict = Verdict(Evidence.SAMPLED)
-            held = PropertyResult(name, "temporal", before[name].doc, verdict, evidence, accepts_samples=True)
-            return ComparedProperty(name, "lost", held, result.violated[0]), result
+    for makes_requests in (False, True):
+        # The simulator would add requests, and a later one often repairs what an earlier one has lost.
+        fixed = [*list_sizes(new.model), *["requests"] * (not makes_requests)]
+        names = [name for name in before if name in after and before[name].makes_requests is makes_requests]
+        with suppress(OutOfBudget):
+            reached = searching.simulation(new.model, (), {x: after[x] for x in names}, fixed).screen_goals(
+                STEPS
+            )
+            missed = {name: before[name] for name in names if name not in reached}
+            endings = searching.simulation(old.model, (), missed, fixed).screen_goals(OLD_STEPS)
+            for name in (name for name, count in endings.items() if count >= MIN_ENDINGS):
+                if (
+                    result := searching.simulation(new.model, (), {name: after[name]}, fixed).run()
+                ) is not None:
+                    evidence, verdict = f"reached in {endings[name]} endings", Verdict(Evidence.SAMPLED)
+                    held = PropertyResult(name, "temporal", "", verdict, evidence, accepts_samples=True)
+                    doc = (
+                        "The old version always gets there once faults stop. The spec declares no such goal."
+                    )
+                    return ComparedProperty(
+                        name, "lost", held, evolve(result.violated[0], doc=doc, hints=())
+                    ), result
     return None
 
 
 def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:
-    """Yield named goals. Those without requests come first, since a new request may repair what was lost."""
+    """Yield the candidate goals by name."""
     model: Any = declaration.model
     types = type_arguments(type(model), NodeProtocol)
     has_requests = bool(model.requests) and types[C] is not Never

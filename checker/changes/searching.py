@@ -11,7 +11,7 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES, skipping_trial
-from checker.checking.larger_instances import list_sorts
+from checker.checking.larger_instances import list_sizes
 from checker.checking.recheck import is_refuted
 from checker.checking.selection import names_of
 from checker.checking.simulation import Simulation, can_simulate
@@ -264,39 +264,39 @@ class Searching:
         return None if self.is_over() else try_unbounded(model, options)
 
     def simulation(
-        self, model: Model[Any], names: Collection[str], goals: Mapping[str, Goal], *, scales: bool = False
+        self,
+        model: Model[Any],
+        names: Collection[str],
+        goals: Mapping[str, Goal],
+        fixed: Collection[str] = (),
     ) -> Simulation:
-        """Prepare the simulator for some invariants and goals, which need not be the cluster's own.
-
-        It lifts the bounds, and adds nodes if it `scales`.
-        """
+        """Prepare the simulator for invariants and goals, which need not be the cluster's own. It keeps the `fixed` constants."""
         options = CheckOptions(
             properties=(),
             budget=Budget(timeout_s=self.left()),
             progress=self.progress(),
             stopped=self.request.stopped,
         )
-        free = [name for name in constants_of(model) if scales or not list_sorts(type(model), name)]
-        return Simulation(model, names, goals, options, free)
+        return Simulation(model, names, goals, options, constants_of(model).keys() - fixed)
 
     @with_watchdog
     def sample(
-        self, model: Model[Any], names: Sequence[str], goals: Mapping[str, Goal], like: Result | None = None
+        self, model: Model[Any], names: Sequence[str], goals: Mapping[str, Goal], like: Result
     ) -> Result | None:
         """Return a violation that the simulator finds in a cluster, or random walks in any other model."""
         result = None
-        if like is not None and not can_simulate(model):
+        if not can_simulate(model):
             known = names_of(self.declare(model))
             result = self.walk(model, [name for name in names if name in known], like)
         else:
             with suppress(OutOfBudget):
-                result = self.simulation(model, names, goals).run(SIMULATED_STEPS)
+                result = self.simulation(model, names, goals, list_sizes(model)).run(SIMULATED_STEPS)
         return result if result is not None and is_refuted(result) else None
 
     @with_watchdog
     def check_goal(self, model: Model[Any], name: str, goal: Goal) -> PropertyResult:
         """Simulate a cluster for one goal."""
-        simulation, result = self.simulation(model, (), {name: goal}, scales=True), None
+        simulation, result = self.simulation(model, (), {name: goal}), None
         with suppress(OutOfBudget):
             result = simulation.run()
         return simulation.list_goal_results()[0] if result is None else result.violated[0]

@@ -64,6 +64,11 @@ def list_sorts(cls: type[Model[Any]], name: str) -> list[object]:
     return [mark.sort for mark in marks if isinstance(mark, SizeOf)]
 
 
+def list_sizes(model: Model[Any]) -> dict[str, int]:
+    """Return the constants that are sizes of sorts."""
+    return {name: size for name, size in constants_of(model).items() if list_sorts(type(model), name)}
+
+
 def list_conditions(cluster: Model[Any], larger: Larger, bounds: Collection[str]) -> Larger:
     """Return the changed constants other than raised bounds and the numbers of nodes, crashes and messages."""
     node = type_arguments(type(cluster), NodeProtocol)[N]

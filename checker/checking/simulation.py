@@ -144,7 +144,7 @@ class Simulation:
 
     def visit(self, around: Callable[[], AbstractContextManager[None]], is_done: Callable[[], bool]) -> None:
         """Take runs for their side effects, each inside a context. They have only the faults that the spec allows."""
-        for subject in self._rotate(STEPS, is_done):
+        for subject in self._rotate(STEPS // 2, is_done):
             subject.runs.forbid_duplicates()
             with suppress(TooManyValues), around():
                 self._take(subject, is_suspect=False)

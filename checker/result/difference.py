@@ -228,6 +228,8 @@ class Difference(InNotebook):
     changed_lines: int = 0
     """Number of changed statements and arms of conditional expressions, in the version that has more."""
     unrun: tuple[Unrun, ...] = ()
+    volatile: tuple[str, ...] = ()
+    """Fields that are no longer durable, in a cluster whose nodes never restart."""
     out_of_reach: Limits = ()
     """The faults that a changed retry loop needs to run out, if no search with as many has finished."""
     attempts: tuple[WithLarger, ...] = ()
@@ -422,6 +424,9 @@ class Difference(InNotebook):
         for line in self.unrun:
             subject = "the deleted" if line.is_old else "the changed"
             yield f"{subject} `{line.text}` never ran{' in the old version' * line.is_old}", line.at, widen
+        for name in self.volatile:
+            command = self._command("diff", constants=[("crashes", 1), ("restarts", True)])
+            yield f"`{name}` is no longer durable, and no crash tests that", "", command
         if self.out_of_reach:
             text = f"no search with {format_limits(self.out_of_reach)} finished, so a changed loop may not have run out"
             yield text, "", self._command("check", constants=self.out_of_reach)

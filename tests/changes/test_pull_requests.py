@@ -278,7 +278,8 @@ def test_a_cluster_that_never_recovered_loses_nothing(tmp_path):
     assert (difference.exit_code, difference.lost) == (0, ())
 
 
-def test_a_field_that_loses_durable_gets_a_crash(tmp_path):
+def test_a_field_that_loses_durable_needs_a_crash(tmp_path):
     old = edited(BACKUP, ("crashes: int = 1", "crashes: int = 0"))
     difference = diff(tmp_path, old, ("stored: Durable[bool]", "stored: bool"))
-    assert (difference.exit_code, dict(difference.constants)["crashes"]) == (1, 1)
+    assert (difference.exit_code, difference.volatile) == (3, ("stored",))
+    assert "-c crashes=1" in report(difference)
