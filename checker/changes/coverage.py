@@ -23,7 +23,6 @@ from attrs import field, frozen
 
 from checker.changes.searching import Searching
 from checker.changes.step_code import Routine, StepCode
-from checker.changes.written import role_in
 from checker.checking.simulation import can_simulate
 from checker.explore.reference.system import ReferenceSystem
 from checker.explore.reference.watchdog import Watchdog

@@ -13,13 +13,12 @@ import ast
 import re
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from functools import cached_property
 from typing import Any
 
 import attrs
 
-from checker.changes import lost_work
+from checker.changes import lost_work, shared_steps
 from checker.changes.changed import changed_methods, list_changed_goals, list_edits
 from checker.changes.compared_constants import (
     differing_constants,
@@ -41,7 +40,6 @@ from checker.changes.moved_steps import find_moved_step
 from checker.changes.newly_needed import newly_needed
 from checker.changes.node_versions import with_old_methods
 from checker.changes.old_properties import check_old_properties
-from checker.changes.one_sided_steps import OneSidedSteps
 from checker.changes.raised_limits import SMALL_NUMBER, FaultLimits
 from checker.changes.recovery import find_lost_recovery
 from checker.changes.rolling import UNDERSTOOD, Rolling
@@ -49,7 +47,7 @@ from checker.changes.same_program import same_steps
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
 from checker.changes.searching import UNBOUNDED, CannotLower, Scope, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
-from checker.changes.shared_steps import SharedSteps, find_impossible_step
+from checker.changes.shared_steps import SharedSteps
 from checker.changes.tabulated import find_smaller_budgets, reject_late_imports
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes, role_in, state_type
@@ -67,7 +65,7 @@ from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.probe import ending_probes_when
 from checker.frontend.same_code import SameCode
 from checker.lang import source
-from checker.lang.errors import MANUAL, CallError, Location, QuorateError, SpecError
+from checker.lang.errors import MANUAL, CallError, Location, SpecError
 from checker.lang.former_names import declared_names
 from checker.lang.goals import list_goals
 from checker.lang.guesses import restart_if_outgrown
@@ -93,9 +91,6 @@ from checker.result.difference import (
 )
 from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
-
-LOST_MAX_STATES = 500
-"""State limit for comparing steps in CPython once a property is lost or gained. The verdict no longer depends on them."""
 
 MAX_STATES = 300_000
 """State limit for checking all properties of the old version.
@@ -404,7 +399,7 @@ class _Comparison:
         """Add the actions, processes and fields that are active only in the old version."""
         if {WarningCode.CLOCK_HORIZON, WarningCode.NO_EXPIRY} & {warning.code for warning in new.warnings}:
             return diff  # the work may only come later, as the warning says or the recheck has shown
-        steps = self.shared or self._start_shared_steps()  # it has most of the states already
+        steps = self.shared or self._start_shared_steps({})  # it has most of the states already
         after = steps.new.declaration
         changed, effects = self._list_changed_actions(), None
         is_small = new.states and _count_states(new) <= lost_work.MAX_STATES
@@ -458,37 +453,31 @@ class _Comparison:
             weakened += ["remember"] if old and old != new else []
         return tuple(weakened)
 
-    def _start_shared_steps(self) -> SharedSteps:
-        """Declare both versions again, because searches widen guesses and tables."""
-        old, new = map(self.searching.declare, (self.old_model, self.new_model))
+    def _start_shared_steps(self, constants: Mapping[str, Any]) -> SharedSteps:
+        """Declare both versions again, because searches widen guesses and tables. Try the `constants` first."""
+        own = {name: value for name, value in constants.items() if name in constants_of(self.new_model)}
+        try:
+            models = self._old_with(own), attrs.evolve(self.new_model, **own)  # type: ignore[misc]
+            old, new = map(self.searching.declare, models)
+        except (CallError, ValueError):  # the old version rejects them
+            old, new = map(self.searching.declare, (self.old_model, self.new_model))
         return SharedSteps(old, new, self.searching.is_over, self.request.progress)
 
     def _with_steps(self, diff: Difference) -> Difference:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
             return attrs.evolve(diff, behaviours="not all behaviours were compared: the run was stopped")
-        if self.shared is not None:
-            self.shared = self._start_shared_steps()
-        if self.shared is not None and self.request.max_states is not None:
-            self.shared.limit(self.request.max_states)
-        elif self.shared is not None and (diff.lost or diff.gained or diff.unconfirmed):
-            self.shared.limit(LOST_MAX_STATES)
-        # A copy, because these searches often end early however large the model is.
-        searching = attrs.evolve(self.searching, most=0, engine="")
-        searching.max_states = DETAIL_STATES if diff.lost else MAX_STATES
-        is_larger = diff.lost and dict(diff.constants) != constants_of(self.new_model)
-        steps = self.shared or OneSidedSteps(
-            self.old_model, self.new_model, self.free if is_larger else [], searching
-        )
+        steps = self.shared = self._start_shared_steps(dict(diff.constants) if diff.lost else {})
+        is_large = diff.first is None or _count_states(diff.first) > shared_steps.MAX_STATES
+        if self.request.max_states or is_large or diff.lost or diff.gained or diff.unconfirmed:
+            steps.limit(self.request.max_states or shared_steps.DETAIL_STATES)
         only_new, only_old, why = steps.compare()
         diff = attrs.evolve(diff, only_new=only_new, only_old=only_old, behaviours=why)
-        if diff.lost:
-            trace = None if diff.lost[0].new is None else diff.lost[0].new.trace
-            with suppress(QuorateError, ValueError):  # the old version may reject the constants
-                old = self.searching.declare(self._old_with(dict(diff.constants)))
-                step = None if trace is None else find_impossible_step(old, trace, self.searching.is_over)
-                return attrs.evolve(diff, impossible_step=step)
-            return diff
+        for lost in diff.lost[:1]:
+            start = None if lost.new is None or lost.new.trace is None else steps.follow(lost.new.trace)
+            return attrs.evolve(
+                diff, only_new=only_new or start, impossible_step=(start and start.steps) or None
+            )
         sides = (side.trace.steps[-2:] for side in (only_new, only_old) if side and side.steps)
         paths = (change.path for before, after in sides for change in changes(before.visible, after.visible))
         fields, known = (

@@ -41,10 +41,10 @@ def find_lost_recovery(
     if not (can_simulate(old.model) and can_simulate(new.model)):
         return None
     before, after = dict(_list_candidates(old)), dict(_list_candidates(new))
-    for makes_requests in (False, True):
+    for is_answer in (False, True):
         # The simulator would add requests, and a later one often repairs what an earlier one has lost.
-        fixed = [*list_sizes(new.model), *["requests"] * (not makes_requests)]
-        names = [name for name in before if name in after and before[name].makes_requests is makes_requests]
+        fixed = [*list_sizes(new.model), *["requests"] * (not is_answer)]
+        names = [name for name in before if name in after and (before[name].kind == "answers") is is_answer]
         with suppress(OutOfBudget):
             reached = searching.simulation(new.model, (), {x: after[x] for x in names}, fixed).screen_goals(
                 STEPS
@@ -97,8 +97,12 @@ def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:
     for cls in members(types[S]):
         for name in sorted(read.intersection(record_fields(cls) or ())) if cls is types[S] else ():
             yield f"recovers_agreement_on_{name}", _converge(name)
-    for suffix, group in groups.items() if has_replies else ():
-        yield f"recovers_to_answer{suffix}", Goal.answers(connected=group)
+    for suffix, group in groups.items() if has_requests else ():
+        for name, condition in conditions.items():  # last, because a new request may repair what was lost
+            goal = reach(condition, group, excuses_crashes=False)
+            yield f"recovers_to_{name}_on_request{suffix}", evolve(goal, requests=(object,))
+        if has_replies:
+            yield f"recovers_to_answer{suffix}", Goal.answers(connected=group)
 
 
 def _converge(name: str) -> Goal:

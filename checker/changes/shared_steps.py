@@ -1,4 +1,7 @@
-"""Compares the steps of two versions with plain types or processes, by their effect on the shared state."""
+"""Compares the steps of two versions by their effect on the shared state.
+
+This explains a verdict and decides none, so a small budget is enough.
+"""
 
 from __future__ import annotations
 
@@ -6,43 +9,36 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
-from checker.changes.counterparts import field_names_in
-from checker.changes.one_sided_steps import list_changes
-from checker.changes.written import state_type
+from checker.changes.counterparts import field_names_in, pair_classes, translate
+from checker.changes.written import is_plain, state_type
 from checker.checking.drawn_trace import trace_of
+from checker.display.changes import ABSENT, Change, changes
 from checker.display.process_view import ProcessView
+from checker.display.show import show
 from checker.explore.budget import Budget, Meter, ProgressSink, label_progress
 from checker.explore.exploration import Move
 from checker.explore.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
+from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import Declaration
 from checker.lang.errors import SpecError
 from checker.result.difference import OneSided
-from checker.result.trace import Trace
+from checker.result.trace import Step, Trace
+from checker.result.why.explain import explain_disabled
 
 MAX_STATES = 3_000
 """Maximum number of states of each version to expand. Only the Python engine can compare them."""
 
-TRACE_STATES = 500
-"""The same for following one trace."""
+DETAIL_STATES = 500
+"""The same if the search could not finish anyway, or a property is lost or gained."""
+
+MAX_CHANGES = 6
+"""Maximum number of changes listed for one step."""
 
 
 def list_shared_changes(declaration: Declaration, behaviour: Sequence[Move]) -> list[str]:
     """Format what the last step of a behaviour changes in the shared state."""
     view = ProcessView(declaration)
     return list_changes(*(view.visible(move.state) for move in behaviour[-2:]))
-
-
-def find_impossible_step(old: Declaration, trace: Trace, stopped: Callable[[], bool]) -> int | None:
-    """Return the first step of a trace whose change to the shared fields the old version cannot make there."""
-    fields = [name for name in shared_fields(old) if name in dict(trace.state_type.fields)]
-    common = field_names_in(state_type(old)) & field_names_in(trace.state_type)
-    view = view_of(fields, lambda names: [name for name in names if name in common] or names)
-    graph, states, seen = Graph(old, TRACE_STATES, stopped), frozenset[Any]([None]), None
-    with suppress(TooLarge):
-        for number, step in enumerate(trace.steps):
-            if seen != (seen := view(step.state)) and not (states := graph.follow(states, view, seen)):
-                return number or None  # if even the first state differs, the types are too different to tell
-    return None
 
 
 class SharedSteps:
@@ -58,6 +54,7 @@ class SharedSteps:
         self.fields = [name for name in shared_fields(new) if name in shared_fields(old)]
         self.common = field_names_in(state_type(old)) & field_names_in(state_type(new))
         self._is_typed = old.tabulation is None and new.tabulation is None
+        self._is_frozen = not (is_plain(old) or is_plain(new)) and len(self.fields) == len(old.state.fields)
 
     def limit(self, states: int) -> None:
         """Expand at most this many states of each version."""
@@ -95,13 +92,66 @@ class SharedSteps:
             except SpecError as error:
                 caveat = f"not all behaviours were compared: {error.problem.what}"
                 continue
-            if moves is None:
-                continue
-            why = [f"the {title} version cannot start in this state"]
-            if len(moves) > 1:
-                heading = (
-                    f"after the same changes to the shared state, the {title} version cannot make this one:"
-                )
-                why = [heading, *list_shared_changes(own.declaration, moves)]
-            sides[index] = OneSided(trace_of(own.declaration, moves, "behaviour"), tuple(why))
+            if moves is not None:
+                trace = trace_of(own.declaration, moves, "behaviour")
+                sides[index] = self._explain(trace, other.declaration, f"the {title} version")
         return sides[0], sides[1], caveat
+
+    def follow(self, trace: Trace) -> OneSided | None:
+        """Cut a trace of the new version after the first change that the old version cannot make there."""
+        view, states, seen = view_of(self.fields, self._select), frozenset[Any]([None]), None
+        self.old.limit += DETAIL_STATES
+        with suppress(TooLarge, SpecError):
+            for number, step in enumerate(trace.steps):
+                if seen != (seen := view(step.state)) and not (states := self.old.follow(states, view, seen)):
+                    start = Trace("behaviour", trace.steps[: number + 1], trace.state_type, trace.lanes)
+                    return self._explain(start, self.old.declaration, "the old version")
+        return None
+
+    def _explain(self, trace: Trace, other: Declaration, title: str) -> OneSided:
+        if len(trace.steps) == 1:
+            return OneSided(trace, (f"{title} cannot start in this state",))
+        before, step = trace.steps[-2:]
+        why = [f"after the same changes to the shared state, {title} cannot make this one:"]
+        why += list_changes(before.visible, step.visible)
+        with suppress(Exception):  # the other version may have no such state, or fail in it
+            if self._is_frozen:
+                values = before.state, tuple(value for _, value in step.arguments)
+                why += _same_action(
+                    other, title, step, *translate(values, pair_classes(other.state, trace.state_type))
+                )
+        return OneSided(trace, tuple(why))
+
+
+def _same_action(
+    other: Declaration, title: str, step: Step, before: Any, arguments: tuple[Any, ...]
+) -> list[str]:
+    names = [action.name for action in other.actions]
+    if step.action not in names:
+        return [f"{title} has no action {step.action}, and none with this effect"]
+    index, system = names.index(step.action), ReferenceSystem(other)
+    action = other.actions[index]
+    if arguments not in system.available(index, before):
+        return [f"in {title}, {action.name} cannot be called with these arguments here"]
+    after = system.apply(index, before, arguments)
+    if after is None:
+        guard, *details = explain_disabled(other, action, before, arguments)
+        return [f"in {title}, {action.name} is {guard}", *(f"  {line}" for line in details)]
+    if after == before:
+        return [f"in {title}, {action.name} changes nothing here"]
+    return [f"in {title}, {action.name} does this instead:", *list_changes(before, after)]
+
+
+def list_changes(before: Any, after: Any) -> list[str]:
+    """Format the first few differences between two states, indented."""
+    lines = [f"  {_format(change)}" for change in changes(before, after)]
+    omitted = len(lines) - MAX_CHANGES
+    return [*lines[:MAX_CHANGES], f"  and {omitted} more"] if omitted > 0 else lines
+
+
+def _format(change: Change) -> str:
+    if not change.member:
+        return f"{change.path}: {show(change.before)} → {show(change.after)}"
+    if change.before is ABSENT:
+        return f"{change.path} gains {show(change.after)}"
+    return f"{change.path} loses {show(change.before)}"

@@ -73,7 +73,7 @@ class Goal:
     @property
     def makes_requests(self) -> bool:
         """True if clients are active while the goal is pursued."""
-        return self.kind in ("answers", "grows")
+        return self.kind in ("answers", "grows") or bool(self.requests)
 
     @property
     def doc(self) -> str:

@@ -180,6 +180,8 @@ class _Ending(Ending):
 
         def find_unmet() -> Unmet | None:
             requests = _list_requests(cluster.trace[start:])
+            if goal.kind == "reaches":
+                return self._find_unmet()
             if goal.kind == "grows":
                 assert goal.function is not None
                 is_met, reason = (
@@ -199,7 +201,7 @@ class _Ending(Ending):
             groups = [[cls] for cls in map(type, first)] or [[cls] for cls in types]
             any(
                 self._submit(targets, each, find_unmet)
-                for each in ([types] if goal.kind == "grows" else groups)
+                for each in (groups if goal.kind == "answers" else [types])
             )
 
         try:

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from checker.api import check_model as check
-from checker.changes.behaviours import MAPPING, with_identity_refinement
 from checker.changes.mixtures import OLD_NODES, mixed, patched
+from checker.changes.shared_steps import SharedSteps
 from checker.frontend.declarations import declare
 from checker.frontend.methods import steps_of
 from checker.frontend.same_code import SameCode
@@ -66,15 +66,19 @@ def test_a_release_between_two_versions_has_methods_of_both() -> None:
     assert "timeout" in changed(between, EMPTY)
 
 
+def compare_steps(old, new, states):
+    steps = SharedSteps(declare(old), declare(new), bool, None)
+    steps.limit(states)
+    return steps.compare()
+
+
 @pytest.mark.parametrize(("here", "there", "steps"), [(EMPTY, TRUSTS, 4), (TRUSTS, EMPTY, 5)])
 def test_the_first_step_that_another_version_lacks_ends_the_run(here: type, there: type, steps: int) -> None:
     """Only the new leader sends an entry at once; only the old heartbeat carries entries."""
-    found = check(with_identity_refinement(here, declare(here()), there)(crashes=0), properties=[MAPPING])
-    assert len(found[MAPPING].trace.steps) - 1 == steps
+    assert compare_steps(there(crashes=0), here(crashes=0), 3_000)[0].steps == steps
 
 
 def test_a_version_does_what_it_does() -> None:
     """Compared with itself there is no difference."""
-    assert check(
-        with_identity_refinement(Raft, declare(Raft()), Raft)(crashes=0, max_term=1), properties=[MAPPING]
-    ).holds
+    model = Raft(nodes=2, crashes=0, max_term=1, requests=0)
+    assert compare_steps(model, model, 3_000) == (None, None, None)
