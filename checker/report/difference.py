@@ -352,6 +352,8 @@ def _format_counterexamples(diff: Difference, width: int, *, verbose: bool) -> I
             continue
         step = diff.impossible_step if diff.lost[:1] == (prop,) else None
         mark = None if step is None else (step, "impossible before")
+        if mark and result.trace and result.trace.decisive and result.trace.decisive.step == step:
+            mark = None  # the trace says so already, and what the old version does instead
         yield from [line()] * bool(shown)
         yield from (
             *_format_title(prop, diff, width),

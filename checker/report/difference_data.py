@@ -28,7 +28,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "constants": {name: encode_plain(value) for name, value in diff.constants},
             "given_to_one": dict(diff.given_to_one),
             "methods": [
-                {"name": item.name, "change": item.where, "file": item.at and item.at.file, "line": item.at and item.at.line}
+                {"name": item.name, "change": item.where, "detail": item.detail or None, "file": item.at and item.at.file, "line": item.at and item.at.line}
                 for item in diff.methods
             ],
             "same_steps": diff.same_steps,

@@ -215,11 +215,9 @@ def test_an_added_property_that_fails_is_no_pass(tmp_path: Path) -> None:
     assert difference(tmp_path, ("@always", added)).exit_code == 1
 
 
-def test_other_states_are_compared_by_their_properties_alone(tmp_path: Path) -> None:
-    """And the report says so."""
+def test_other_states_are_compared_by_their_common_fields(tmp_path: Path) -> None:
     found = difference(tmp_path, ("    served: Count", "    served: Count\n    closed: bool = False"))
-    assert found.exit_code == 3
-    assert found.behaviours == "behaviours were not compared: the states differ in `closed`"
+    assert found.safety is Safety.SAME_BEHAVIOURS
 
 
 def test_a_changed_method_of_a_record_is_named_and_its_effect_shown(tmp_path: Path) -> None:

@@ -121,6 +121,10 @@ OBSERVED: dict[str, Edits] = {
         ("#model", "@action(fair='weak')\n    def flushes(self, s: State) -> State:\n        return evolve(s, flushed=s.answered)"),
     ),
 }  # fmt: skip
+SAFETY = {
+    "no retry after the answer": "fewer-behaviours",
+    "a new field that delays the end": "same-behaviours",
+}
 
 
 @pytest.mark.parametrize("change", OBSERVED)
@@ -128,8 +132,8 @@ def test_a_safe_change_passes(tmp_path: Path, change: str) -> None:
     difference = compare(tmp_path, FIXED, edited(FIXED, *OBSERVED[change]), "Payments")
     assert (difference.exit_code, outcomes(difference)) == (0, {})
     data = json.loads(DifferenceReport((difference,)).json())
-    assert data["safety"] == ("fewer-behaviours" if change == "no retry after the answer" else "tested")
-    assert data["observed_by"] or change == "no retry after the answer"
+    assert data["safety"] == SAFETY.get(change, "tested")
+    assert data["observed_by"] or change in SAFETY
 
 
 GUARD = "if s.phase is Phase.DONE or s.attempts == 2:\n            return None"

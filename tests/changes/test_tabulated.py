@@ -104,7 +104,7 @@ def test_smaller_budget_is_inconclusive(
 ) -> None:
     before, after = ([FIXED, CATCHES, ("#model", f"faults: Annotated[int, {text}")] for text in (old, new))
     difference = diff(tmp_path, before, after)
-    assert (difference.exit_code, difference.narrowed) == (3, narrowed)
+    assert (difference.exit_code, difference.narrowed) == (3 if narrowed else 0, narrowed)
 
 
 def test_fix_is_rechecked_with_a_larger_aimed_budget(tmp_path: Path) -> None:
