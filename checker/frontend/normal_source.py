@@ -86,8 +86,9 @@ class NormalSource:
             elif isinstance(node, ast.Constant):
                 value = _value_of(node)
                 has_no_identity = type(value) in _SCALARS or (node in callees and is_plain_function(value))
-                is_named = isinstance(node.value, _Outer) and not (has_no_identity and self.program.is_closed)
-                tokens.extend(["Constant", vars(node)["value"].name if is_named else "", value])
+                outer: Any = node.value
+                is_named = isinstance(outer, _Outer) and not (has_no_identity and self.program.is_closed)
+                tokens.extend(["Constant", outer.name if is_named else "", value])
             elif isinstance(node, ast.arguments):
                 for argument in (*node.args, *node.kwonlyargs):
                     name = argument.arg.partition("#")[0]
@@ -131,9 +132,9 @@ class NormalSource:
     def link(self, node: Any, me: str | None) -> Any:
         """Replace `limits.MOST` by its value, and `self.helper(x)` by `helper(self, x)`."""
         match node:
-            case ast.Attribute(ast.Constant(_Outer(owner, path)), name) if name not in self.program.stored:
-                value = member(owner, name)
-                return node if value is MISSING else self._outer(value, f"{path}.{name}")
+            case ast.Attribute(ast.Constant() as outer, name) if name not in self.program.stored:
+                if (value := member(_value_of(outer), name)) is not MISSING:
+                    return self._outer(value, f"{vars(outer)['value'].name}.{name}")
             case ast.Call(ast.Attribute(ast.Name(variable) as owner, name), arguments, keywords) if (
                 variable == me
             ):
@@ -286,7 +287,7 @@ class _Rewriter:
         names = {
             each.arg.partition("#")[0]: each.arg for each in ast.walk(tree.args) if isinstance(each, ast.arg)
         }
-        arguments = {names[name]: v if isinstance(v, ast.AST) else ast.Constant(v) for name, v in values}
+        arguments = {names[name]: v if isinstance(v, ast.expr) else ast.Constant(v) for name, v in values}
         # Each call has its own variables. In a loop, the inlined ones would keep values from an earlier round.
         own = Variables(tree)
         shared = (
@@ -533,8 +534,8 @@ def _list_blocks(node: Any) -> Iterator[tuple[Block, bool]]:
     elif isinstance(node, ast.Match):
         yield from ((case.body, True) for case in node.cases)
     elif isinstance(node, ast.TryStar):
-        yield from ((part.body, False) for part in (node, *node.handlers))
-        yield from ((node.orelse, False), (node.finalbody, False))
+        yield from ((handler.body, False) for handler in node.handlers)
+        yield from ((node.body, False), (node.orelse, False), (node.finalbody, False))
     elif hasattr(node, "body"):
         yield node.body, isinstance(node, (ast.If, *_WITHS))
         yield getattr(node, "orelse", []), True

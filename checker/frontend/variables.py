@@ -75,7 +75,7 @@ def resolve_names(
             fields |= {
                 name: None for name in ("returns", "annotation") if name in fields and "target" not in fields
             }
-        copy = type(node)(**{name: visit(value, inner) for name, value in fields.items()})
+        copy: Any = type(node)(**{name: visit(value, inner) for name, value in fields.items()})
         # These parts belong to the scope around the node.
         if isinstance(node, COMPREHENSIONS):
             copy.generators[0].iter = visit(node.generators[0].iter, scope)
@@ -83,8 +83,8 @@ def resolve_names(
             for old, new, name in ((node.args, copy.args, "defaults"), (node.args, copy.args, "kw_defaults"),
                                    (node, copy, "decorator_list")):  # fmt: skip
                 setattr(new, name, [] if node is root else visit(getattr(old, name, []), scope))
-        if name := fields.get(key := BINDERS.get(type(node), "id")):
-            setattr(copy, key, "#" if node is root else scope[name])
+        if bound := fields.get(key := BINDERS.get(type(node), "id")):
+            setattr(copy, key, "#" if node is root else scope[bound])
         return copy
 
     tree = visit(root, {})
@@ -144,11 +144,10 @@ class Variables:
         for node in ast.walk(root):
             match node:
                 case ast.Call(ast.Constant(outer), arguments, keywords):
-                    if any(getattr(outer, "value", None) is each for each in _CONSUMERS):
+                    callee = getattr(outer, "value", None)
+                    if any(callee is each for each in _CONSUMERS):
                         consumed.update(each for each in arguments[:1] if isinstance(each, ast.GeneratorExp))
-                        consumed.update(
-                            each.value for each in keywords if each.arg == "key" and outer.value is not dict
-                        )  # type: ignore[union-attr]
+                        consumed.update(k.value for k in keywords if k.arg == "key" and callee is not dict)
                 case ast.Name(name, ast.Del()) | ast.NamedExpr(ast.Name(name)):
                     self.unbound.add(name)
                 case ast.Nonlocal(names):
@@ -213,8 +212,8 @@ class Variables:
                     self._visit(case.pattern, bound)
                 return bound
             case ast.FunctionDef() | ast.AsyncFunctionDef() | ast.Lambda():
-                body = node.body if isinstance(node.body, list) else [node.body]
-                self._flow([*getattr(node, "decorator_list", ()), node.args, *body], bound)
+                parts: list[Any] = node.body if isinstance(node.body, list) else [node.body]
+                self._flow([*getattr(node, "decorator_list", ()), node.args, *parts], bound)
                 return bound | {*list_bound(node)}
             case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
                 clauses = [part for each in node.generators for part in (each.iter, each.target, *each.ifs)]
