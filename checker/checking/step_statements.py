@@ -133,7 +133,7 @@ class Watcher:
         """Credit the current statement with whatever is new in these values, and in the records seen so far."""
         at = self._stack[-1] if self._stack else None
         known_records = (record for record, _ in self._records.values())
-        mutable = [each for each in known_records if type(each).__hash__ in (None, object.__hash__)]
+        mutable = [each for each in known_records if not _is_frozen(type(each))]
         fresh = [each for each in values if id(each) not in self._records and _is_record(each)]
         for record in (*mutable, *fresh):
             known, contents = self._records.get(id(record)), dict(_flatten(record))
@@ -149,6 +149,10 @@ class Watcher:
 
 def _compare(old: dict[str, str], new: dict[str, str]) -> list[_Fact]:
     return [(path, new.get(path)) for path in old | new if old.get(path) != new.get(path)]
+
+
+def _is_frozen(cls: Any) -> bool:
+    return cls.__hash__ not in (None, object.__hash__)
 
 
 def _is_record(value: Any) -> bool:

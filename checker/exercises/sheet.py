@@ -6,10 +6,12 @@ from collections.abc import Iterable, Mapping
 from itertools import groupby
 from shlex import quote
 
+from attrs import evolve
+
 from checker.exercises.exercise import Exercise, Kind
 from checker.exercises.grading import Grade
 from checker.exercises.traces import build_shown_trace
-from checker.report.behaviour import trace_lines
+from checker.report.lanes import draw
 from checker.report.text import WIDTH, render_lines
 from checker.report.trace import Line, line, wrapped
 from checker.result.trace import Trace
@@ -74,5 +76,12 @@ def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
 
 
 def format_trace(run: Trace, width: int = WIDTH, colour: bool = False) -> str:
-    """Format the steps of a trace, with the state of the nodes after each."""
-    return render_lines(trace_lines(run, width), width=width, colour=colour)
+    """Format the steps of a trace, with the state of the nodes after each.
+
+    Source lines are left out, because that of a broken variant would give the answer away.
+    """
+    has_summaries = any(step.lanes for step in run.steps)
+    steps = tuple(
+        evolve(step, statements=(), shown=() if has_summaries else step.shown) for step in run.steps
+    )
+    return render_lines(draw(evolve(run, steps=steps), width), width=width, colour=colour)

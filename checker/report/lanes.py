@@ -19,7 +19,7 @@ from attrs import evolve, frozen
 
 from checker.display.changes import changes
 from checker.display.show import show
-from checker.report.lane_states import format_state
+from checker.report.lane_states import format_state, tabulate_states
 from checker.report.trace import Line, format_action, format_changes, line, wrapped
 from checker.result.trace import Step, Trace
 
@@ -69,8 +69,11 @@ def draw(
     """Return the table. `mark` is a remark for one step number, and `verbose` adds the details of each step."""
     rows = [_describe(trace, number, verbose=verbose) for number in range(1, len(trace.steps))]
     title = "changes" * any(row.changes for row in rows)
-    if not title and any(summaries := [format_state(trace, row.number) for row in rows]):  # as for real nodes
-        rows = [evolve(row, changes=((text, ""),)) for row, text in zip(rows, summaries, strict=True)]
+    if not title and any(step.lanes for step in trace.steps):  # as for real nodes, and in exercises
+        title, texts = tabulate_states(trace)
+        if max(map(len, texts)) > width // 2:
+            title, texts = "", [format_state(trace, number) for number in range(len(texts))]
+        rows = [evolve(row, changes=((texts[row.number], ""),)) for row in rows]
     if not verbose and trace.beside is None:
         rows = _fold(
             rows, {trace.loop, trace.decisive.step if trace.decisive else None, mark and mark[0], len(rows)}

@@ -75,10 +75,17 @@ def stated(*events):
 
 def test_a_summary_of_the_node_stands_in_for_changes_that_cannot_be_shown():
     assert draw(stated(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A), None), 80) == [
-        "   A   B   C",
-        "1  ●   │   │  starts   leader [x]",
-        "2  ○───┼──▶●  ask      follower [x][x]",
-        "3  │   │   │  acts(B)",
+        "   A   B   C                     A         B         C",
+        "1  ●   │   │  starts   leader    [x]       [x]       [x]",
+        "2  ○───┼──▶●  ask      follower  [x][x]    [x][x]    [x][x]",
+        "3  │   │   │  acts(B)            [x][x][x] [x][x][x] [x][x][x]",
+    ]
+
+
+def test_with_less_room_only_the_node_of_the_step_shows_its_log():
+    assert draw(stated(Event(Node.A, "starts"), Event(Node.C, "ask", Node.A)), 50)[1:] == [
+        "1  ●   │   │  starts  leader [x]",
+        "2  ○───┼──▶●  ask     follower [x][x]",
     ]
 
 

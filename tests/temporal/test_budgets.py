@@ -138,7 +138,7 @@ def is_reported(tmp_path: Path, reason: str, *options: str) -> None:
     assert of(result, "is_small")["verdict"] == "exhaustive for this size"
     assert done.returncode == 3
     shown = quorate(tmp_path, *options).stdout
-    assert f"unknown ({reason})" in shown
+    assert "\nunknown: arrives\n" in shown
     assert f"stopped: {reason}" in shown
 
 

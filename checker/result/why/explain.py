@@ -220,7 +220,7 @@ def _summarise(reason: Reason) -> str:
         for name, shown in values.items()
         if name.replace('"', "'") != shown and not any(each.fullmatch(name) for each in derived)
     ]
-    listed = [pair for pair, end in zip(pairs, accumulate(map(len, pairs)), strict=True) if end <= MAX_VALUE]
+    listed = pairs[: max(2, sum(end <= MAX_VALUE for end in accumulate(map(len, pairs))))]
     summary = f"{_shorten(text)} is {str(value).lower()}" + f" ({reason.note})" * bool(reason.note)
     return summary + f":\n{', '.join(listed)}" * bool(listed) + ", …" * (listed != pairs)
 

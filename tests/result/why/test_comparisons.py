@@ -25,7 +25,7 @@ def explain(function: Any, *arguments: Any) -> list[str]:
 
 
 def test_the_brief_reason_has_both_values() -> None:
-    assert outline(explain(all_equal, (1, 2)))[-1] == "  false: x == y   (1 == 2)"
+    assert outline(explain(all_equal, (1, 2))) == ["x == y is false: x = 1, y = 2"]
 
 
 def test_a_chained_comparison_has_every_value_once() -> None:
@@ -34,7 +34,7 @@ def test_a_chained_comparison_has_every_value_once() -> None:
 
 def test_long_values_keep_the_end_at_which_they_differ() -> None:
     line = outline(explain(all_equal, ((*range(99), 777), (*range(99), 888))))[-1]
-    assert len(line) < 110
+    assert len(line) < 200
     assert line.count("…") == 2
     assert "777" in line
     assert "888" in line
