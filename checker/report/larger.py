@@ -34,7 +34,9 @@ def list_instances(result: Result) -> list[Row]:
     if result.violated or not (attempts or cluster):
         return []
     varied = {name for attempt in attempts for name, _ in attempt.constants} | {"nodes"}
-    faults = {name: show(value) for name, value in result.constants if name in _format_faults(cluster)}
+    faults = {
+        name: show(value) for name, value in sorted(result.constants) if name in _format_faults(cluster)
+    }
     own = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
     outcome = "not finished" if result.stopped else "holds" if result.holds else "no violation"
     rows = [Row(own | _format_faults(cluster), outcome + _format_exceptions(cluster))]

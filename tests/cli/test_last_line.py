@@ -55,7 +55,7 @@ def assert_verdict(result, code: int) -> None:
         (f"assumptions transaction-commit {SMALL} --max-states 2", 3),
         ("diff transaction-commit transaction-commit -c rms=2", 0),
         ("diff transaction-commit-aborts-late -c rms=2", 1),
-        ("diff transaction-commit-aborts-late -c rms=1", 3),
+        ("diff transaction-commit two-phase-commit -c rms=2 --max-states 2", 3),
     ],
 )
 def test_text_ends_with_the_verdict_and_json_does_not(quorate, command: str, code: int) -> None:
