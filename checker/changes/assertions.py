@@ -15,7 +15,7 @@ from attrs import frozen
 
 from checker.changes.conditions import Guard, evaluate_flag, find_effects, find_guards, list_inputs
 from checker.changes.step_code import Routine, StepCode, last_name
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode
 
 _CATCH_ALL = frozenset({"AssertionError", "Exception", "BaseException"})
 

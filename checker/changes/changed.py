@@ -1,15 +1,10 @@
-"""Compares two versions by their source, and names the definitions that were edited.
-
-Only `has_same_source` claims that nothing has changed, and it leaves nothing out but the properties. The names are for
-the report, and for choosing where to look.
-"""
+"""Names the definitions that were edited, for the report and for choosing where to look, and the goals that changed."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterator
 from enum import Enum
-from inspect import getattr_static
 from itertools import takewhile
 from logging import Logger
 from types import FunctionType
@@ -17,29 +12,20 @@ from typing import Any
 
 from attrs import frozen
 
+from checker.changes.reached_code import ReachedCode
 from checker.changes.step_code import StepCode
-from checker.frontend.bytecode import names_in
 from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
-from checker.frontend.marks import marked_methods
-from checker.frontend.methods import (
-    PROPERTIES,
-    Method,
-    find_method,
-    hands_model_on,
-    methods_reached,
-    steps_of,
-)
+from checker.frontend.equivalence.same_code import SameCode, describe_marks, dump_body, dump_syntax
+from checker.frontend.methods import Method, find_method, steps_of
 from checker.frontend.owners import is_user_function
-from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import MISSING, free_paths, lookup, member
-from checker.frontend.same_code import SameCode, dump_body, dump_syntax
 from checker.lang import source
 from checker.lang.bounds import Durability
 from checker.lang.errors import Location, SpecError
 from checker.lang.goals import list_goals
-from checker.lang.hints import all_type_arguments, field_hints, function_hints, members, type_arguments
+from checker.lang.hints import field_hints, members, type_arguments
 from checker.lang.introspection import is_record_class
-from checker.lang.model import Model, Universe, constants_of
+from checker.lang.model import Universe
 from checker.lang.node_handlers import is_generated_cluster
 from checker.lang.plain import field_names
 from checker.lang.protocol import NodeProtocol, S
@@ -50,7 +36,7 @@ from checker.result.difference import ChangedMethod
 def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
     """Return the model's step methods that were added or removed, or that differ in any code or value they refer to."""
     old_methods, new_methods = _by_name(old), _by_name(new)
-    marks = _marks(old), _marks(new)
+    marks = describe_marks(old), describe_marks(new)
     changes = []
     for name, method in new_methods.items():
         before = old_methods.get(name) or find_method(old, name)
@@ -80,33 +66,10 @@ def list_changed_goals(old: type[Any], new: type[Any], same: SameCode) -> list[s
             if goals[key].makes_requests and not goal.makes_requests
         ]
         owners = cls, *members(type_arguments(cls, NodeProtocol)[S])
-        functions = [each for each in (goal.function, goal.connected) if isinstance(each, FunctionType)]
-        for function in functions:
-            called = (
-                unwrap(getattr_static(owner, key, None))
-                for key in names_in(function.__code__)
-                for owner in owners
-            )
-            functions += [
-                each
-                for each in dict.fromkeys(called)
-                if each and each not in functions and is_user_function(each)
-            ]
-        return [goal, earlier, functions]
+        reached = ReachedCode(cls, (), [goal.function, goal.connected], owners, with_installed=True)
+        return [goal, earlier, reached.functions]
 
     return [name for name in list_goals(old) if not same.values(describe(old, name), describe(new, name))]
-
-
-def _marks(cls: type[Any]) -> dict[str, Any]:
-    """Return the role (action, property, ...) and the parameter types of each decorated method, by name."""
-    marks = {}
-    for name, (function, role) in marked_methods(cls).items():
-        code, hints = function.__code__, function_hints(function)
-        ranging = code.co_varnames[
-            1 if role.kind == "initial" else 2 : code.co_argcount + code.co_kwonlyargcount
-        ]
-        marks[name] = [role, *map(hints.get, ranging)]
-    return marks
 
 
 def _by_name(cls: type[Any]) -> dict[str, Method]:
@@ -116,50 +79,6 @@ def _by_name(cls: type[Any]) -> dict[str, Method]:
         if not is_generated_cluster(method.owner):
             methods.setdefault(method.name, method)
     return methods
-
-
-def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
-    """True if two models differ at most in properties, pictures and refactorings, in all code that they refer to."""
-    same = SameCode.of_models(old, new, {})
-    classes = type(old), type(new)
-    if any(hasattr(cls, "__getattr__") for cls in classes):  # attrs keeps cached properties there
-        return same.values(old, new)
-    may_call_any = any(hands_model_on(method) for cls in classes for method in steps_of(cls))
-    return same.values(*(_describe(each, same.helpers, with_properties=may_call_any) for each in (old, new)))
-
-
-def _describe(model: Model[Any], helpers: set[str], *, with_properties: bool) -> list[Any]:
-    cls = type(model)
-    marks = _marks(cls)
-    properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES} | picture_hooks(cls)
-    properties = (properties | list_goals(cls).keys()) - {method.name for method in steps_of(cls)}
-    members = [
-        (name, value, marks.get(name))
-        for owner in user_classes(cls)
-        for name, value in declared_attributes(owner)
-        if name not in helpers and (with_properties or name not in properties)
-    ]
-    members.sort(key=lambda member: member[0])
-    bases = [base for base in cls.__mro__ if base not in user_classes(cls)]
-    return [members, bases, constants_of(model), field_hints(cls), list(all_type_arguments(cls).values())]
-
-
-def differs(old: type[Any], new: type[Any], name: str, same: SameCode) -> bool:
-    """True if a method, or any method that it calls, differs between the versions.
-
-    A method that passes `self` to other code may call any method, so it counts as different.
-    """
-    if old is new:
-        return False
-    if any(map(hands_model_on, methods_reached(new, [name]))):
-        return True
-    old_functions, new_functions = (
-        {(method.name, method.owner.__name__): method.function for method in methods_reached(cls, [name])}
-        for cls in (old, new)
-    )
-    return old_functions.keys() != new_functions.keys() or not all(
-        same.functions(function, new_functions[key]) for key, function in old_functions.items()
-    )
 
 
 def list_edits(old: StepCode, new: StepCode) -> tuple[ChangedMethod, ...]:

@@ -13,6 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.changes.step_code import Routine, StepCode, assigned_value, last_name
+from checker.frontend.equivalence.variables import list_stores, rebuild
 
 _NO_EFFECT = frozenset(
     {"step", "sleep", "pause", "until", "print", "debug", "info", "warning", "error", "exception"}
@@ -115,7 +116,10 @@ def list_inputs(code: StepCode, routine: Routine, node: ast.AST, ignored: Iterab
     """Return the text of an expression and everything that defines it, apart from the `ignored` attributes."""
     collector = _Inputs(code, ignored)
     collector.add(routine, node)
-    return collector.inputs
+    return [
+        ast.unparse(rebuild(x, collector.number_helper)) if isinstance(x, ast.AST) else x
+        for x in collector.inputs
+    ]
 
 
 class _Inputs:
@@ -123,9 +127,22 @@ class _Inputs:
         self.code = code
         self.inputs: list[Any] = []
         self.seen: set[object] = set(ignored)
+        self.helpers: list[str] = []
+
+    def number_helper(self, node: Any) -> Any:
+        """Replace the name of a called helper by its position. Its code is among the inputs, so it may be renamed."""
+        if (
+            isinstance(node, ast.Call)
+            and len(self.code.find_routines(name := last_name(node.func))) == 1
+            and name in self.helpers
+        ):
+            setattr(
+                node.func, "id" if isinstance(node.func, ast.Name) else "attr", f"#{self.helpers.index(name)}"
+            )
+        return node
 
     def add(self, routine: Routine, root: ast.AST) -> None:
-        self.inputs.append(ast.unparse(root))
+        self.inputs.append(root)
         self.follow(routine, ast.walk(root))
 
     def follow(self, routine: Routine, nodes: Iterable[ast.AST]) -> None:
@@ -148,8 +165,10 @@ class _Inputs:
                 continue
             for callee in filter(self.is_helper, self.code.find_routines(name)):
                 body = callee.node.body[ast.get_docstring(callee.node) is not None :]
-                self.inputs += [callee.function.__defaults__, callee.function.__kwdefaults__]
-                self.seen |= {(callee, local) for local in callee.function.__code__.co_varnames}
+                parameters = [each.arg for each in ast.walk(callee.node.args) if isinstance(each, ast.arg)]
+                self.helpers.append(name)
+                self.inputs += [parameters, callee.function.__defaults__, callee.function.__kwdefaults__]
+                self.seen |= {(callee, local) for local in list_stores(callee.node)[1:]}
                 for statement in body:
                     self.add(callee, statement)
 
@@ -185,7 +204,7 @@ class _Inputs:
                 continue
             texts.add(text)
             if is_opinion:
-                self.inputs.append(text)
+                self.inputs.append(value)
             self.follow(home, parts if is_reply else ast.walk(value))
 
     def is_acted_on(self, routine: Routine, use: ast.Name) -> bool:

@@ -32,15 +32,15 @@ from checker.changes.compared_constants import (
 from checker.changes.confirmation import confirm_gains
 from checker.changes.counterparts import narrowed_fields
 from checker.changes.coverage import find_unrun, list_changed_parts
-from checker.changes.fault_model import FaultModel, find_weaker_faults, format_limit
-from checker.changes.footprint import footprint
+from checker.changes.fairness import find_moved_step
+from checker.changes.fault_model import FaultModel, find_smaller_budgets, find_weaker_faults, format_limit
+from checker.changes.footprint import Footprint
 from checker.changes.larger_systems import LargerSystems, list_series, prove_quickly
-from checker.changes.mixtures import explain_unmixable
-from checker.changes.moved_steps import find_moved_step
+from checker.changes.mixtures import explain_unmixable, with_old_methods
 from checker.changes.newly_needed import newly_needed
-from checker.changes.node_versions import with_old_methods
 from checker.changes.old_properties import check_old_properties
 from checker.changes.raised_limits import SMALL_NUMBER, FaultLimits
+from checker.changes.reached_code import reject_late_imports
 from checker.changes.recovery import find_lost_recovery
 from checker.changes.rolling import UNDERSTOOD, Rolling
 from checker.changes.same_program import same_steps
@@ -48,7 +48,6 @@ from checker.changes.same_property import Match, PropertyMatcher, method_name, p
 from checker.changes.searching import UNBOUNDED, CannotLower, Scope, Searching, list_default_properties
 from checker.changes.searching import ComparisonRequest as ComparisonRequest
 from checker.changes.shared_steps import SharedSteps
-from checker.changes.tabulated import find_smaller_budgets, reject_late_imports
 from checker.changes.versions import Version
 from checker.changes.written import as_written, python_classes, role_in, state_type
 from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models, valid_instance
@@ -61,9 +60,9 @@ from checker.explore.reference.watchdog import Watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.classes import unwrap, user_classes
 from checker.frontend.declarations import Property
+from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.probe import ending_probes_when
-from checker.frontend.same_code import SameCode
 from checker.lang import source
 from checker.lang.errors import MANUAL, CallError, Location, SpecError
 from checker.lang.former_names import declared_names
@@ -494,7 +493,7 @@ class _Comparison:
     def _list_reads(self, prop: Any) -> set[str]:
         """Return the attributes that a property of the new version reads; none if it is generated."""
         new, method = self.declared[1], method_name(prop)
-        return footprint(as_written(new), method).attributes if role_in(new, method) else set()
+        return Footprint(as_written(new), method).attributes if role_in(new, method) else set()
 
     def _with_confirmed_gains(self, diff: Difference, limits: FaultLimits, new: Result) -> Difference:
         """Recheck the gained properties with more faults and time. A `sometimes` has its witness already."""

@@ -11,6 +11,7 @@ import sys
 import warnings
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set
+from contextlib import suppress
 from pathlib import Path
 
 from attrs import frozen
@@ -109,11 +110,7 @@ class _Source:
     """The imports and definitions of one file. Both are empty if it is not valid Python."""
 
     def __init__(self, file: Path) -> None:
-        try:
-            with warnings.catch_warnings(action="ignore"):
-                tree = ast.parse(file.read_bytes())
-        except (OSError, SyntaxError, ValueError, RecursionError):
-            tree = ast.Module([], [])
+        tree = parse_file(file) or ast.Module([], [])
         nodes = list(ast.walk(tree))
         self.classes = [node for node in nodes if isinstance(node, ast.ClassDef) and node.bases]
         self.functions = [node for node in tree.body if isinstance(node, ast.FunctionDef)]
@@ -320,6 +317,13 @@ def _module_name(file: Path) -> str:
 def _is_declaration(node: ast.AST) -> bool:
     """True unless a node is a call, a class definition or a function definition."""
     return not isinstance(node, ast.Call | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef)
+
+
+def parse_file(file: str | Path) -> ast.Module | None:
+    """Return the syntax of a file as it is on disk; None unless it is valid Python."""
+    with suppress(OSError, SyntaxError, ValueError, RecursionError), warnings.catch_warnings(action="ignore"):
+        return ast.parse(Path(file).read_bytes()) if Path(file).suffix == ".py" else None
+    return None
 
 
 def module_level(node: ast.AST) -> Iterator[ast.AST]:

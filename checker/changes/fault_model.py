@@ -5,23 +5,26 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterator
 from functools import cached_property
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from checker.changes.conditions import find_effects, find_guards, list_inputs
-from checker.changes.renamed_actions import Renaming
+from checker.changes.fairness import Renaming
 from checker.changes.step_code import Path, Routine, StepCode, has_word, last_name
-from checker.changes.tabulated import list_budgets
-from checker.changes.written import is_plain, process_roles
+from checker.changes.written import is_plain, process_roles, tables_of
 from checker.frontend.bytecode import names_in
+from checker.frontend.declarations import Declaration
+from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.marks import roles_in
 from checker.frontend.relaxed import marks_of_constants
-from checker.frontend.same_code import SameCode
 from checker.lang.bounds import Between, Crashes, SizeOf
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability, field_hints, members, type_arguments
 from checker.lang.introspection import is_record_class
 from checker.lang.model import constants_of
 from checker.lang.protocol import NodeProtocol, S
+
+if TYPE_CHECKING:
+    from checker.coroutines.faults import FaultBudget
 
 _EVENTS = "crash|reboot|fail|fault|lose|loss|drop|duplicate|partition|tick|drift|time"
 """Words that identify an action as part of the environment, since specs often omit `fault=True`."""
@@ -257,6 +260,7 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
         if name in new.roles or len(after) < len(before):
             yield f"restart of {name}"
 
+    new = FaultModel(new.code.with_names_of(old.code))
     successors = {origin.name: name for name, origin in renaming.origins.items()}
     events, new_events = ([event.name for event in model.events] for model in (old, new))
     for action in renaming.removed:  # beside processes, every action is part of the environment
@@ -278,3 +282,31 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
 
 def _lacks_any(old: list[Any], new: list[Any], same: SameCode) -> bool:
     return not all(any(same.values(known, item) for known in old) for item in new)
+
+
+def list_budgets(declaration: Declaration) -> list[FaultBudget]:
+    """Return the budgets of faults of a tabulated model, and none for any other."""
+    return [] if declaration.tabulation is None else list(tables_of(declaration).budgets)
+
+
+def find_smaller_budgets(old: Declaration, new: Declaration) -> Iterator[str]:
+    """Yield each old budget of faults for which the new version has none as large, and aimed as widely."""
+    unused = list_budgets(new)
+    for budget in (budget for budget in list_budgets(old) if budget.limit):
+        covering = [other for other in unused if _covers(other, budget)]
+        if covering:
+            unused.remove(next((other for other in covering if other.name == budget.name), covering[0]))
+        else:
+            yield budget.name
+
+
+def _covers(new: FaultBudget, old: FaultBudget) -> bool:
+    services = tuple(f"{call}." for call in new.calls)
+    has_calls = all(call in new.calls or call.startswith(services) for call in old.calls)
+    return (
+        type(new.mark) is type(old.mark)
+        and new.mark.raises.__qualname__ == old.mark.raises.__qualname__
+        and new.limit >= old.limit
+        and (not new.processes or (bool(old.processes) and old.processes <= new.processes))
+        and (not new.calls or (bool(old.calls) and has_calls))
+    )

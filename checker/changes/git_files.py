@@ -171,19 +171,10 @@ def _names(output: bytes) -> list[str]:
 
 
 def changed_files(repository: Path, revision: str) -> list[str]:
-    """Return the Python files of the working tree that are new or modified since a revision."""
-    modified = git(repository, "diff", "--name-only", "--diff-filter=d", "-z", revision, "--", "*.py")
+    """Return the Python files of the working tree that were added, modified or deleted since a revision."""
+    tracked = git(repository, "diff", "--name-only", "--no-renames", "-z", revision, "--", "*.py")
     new = git(repository, "ls-files", "--others", "--exclude-standard", "-z", "--", "*.py")
-    names = (modified.stdout + new.stdout).decode().split("\0")
-    return sorted({name for name in names if name})
-
-
-def deleted_files(repository: Path, revision: str) -> list[str]:
-    """Return the Python files that were deleted since a revision."""
-    gone = git(
-        repository, "diff", "--name-only", "--no-renames", "--diff-filter=D", "-z", revision, "--", "*.py"
-    )
-    return sorted(name for name in gone.stdout.decode(errors="surrogateescape").split("\0") if name)
+    return _names(tracked.stdout + new.stdout)
 
 
 def git(

@@ -15,17 +15,15 @@ from types import CodeType, FunctionType
 from typing import Any, get_args, get_origin
 
 from checker.changes.operators import Position
-from checker.changes.tabulated import ReachedCode
-from checker.frontend.bytecode import names_in, nested_code
-from checker.frontend.classes import methods_in, unwrap, user_classes
+from checker.changes.reached_code import ReachedCode
+from checker.frontend.bytecode import nested_code
+from checker.frontend.classes import methods_in, user_classes
 from checker.frontend.lowering.assembly import lower
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.frontend.marks import marked_methods
-from checker.frontend.methods import Method, hands_model_on
+from checker.frontend.methods import Method
 from checker.frontend.owners import is_user_function, is_within
 from checker.frontend.per_class import once_per_class
-from checker.frontend.references import free_paths, lookup, member
-from checker.frontend.walker import Namespace, Origin
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.hints import all_type_arguments, field_hints
@@ -79,21 +77,17 @@ def patchable(
 
     Whatever `checks` may call is left out, because a mutant must not change what is checked.
     """
-    inlined = _inlined(cls)
-    owners = [
-        owner
-        for state_class in _state_classes(cls)
-        if _is_plain(state_class)
-        for owner in user_classes(state_class)
-    ]
-    methods = [function for owner in owners for function in methods_in(owner).values()]
-    called = reached_functions([*steps, *inlined], methods).intersection(methods)
-    observed = reached_functions(
-        checks, [method for method in methods if not inspect.iscoroutinefunction(method)]
+    inlined, plain = _inlined(cls), filter(_is_plain, _state_classes(cls))
+    owners = [owner for state_class in plain for owner in user_classes(state_class)]
+    methods = {function for owner in owners for function in methods_in(owner).values()}
+    called, observed = (
+        {*ReachedCode(cls, (), roots, owners, with_installed=True).functions}
+        for roots in ([*steps, *inlined], checks)
     )
+    observed -= {*filter(inspect.iscoroutinefunction, methods)}
     functions = {
         function.__code__: function
-        for function in {*inlined, *called} - observed
+        for function in (inlined | called & methods) - observed
         if is_user_function(function) and not is_ready_made(function)
     }
     return sorted(
@@ -112,46 +106,10 @@ def _inlined(cls: type[Any]) -> frozenset[FunctionType]:
     return lowering.inlined if lowering else frozenset()
 
 
-def reached_functions(roots: Iterable[FunctionType], methods: Sequence[FunctionType]) -> set[FunctionType]:
-    """Return the user's functions that `roots` may call. A method counts as called if its name is mentioned."""
-    reached = list(roots)
-    for function in reached:
-        names = set(names_in(function.__code__))
-        callees: list[FunctionType | None] = [method for method in methods if method.__name__ in names]
-        callees += map(unwrap, _named_values(function))
-        reached += {callee for callee in callees if callee and is_user_function(callee)}.difference(reached)
-    return set(reached)
-
-
-def _named_values(function: FunctionType) -> Iterator[Any]:
-    for name, *path in free_paths(function):
-        yield from itertools.accumulate(path, member, initial=lookup(function, name))
-
-
 def step_functions(cls: type[Any], steps: Sequence[Method]) -> list[FunctionType]:
     """Return all that the steps may call, with methods of the state, of the constants, and of whatever they name."""
-    code = _CalledCode(cls, steps)
-    code.walk([*_inlined(cls), *_state_classes(cls), *_classes_in(field_hints(cls).values())], Origin())
-    return code.functions
-
-
-class _CalledCode(ReachedCode):
-    """Like `ReachedCode`, without the methods that merely have the name of an attribute that is read."""
-
-    def __init__(self, cls: type[Any], steps: Sequence[Method]) -> None:
-        self._has_all_methods = not any(map(hands_model_on, steps))
-        super().__init__(cls, steps)
-
-    def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
-        """Leave out the definitions that an override hides, and the model's methods if they are all in `steps`."""
-        found = []
-        for value in super().find_attribute(namespace, name):
-            if namespace is self._model and self._has_all_methods and isinstance(value, FunctionType):
-                break
-            found.append(value)
-            if (function := unwrap(value)) and name not in names_in(function.__code__):
-                break
-        return found
+    roots = *_inlined(cls), *_state_classes(cls), *_classes_in(field_hints(cls).values())
+    return ReachedCode(cls, steps, roots).functions
 
 
 def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeType, str] | None:

@@ -14,7 +14,7 @@ from typing import Any
 import attrs
 
 from checker.changes.counterparts import field_names_in
-from checker.changes.renamed_actions import Renaming
+from checker.changes.fairness import Renaming
 from checker.changes.written import state_type
 from checker.display.process_view import ProcessView
 from checker.display.show import show

@@ -14,14 +14,16 @@ from typing import Any, cast
 import attrs
 from attrs import evolve
 
-from checker.changes.changed import differs
 from checker.changes.rewriting import Draft, derived, draft_branch, renamed
-from checker.frontend.classes import user_classes
+from checker.frontend.classes import declared_attributes, user_classes
 from checker.frontend.constants import names_of_constants
-from checker.frontend.methods import Method, find_method, methods_reached
-from checker.frontend.same_code import SameCode
-from checker.lang.hints import field_hints, type_arguments
+from checker.frontend.equivalence.same_code import SameCode
+from checker.frontend.methods import Method, find_method, hands_model_on, methods_reached
+from checker.lang.hints import durability, field_hints, type_arguments
+from checker.lang.node_handlers import is_generated_cluster, parts_of
+from checker.lang.node_system import with_parts
 from checker.lang.protocol import HANDLERS, N, NodeProtocol
+from checker.lang.shared import default_of
 from checker.lang.wrappers import strip_wrappers
 
 OLD_NODES = "old_nodes"
@@ -61,6 +63,30 @@ def patched(old: type[Any], new: type[Any], names: Iterable[str]) -> type[Any]:
     )
 
 
+def with_old_methods(old: type[Any], new: type[Any]) -> type[Any] | None:
+    """Return the new model with the nodes' methods of the old one; None if a node could not read its old database.
+
+    A changed method makes a node class another class, although the versions store the same fields.
+    """
+    before, after = parts_of(old), parts_of(new)
+    handlers = (find_method(model, name) for model in (old, new) for name in HANDLERS)
+    if any(
+        method and not (method.is_of_language or is_generated_cluster(method.owner)) for method in handlers
+    ):
+        return None
+    if [*map(_describe_storage, before)] != [*map(_describe_storage, after)]:
+        return None
+    return with_parts(
+        new, [evolve(part, code=was.code, may_be_mixed=True) for was, part in zip(before, after, strict=True)]
+    )
+
+
+def _describe_storage(part: Any) -> tuple[Any, ...]:
+    cls = part.state
+    first = {name: default_of(cls, name) for name, is_durable in durability(cls).items() if is_durable}
+    return field_hints(cls), repr(first), getattr(cls, "__quorate_count__", None)
+
+
 def extra_constants(cls: type[Any], than: type[Any]) -> dict[str, tuple[Any, Any]]:
     """Return the constants that `cls` has and `than` lacks, with their types and defaults."""
     own, others = field_hints(cls), field_hints(than)
@@ -78,23 +104,20 @@ def explain_unmixable(old: type[Any], new: type[Any], same: SameCode) -> str | N
         return (
             f"the versions have different class attributes ({', '.join(names)}), and a cluster has one class"
         )
-    if not any(differs(old, new, name, same) for name in HANDLERS):
+    if not any(map(Versions(old, new, same).differs, HANDLERS)):
         return "the versions do not differ in any node handler"
     return None
 
 
 def _attributes(cls: type[Any]) -> dict[str, Any]:
     """Return a spec's class attributes, other than methods and constants."""
-    fields = names_of_constants(cls)
+    members = dict(item for owner in reversed(user_classes(cls)) for item in declared_attributes(owner))
     return {
         name: value
-        for owner in reversed(user_classes(cls))
-        for name, value in vars(owner).items()
+        for name, value in members.items()
         if not name.startswith("__")
-        and name not in fields
+        and name not in names_of_constants(cls)
         and not isinstance(strip_wrappers(value), FunctionType)
-        and not name.startswith("_abc_")
-        and name != "_attrs_cached_hash"
     }
 
 
@@ -107,9 +130,13 @@ class Versions:
         self._named: dict[tuple[type[Any], Method], str] = {}
 
     def differs(self, name: str) -> bool:
-        """True if a method, or any method that it reaches, differs between the versions."""
+        """True if a method, or any method that it reaches, differs. One that passes `self` on may reach any."""
         if name not in self._differing:
-            self._differing[name] = differs(self.old, self.new, name, self.same)
+            old, new = (methods_reached(cls, [name]) for cls in (self.old, self.new))
+            code = ([(each.name, each.owner.__name__, each.function) for each in side] for side in (old, new))
+            self._differing[name] = self.old is not self.new and (
+                any(map(hands_model_on, new)) or not self.same.values(*code)
+            )
         return self._differing[name]
 
     def draft_dispatcher(self, name: str, test: str) -> Draft:

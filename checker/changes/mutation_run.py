@@ -16,7 +16,7 @@ from attrs import evolve, field, frozen
 
 from checker.changes.baseline import Accepted, find_stale, read_baseline, read_pinned_constants, with_reasons
 from checker.changes.changed_lines import changed_lines
-from checker.changes.git_files import changed_files, deleted_files, repository_of
+from checker.changes.git_files import changed_files, repository_of
 from checker.changes.mutant_owners import count_by_spec, find_other_owners
 from checker.changes.mutant_schema import build_schema, save_guesses, select_joinable, with_guesses
 from checker.changes.mutant_steps import (
@@ -224,7 +224,7 @@ def _is_unchanged(cls: type[Any], revision: str) -> bool:
     repository = repository_of(Path(sys.modules[cls.__module__].__file__ or ".").resolve().parent)
     if repository is None:
         return False
-    return not changed_files(repository, revision) and not deleted_files(repository, revision)
+    return not changed_files(repository, revision)
 
 
 def _with_pinned_constants(request: MutationRequest) -> MutationRequest:

@@ -1,7 +1,7 @@
 """Checks properties as the old version defines them on the steps of the new version.
 
 An old property keeps its own helpers, class attributes, constants and classes, and the old fairness and boundary.
-It is called on the old model, with each state translated into the old classes. Where its source can be copied into
+It is called on the old model, with each state translated or copied into the old classes. Where its source can be copied into
 the new model without changing its meaning, it is copied instead, so that the native engine can run it.
 """
 
@@ -15,14 +15,13 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from checker.changes.counterparts import pair_classes, translate
-from checker.changes.footprint import footprint
-from checker.changes.inherited_steps import InheritedSteps
-from checker.changes.old_plain_properties import check_old_plain_property
-from checker.changes.renamed_actions import fairness_of
+from checker.changes.counterparts import convert_record, pair_classes, translate
+from checker.changes.fairness import InheritedSteps, fairness_of
+from checker.changes.footprint import Footprint
 from checker.changes.rewriting import Draft, derived, renamed, with_environment
 from checker.changes.same_property import Match, PropertyMatcher, method_name, properties_of
 from checker.changes.searching import Scope, Searching
+from checker.changes.written import as_written, python_classes, role_in
 from checker.display.show import show
 from checker.explore.exploration import Move
 from checker.explore.options import Engine
@@ -36,14 +35,16 @@ from checker.frontend.declarations import (
     Temporal,
     declare,
 )
+from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import Method, mangled, name_of_model
 from checker.frontend.references import MISSING
-from checker.frontend.same_code import SameCode
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.extensions import extended_types, method_hints
-from checker.lang.hints import sort_sizes
-from checker.lang.model import constants_of
+from checker.lang.hints import sort_sizes, type_arguments
+from checker.lang.introspection import set_annotations
+from checker.lang.model import ROLE, Model, constants_of
+from checker.lang.plain import field_names
 from checker.lang.source import Definition
 from checker.lang.temporal import Fair, Formula, Now, Pattern, Taken, all_of, conjuncts
 from checker.result.result import Evidence, PropertyResult, Verdict
@@ -66,7 +67,7 @@ def check_old_properties(
     predicates use.
     """
     if any(version.adapter or version.tabulation for version in (old, shared.new)):
-        return {name: check_old_plain_property(name, old, shared, searching, budget) for name in names}
+        return {name: _check_plain(name, old, shared, searching, budget) for name in names}
     try:
         hybrid = _Hybrid(old, shared)
         declaration = hybrid.declaration(names)
@@ -76,10 +77,65 @@ def check_old_properties(
         if len(names) > 1:  # one property that cannot be evaluated must not hide the others
             each = (check_old_properties([name], old, shared, searching, budget) for name in names)
             return {name: verdict for verdicts in each for name, verdict in verdicts.items()}
-        return {
-            names[0]: PropertyResult(names[0], "always", "", Verdict(Evidence.UNKNOWN), error.problem.what)
-        }
+        return {names[0]: _unknown(names[0], error.problem.what)}
     return {} if result is None else {prop.name: hybrid.explain(prop) for prop in result.properties}
+
+
+def _unknown(name: str, reason: str, kind: Any = "always") -> PropertyResult:
+    return PropertyResult(name, kind, "", Verdict(Evidence.UNKNOWN), reason)
+
+
+def _check_plain(
+    name: str, old: Declaration, shared: PropertyMatcher, searching: Searching, budget: Scope
+) -> PropertyResult:
+    """Check one old predicate if either version has plain types. It gets a copy of each Python state."""
+    prop, role = properties_of(old).get(name), role_in(old, name)
+    if not isinstance(prop, Property) or role is None:
+        return _unknown(name, "with plain types or processes, this works only for the spec's own predicates")
+    if not shared.same_boundary() or (role == "at_end" and not shared.same_end()):
+        return _unknown(name, "the versions differ in their boundaries, or in the processes that must end")
+    model, alias = shared.new.model, f"old_{name}"
+    methods = {
+        alias: _on_new_states(as_written(old), prop),
+        "__module__": type(model).__module__,
+        "__slots__": (),
+    }
+    cls = type(type(model).__name__, (type(model),), methods)
+    try:
+        hybrid = cls(**constants_of(model))
+        checked = searching.probe(hybrid, [alias], budget, "python", symmetry=False)
+    except QuorateError as error:
+        return _unknown(name, error.problem.what)
+    result = (
+        _unknown(name, "it was not checked") if checked is None or not checked.properties else checked[alias]
+    )
+    why = (f"{name} is false as the old version defines it",) if result.why else ()
+    return evolve(result, name=name, why=why)
+
+
+def _on_new_states(old: Declaration, prop: Property) -> Callable[..., bool]:
+    """Return a method for the new model that evaluates an old predicate."""
+    function, role = marked_methods(type(old.model))[prop.name]
+    classes = {cls.__name__: cls for cls in python_classes(old)}
+    state_class = next(iter(type_arguments(type(old.model), Model).values()))
+    reads_labels = "at" in Footprint(old, prop.name).attributes
+
+    def convert(state: Any) -> Any:
+        converted = convert_record(state, state_class, lambda cls: classes.get(cls.__name__, cls))
+        if reads_labels and "at" not in field_names(state_class):
+            vars(converted)["at"] = lambda *arguments, **named: state.at(*arguments, **named)
+        return converted
+
+    def of_state(self: Any, s: Any) -> bool:
+        return bool(function(old.model, convert(s)))
+
+    def of_step(self: Any, before: Any, after: Any) -> bool:
+        return bool(function(old.model, convert(before), convert(after)))
+
+    method: Callable[..., bool] = of_step if prop.kind == "step" else of_state
+    set_annotations(method, {})
+    setattr(method, ROLE, role)
+    return method
 
 
 class _Hybrid:
@@ -162,7 +218,7 @@ class _Hybrid:
         """Explain a violation by the source and the values of the old property."""
         prop, trace = properties_of(self.old).get(result.name), result.trace
         if self.unclear and trace is not None and isinstance(prop, Temporal | Refinement):
-            return PropertyResult(result.name, result.kind, "", Verdict(Evidence.UNKNOWN), self.unclear)
+            return _unknown(result.name, self.unclear, result.kind)
         if not isinstance(prop, Property) or trace is None or result.holds:
             return result
         indices = {action.name: index for index, action in enumerate(self.new.actions)}
@@ -275,7 +331,7 @@ class _Hybrid:
 
     def _old_fairness(self) -> Formula[Any]:
         old, origins = self.shared.old, self.shared.renaming.origins
-        steps = InheritedSteps(self.shared)
+        steps = InheritedSteps(old, self.new, self.shared.counterparts)
         names: dict[str | None, str | None] = {name: name for name in (None, *_action_names(self.new))}
         names |= {origin.name: name for name, origin in origins.items()}
         parts: list[Fair[Any]] = []
@@ -316,7 +372,7 @@ class _Hybrid:
         """Draft copies of a method and its helpers. Return the copy's name, or None if copying might change
         its meaning.
         """
-        reads, cls = footprint(home, name), type(home.model)
+        reads, cls = Footprint(home, name), type(home.model)
         constants = constants_of(home.model), constants_of(self.new.model)
         has_other_types = constants[0] != constants[1] or extended_types(cls)
         if self.counterparts or reads.incomplete or (reads.enumerates and has_other_types):

@@ -15,7 +15,7 @@ from typing import Any, Never
 
 from attrs import evolve
 
-from checker.changes.footprint import footprint
+from checker.changes.footprint import Footprint
 from checker.changes.searching import Searching
 from checker.checking.larger_instances import list_sizes
 from checker.checking.simulation import can_simulate
@@ -93,7 +93,7 @@ def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:
             yield f"recovers_to_{name}{suffix}", reach(condition, group, excuses_crashes=False)
             if model.crashes:  # a crash may destroy a request, and then even the old version does nothing
                 yield f"recovers_from_loss_to_{name}{suffix}", reach(condition, group, excuses_crashes=True)
-    read = {name for prop in declaration.properties for name in footprint(declaration, prop.name).attributes}
+    read = {name for prop in declaration.properties for name in Footprint(declaration, prop.name).attributes}
     for cls in members(types[S]):
         for name in sorted(read.intersection(record_fields(cls) or ())) if cls is types[S] else ():
             yield f"recovers_agreement_on_{name}", _converge(name)

@@ -19,8 +19,8 @@ from checker.changes.rewriting import Draft, derived, draft_branch, renamed
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.frontend.declarations import declare
+from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.methods import Method, find_method, methods_reached
-from checker.frontend.same_code import SameCode
 from checker.lang.bounds import Between
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.hints import type_arguments

@@ -9,6 +9,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+from checker.changes.discovery import parse_file
 from checker.changes.git_files import Snapshot, ignored_files, working_files
 from checker.changes.version_modules import VersionModules
 from checker.frontend.owners import Owner, is_within, owner_of
@@ -56,11 +57,7 @@ def is_sealed(dependencies: Dependencies) -> bool:
 def _reads_nothing(file: str) -> bool:
     if owner_of(file) in (Owner.PYTHON, Owner.QUORATE):
         return True
-    if not file.endswith(".py") or owner_of(file) is Owner.INSTALLED:
-        return False
-    try:
-        tree = ast.parse(Path(file).read_bytes())
-    except (OSError, SyntaxError, ValueError):
+    if owner_of(file) is Owner.INSTALLED or (tree := parse_file(file)) is None:
         return False
     late = {inner for node in definitions(tree).values() for inner in statements(node.body)}
     for node in ast.walk(tree):

@@ -19,7 +19,7 @@ from checker.explore.symmetry.group import group_of
 from checker.explore.symmetry.named_members import find_named_sorts
 from checker.frontend.constants import with_shared_constants
 from checker.frontend.declarations import declare
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.errors import SpecError
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of

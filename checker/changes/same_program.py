@@ -17,12 +17,12 @@ from typing import Any
 import attrs
 from attrs import evolve
 
-from checker.changes.changed import has_same_source
 from checker.changes.written import as_written
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir import nodes as ir
 from checker.compiler.ir.program import Program, Transition
 from checker.frontend.declarations import Declaration, Property
+from checker.frontend.equivalence.same_code import has_same_source
 from checker.frontend.marks import marked_methods
 from checker.lang.errors import SpecError
 from checker.lang.plain import has_mutable_part, is_guessed

@@ -16,16 +16,15 @@ from typing import Any
 import attrs
 
 from checker.changes.assertions import find_weakened_assertions
-from checker.changes.changed import has_same_source
 from checker.changes.counterparts import pair_classes, pair_node_classes, translate
-from checker.changes.footprint import Footprint, footprint
-from checker.changes.renamed_actions import fairness_of, pair_actions
+from checker.changes.fairness import fairness_of, pair_actions
+from checker.changes.footprint import Footprint
 from checker.changes.same_program import implies
 from checker.changes.step_code import StepCode
 from checker.changes.written import as_written, is_plain, process_roles, role_in
 from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration, Property, Refinement, Temporal
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode, has_same_source
 from checker.lang.errors import SpecError
 from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
@@ -155,9 +154,8 @@ class PropertyMatcher:
             case Property(), Property():
                 return bool(old.kind == new.kind)
             case Temporal(), Temporal():
-                return self._as_text.values(
-                    *([_values(parameter.type) for parameter in each.parameters] for each in (old, new))
-                )
+                ranges = ([[*each.type.members()] for each in prop.parameters] for prop in (old, new))
+                return self._as_text.values(*ranges)
             case Refinement(), Refinement():
                 try:
                     return self.strict.values(
@@ -168,7 +166,7 @@ class PropertyMatcher:
         return False
 
     def _method(self, name: str) -> Match:
-        old, new = footprint(self.old, name), footprint(self.new, name)
+        old, new = Footprint(self.old, name), Footprint(self.new, name)
         if not (
             self._as_text.values(self._reads(old), self._reads(new))
             or self.same.values(*(self._reads(each, self.same.helpers) for each in (old, new)))
@@ -225,9 +223,8 @@ class PropertyMatcher:
             if not self.counterparts and implies(self.new, pair[1], self.old, pair[0]):
                 return True
             old, new = (pair[0],), (pair[1],)
-        reads = [footprint(self.old, prop.name) for prop in old] + [
-            footprint(self.new, prop.name) for prop in new
-        ]
+        reads = [Footprint(self.old, prop.name) for prop in old]
+        reads += [Footprint(self.new, prop.name) for prop in new]
         fields = {name for read in reads for name in read.attributes}
         inputs = all_inputs(self.new.state, fields, old[0].kind if old else "always")
         if inputs is None or any(read.hidden_inputs for read in reads):
@@ -255,21 +252,15 @@ def all_inputs(state: RecordType, fields: Collection[str], kind: str) -> Iterato
     except OverflowError:
         return None
 
-    def states() -> Iterator[Any]:
-        for values in product(*(part.members() for part in types.values())):
-            given = dict(zip(types, values, strict=True))
-            yield state.cls(
-                **{
-                    attribute.alias: given.get(attribute.name, _Unread())
-                    for attribute in attrs.fields(state.cls)
-                }
-            )
+    fields_of_state = attrs.fields(state.cls)
+    ranges = [types[each.name].members() if each.name in types else [_Unread()] for each in fields_of_state]
+    aliases = [each.alias for each in fields_of_state]
 
-    return (
-        ((state,) for state in states())
-        if arity == 1
-        else ((before, after) for before in states() for after in states())
-    )
+    def enumerate_inputs() -> Iterator[tuple[Any, ...]]:  # lazily, because a validator may raise
+        states = (state.cls(**dict(zip(aliases, values, strict=True))) for values in product(*ranges))
+        yield from product(states, repeat=arity)
+
+    return enumerate_inputs()
 
 
 class _Unread:
@@ -282,7 +273,3 @@ class _Unread:
         raise TypeError("the field matters")
 
     __hash__ = None  # type: ignore[assignment]
-
-
-def _values(kind: Any) -> list[Any]:
-    return list(kind.members())

@@ -6,12 +6,11 @@ Both versions run in one process, so the change that runs last would apply to bo
 from __future__ import annotations
 
 import ast
-import warnings
 from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 
-from checker.changes.discovery import module_level
+from checker.changes.discovery import module_level, parse_file
 from checker.changes.module_state import differing
 from checker.changes.versions import Version
 from checker.frontend.owners import Owner, location_of, owner_of_module
@@ -110,11 +109,7 @@ def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None
 
 
 def _parse(module: ModuleType | None) -> ast.Module:
-    file = location_of(module)
-    if file is None or not file.endswith(".py") or not Path(file).is_file():
-        return ast.Module([], [])
-    with warnings.catch_warnings(action="ignore"):
-        return ast.parse(Path(file).read_bytes())
+    return parse_file(location_of(module) or "") or ast.Module([], [])
 
 
 def _imported_names(nodes: list[ast.AST]) -> Iterator[tuple[str, str]]:

@@ -10,31 +10,29 @@ import dis
 import inspect
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator
-from copy import deepcopy
+from collections.abc import Collection, Iterable, Iterator
 from enum import Enum
 from functools import cached_property
 from itertools import accumulate
 from math import ceil, isfinite
-from types import FunctionType
 from typing import Any
 
 from attrs import frozen
 
-from checker.changes.in_place import is_ready_made, lowering_for, reached_functions
-from checker.changes.tabulated import ReachedCode, is_own
+from checker.changes.in_place import is_ready_made, lowering_for
+from checker.changes.reached_code import ReachedCode, find_run_code
 from checker.changes.written import as_written, python_classes
 from checker.explore.reference.projection import shared_fields
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.bytecode import names_in, nested_code
-from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
+from checker.frontend.classes import declared_attributes, unwrap, user_classes
 from checker.frontend.declarations import Declaration, redeclare
 from checker.frontend.definitions import body_nodes
+from checker.frontend.equivalence.variables import list_loads, list_stores, rebuild
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import steps_of
 from checker.frontend.references import free_paths, lookup, member
 from checker.frontend.relaxed import marks_of_constants
-from checker.frontend.whole_program import list_bound
 from checker.lang import source
 from checker.lang.bounds import SizeOf
 from checker.lang.guesses import restart_if_outgrown
@@ -49,13 +47,17 @@ Path = tuple[str, ...]
 ITEM = "[]"
 
 
-@frozen(eq=False)
+@frozen(eq=False, slots=False)
 class Routine:
-    """A function with its syntax: each node of the body, and its parent."""
+    """A function with its syntax."""
 
     function: Any  # a FunctionType; with that annotation, type checkers would treat it as a bound method
     node: source.Definition
-    parents: dict[ast.AST, ast.AST]
+
+    @cached_property
+    def parents(self) -> dict[ast.AST, ast.AST]:
+        """Each node of the body, and its parent."""
+        return {child: parent for parent, child in body_nodes(self.node)}
 
     @property
     def name(self) -> str:
@@ -79,31 +81,17 @@ class Routine:
             )
         return values
 
-    def with_names_of(self, old: Routine) -> Routine:
+    def with_names_of(self, old: Routine, keywords: Collection[str]) -> Routine:
         """Return a copy whose renamed variables have their old names. Whichever are paired, it means the same."""
-        node = deepcopy(self.node)
-        before, after = (
-            [*dict.fromkeys(name for each in ast.walk(root) for name in list_bound(each))]
-            for root in (old.node, node)
-        )
-        uses = [each for each in ast.walk(node) if isinstance(each, ast.Name | ast.arg)]
-        taken = {*after, *map(last_name, uses)}
-        fixed = {
-            name
-            for each in ast.walk(node)
-            if each not in uses
-            for name in (*list_bound(each), *getattr(each, "names", ()))
-        }
-        fixed |= {path[0] for path in free_paths(self.function)}
-        gone, added = (
-            [name for name in before if name not in taken],
-            [name for name in after if name not in before and name not in fixed],
+        before, after = (dict.fromkeys(list_stores(each.node)) for each in (old, self))
+        taken = {*after, *list_loads(self.node)}
+        fixed = {*before, *keywords, *(path[0] for path in free_paths(self.function))}
+        added, gone = (
+            (name for name in after if name not in fixed),
+            (name for name in before if name not in taken),
         )
         names = dict(zip(added, gone, strict=False))
-        for use in uses:
-            key = "id" if isinstance(use, ast.Name) else "arg"
-            setattr(use, key, names.get(getattr(use, key), getattr(use, key)))
-        return Routine(self.function, node, {child: parent for parent, child in body_nodes(node)})
+        return Routine(self.function, rebuild(self.node, rename=lambda name: names.get(name, name)))
 
 
 class StepCode:
@@ -117,29 +105,15 @@ class StepCode:
         self.classes = python_classes(declaration)
 
     @cached_property
-    def _methods(self) -> list[FunctionType]:
-        """The methods of the state's classes, without those that an override hides."""
-        methods = []
-        for cls in self.classes:
-            hidden = set()
-            for name, function in (item for owner in user_classes(cls) for item in methods_in(owner).items()):
-                if name not in hidden:
-                    methods.append(function)
-                if name not in names_in(function.__code__):
-                    hidden.add(name)
-        return methods
-
-    @cached_property
     def routines(self) -> list[Routine]:
         """The functions that a step may run, in source order."""
-        roots = [unwrap(method.function) for method in steps_of(type(self.model))]
-        roots += self.lowering.inlined if self.lowering else ()
-        functions = {f.__code__: f for f in reached_functions(filter(None, roots), self._methods)}
-        if self.declaration.tabulation is not None:
-            functions |= {f.__code__: f for f in ReachedCode(type(self.declaration.model)).functions}
-            functions = {code: f for code, f in functions.items() if is_own(code.co_filename)}
+        cls = type(self.model)
+        roots = self.lowering.inlined if self.lowering else find_run_code(self.declaration).functions
+        is_compiled = self.declaration.tabulation is None
+        reached = ReachedCode(cls, steps_of(cls), roots, self.classes, with_installed=is_compiled)
+        functions = {function.__code__: function for function in reached.functions}
         return [
-            Routine(functions[code], node, {child: parent for parent, child in body_nodes(node)})
+            Routine(functions[code], node)
             for code in sorted(functions, key=lambda code: (code.co_filename, code.co_firstlineno))
             if isinstance(node := source.code_node(code), source.Definition)
         ]
@@ -153,9 +127,11 @@ class StepCode:
     def with_names_of(self, old: StepCode) -> StepCode:
         """Return this code with the names that the old version gives to local variables."""
         origins = {routine.function.__qualname__: routine for routine in old.routines}
+        keywords = {str(node.arg) for _, node in self.nodes if isinstance(node, ast.keyword)}
         renamed = StepCode(self.declaration)
         renamed.routines = [
-            each.with_names_of(origins.get(each.function.__qualname__, each)) for each in self.routines
+            each.with_names_of(origins.get(each.function.__qualname__, each), keywords)
+            for each in self.routines
         ]
         return renamed
 
@@ -176,7 +152,8 @@ class StepCode:
         }
         writes: dict[str, list[tuple[Routine, ast.expr]]] = defaultdict(list)
         for routine in self.routines:
-            for node, parent in () if routine.name in initial else routine.parents.items():
+            builds = routine.node.name.endswith("post_init__")
+            for node, parent in () if builds or routine.name in initial else routine.parents.items():
                 match node, parent:
                     case ast.Attribute(attr=name, ctx=ast.Store()), _:
                         writes[name].append((routine, assigned_value(routine, node)))

@@ -15,7 +15,7 @@ from importlib.machinery import SourceFileLoader
 from types import CodeType, ModuleType
 from typing import Any
 
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.model import Universe
 
 TWINS = "__quorate_twins__"
@@ -61,7 +61,7 @@ def find_twins(modules: Iterable[ModuleType], twin_of: Callable[[ModuleType], Mo
         twins[str(module.__file__)] = {
             name: other
             for name, cls in _classes_of(module)
-            if isinstance(other := getattr(twin, name, None), type) and same.classes(cls, other)
+            if isinstance(other := getattr(twin, name, None), type) and same.values(cls, other)
         }
     return twins
 

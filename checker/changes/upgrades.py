@@ -21,8 +21,8 @@ from checker.changes.mixtures import Versions, extra_constants
 from checker.changes.rewriting import Draft, derived, with_environment
 from checker.explore.reference.system import ReferenceSystem
 from checker.frontend.declarations import declare
+from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.methods import Method, find_method, methods_reached
-from checker.frontend.same_code import SameCode
 from checker.lang.bounds import Durable
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError

@@ -5,12 +5,11 @@ generated actions and frames change with every `await`.
 from __future__ import annotations
 
 import sys
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from attrs import evolve
 
 from checker.changes.counterparts import classes_in
-from checker.changes.tabulated import tables_of
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import roles_in
@@ -18,6 +17,14 @@ from checker.lang import source
 from checker.lang.model import Role, constants_of
 from checker.lang.plain import python_class
 from checker.lang.types import RecordType
+
+if TYPE_CHECKING:
+    from checker.coroutines.tables import Tables
+
+
+def tables_of(declaration: Declaration) -> Tables:
+    """Return the tables of a tabulated declaration."""
+    return cast("Tables", cast(Any, declaration.tabulation).tables)
 
 
 def as_written(declaration: Declaration) -> Declaration:

@@ -8,7 +8,7 @@
     walker         everything that a function can reach; `methods` resolves calls on the model exactly
     owners         whether code is the user's
     inference      the approximate type of an expression
-    same_code      whether two functions mean the same across versions; `identity`, within one formula
+    equivalence    whether code means the same in two versions
 
 Lint, purity, symmetry, `diff` and the verdict cache are rules on top of these modules.
 """

@@ -87,8 +87,13 @@ def hands_model_on(method: Method) -> bool:
 
     Quorate's own methods are exempt, because they never call a spec's methods in this way.
     """
+    return not method.is_of_language and passes_self(method)
+
+
+def passes_self(method: Method) -> bool:
+    """True if a method uses `self` other than to read an attribute or to call a base class."""
     node, me = method.node, name_of_model(method)
-    if node is None or me is None or method.is_of_language:
+    if node is None or me is None:
         return False
     inner = source.nodes_in(node, ast.AST)
     plain = {id(child.value) for child in inner if isinstance(child, ast.Attribute)}

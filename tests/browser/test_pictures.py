@@ -16,8 +16,8 @@ from checker.browser.pictures import build_picture, narrate
 from checker.browser.saved import render_saved_page
 from checker.browser.simulator import Simulator
 from checker.browser.trace_conversion import steps_of_file
-from checker.changes.changed import has_same_source
 from checker.frontend.bounding import written_constants
+from checker.frontend.equivalence.same_code import has_same_source
 from checker.frontend.picture_hooks import picture_hooks
 from checker.lang import Cluster, Map, Model, Size, Sort, action, always, evolve, frozen, initial, views
 from checker.lang.guesses import restart_if_outgrown

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from checker.changes.fault_model import FaultModel, find_weaker_faults
 from checker.changes.same_property import PropertyMatcher
 from checker.changes.versions import two_versions
 from checker.frontend.declarations import declare
@@ -36,6 +37,12 @@ class State(Shared):
 
     def is_fine(self) -> bool:
         return self.inside < 2
+
+def fits(a, b):
+    return a <= b
+
+def exceeds(a, b):
+    return a > b
 
 def verify(s, most=1, strict=True):
     if strict:
@@ -73,6 +80,8 @@ WEAKENED = {
     "clamped reply": ("n = await s.lock.read()\nassert n < 2", "await s.lock.read()", "min(await s.lock.read(), 1)"),
     "argument": ("verify(s, 1)", "verify(s, 1)", "verify(s, 2)"),
     "default argument": ("verify(s)", "most=1", "most=2"),
+    "swapped parameters": ("assert fits(s.inside, 1)", "def fits(a, b)", "def fits(b, a)"),
+    "another helper": ("assert fits(s.inside, 1)", "assert fits", "assert exceeds"),
     "flag argument": ("verify(s)", "verify(s)", "verify(s, strict=False)"),
     "guarded call": ("verify(s)", "verify(s)", "if s.inside < 2: verify(s)"),
     "one of two calls": ("verify(s)\nawait step()\nverify(s)", "verify(s)\nawait", "await"),
@@ -103,12 +112,58 @@ KEPT = {
 }
 
 
+def match(folder: Path, old: str, new: str) -> PropertyMatcher:
+    (folder / "old.py").write_text(old)
+    (folder / "new.py").write_text(new)
+    versions = two_versions(str(folder / "old.py"), str(folder / "new.py"))
+    return PropertyMatcher(*(declare(version.cls()) for version in versions))
+
+
 @pytest.mark.parametrize("case", [*WEAKENED, *KEPT])
 def test_weakened_assertions(tmp_path: Path, case: str) -> None:
     check, before, after = (text.replace("\n", "\n        ") for text in (WEAKENED | KEPT)[case])
     old = IMPORTS + edited(SPEC, ("#check", check))
-    (tmp_path / "old.py").write_text(old)
-    (tmp_path / "new.py").write_text(edited(old, (before, after)))
-    versions = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
-    matcher = PropertyMatcher(*(declare(version.cls()) for version in versions))
+    matcher = match(tmp_path, old, edited(old, (before, after)))
     assert bool(matcher.weakened_assertions) == (case in WEAKENED)
+
+
+@pytest.mark.parametrize(
+    ("check", "edits", "is_kept"),
+    [
+        ("assert fits(s.inside, 1)", [("fits", "is_within")], True),
+        ("assert fits(s.inside, 1)", [("fits", "is_within"), ("a <= b", "a <= b + 1")], False),
+        ("assert s.is_fine()", [("is_fine", "is_safe")], True),
+        ("verify(s)", [("most", "limit")], True),
+        ("verify(s)", [("most", "limit"), ("verify(s)", "verify(s, limit=2)")], False),
+    ],
+)
+def test_a_rename_beside_another_edit(
+    tmp_path: Path, check: str, edits: list[tuple[str, str]], is_kept: bool
+) -> None:
+    old = IMPORTS + edited(SPEC, ("#check", check))
+    matcher = match(tmp_path, old, edited(old, ("#before", "await step()"), *edits))
+    assert bool(matcher.weakened_assertions) != is_kept
+
+
+FAULT = """
+def is_exposed(s):
+    return s.inside > 0
+
+class State(Shared):
+    inside: int = 1
+
+@frozen
+class Spec(Model[State]):
+    @action(fault=True)
+    def crash(self, s: State) -> None:
+        hits = is_exposed(s)
+        if hits:
+            s.inside = 0
+"""
+
+
+@pytest.mark.parametrize(("limit", "weaker"), [("> 0", []), ("> 1", ["crash"])])
+def test_the_condition_of_a_fault_survives_renames(tmp_path: Path, limit: str, weaker: list[str]) -> None:
+    new = edited(FAULT, ("is_exposed", "may_crash"), ("hits", "strikes"), ("> 0", limit))
+    matcher = match(tmp_path, IMPORTS + FAULT, IMPORTS + new)
+    assert [*find_weaker_faults(*map(FaultModel, matcher.code), matcher.renaming, matcher.same)] == weaker

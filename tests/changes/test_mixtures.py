@@ -10,8 +10,8 @@ from checker.api import check_model as check
 from checker.changes.mixtures import OLD_NODES, mixed, patched
 from checker.changes.shared_steps import SharedSteps
 from checker.frontend.declarations import declare
+from checker.frontend.equivalence.same_code import SameCode
 from checker.frontend.methods import steps_of
-from checker.frontend.same_code import SameCode
 from checker.library.discovery import load_file
 from specs.consensus.raft import Node, Raft, RaftVotesTwice
 
@@ -27,7 +27,7 @@ def changed(old: type, new: type) -> set[str]:
         name
         for name in called
         if not (hasattr(old, name) and hasattr(new, name))
-        or not same.functions(getattr(old, name), getattr(new, name))
+        or not same.values(getattr(old, name), getattr(new, name))
     }
 
 

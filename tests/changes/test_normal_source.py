@@ -10,10 +10,10 @@ from typing import Any
 
 import pytest
 
-from checker.frontend.normal_source import NormalSource
+from checker.frontend.equivalence.normal_source import NormalSource
+from checker.frontend.equivalence.variables import rebuild
+from checker.frontend.equivalence.whole_program import WholeProgram
 from checker.frontend.references import MISSING
-from checker.frontend.variables import rebuild
-from checker.frontend.whole_program import WholeProgram
 from checker.library.discovery import load_file
 
 HEAD = """

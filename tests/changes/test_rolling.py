@@ -16,7 +16,7 @@ from checker.changes.searching import ComparisonRequest, Searching
 from checker.changes.upgrades import build_rolling_upgrade, reaches_initial_state
 from checker.changes.versions import two_versions
 from checker.frontend.declarations import declare
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.errors import SpecError
 from checker.lang.model import constants_of
 from checker.library.discovery import load_file

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode
 from checker.library.discovery import load_file
 
 BESIDE = {
@@ -50,7 +50,7 @@ def test_what_a_function_reads_is_a_part_of_it(tmp_path: Path, what: str) -> Non
     """Whatever it reads it through."""
     one, other = (asked(tmp_path, BESIDE[what].format(v=value)) for value in (0, 1))
     assert one() != other()
-    assert not SameCode().functions(one, other)
+    assert not SameCode().values(one, other)
 
 
 @pytest.mark.parametrize("what", BESIDE)
@@ -58,13 +58,13 @@ def test_an_unchanged_file_says_the_same(tmp_path: Path, what: str) -> None:
     """Though Python makes other objects of it, and a docstring or a comment has come in."""
     text = BESIDE[what].format(v=1)
     one, other = (asked(tmp_path, each) for each in (text, f'"""A file."""\n# Changed.\n{text}'))
-    assert SameCode().functions(one, other)
+    assert SameCode().values(one, other)
 
 
 def test_functions_that_call_each_other_are_compared() -> None:
     """Without an end to it only if nothing differs."""
-    assert SameCode().functions(_even, _even)
-    assert not SameCode().functions(_even, _odd)
+    assert SameCode().values(_even, _even)
+    assert not SameCode().values(_even, _odd)
 
 
 def test_a_cycle_does_not_leave_a_wrong_answer_behind(tmp_path: Path) -> None:
@@ -72,8 +72,8 @@ def test_a_cycle_does_not_leave_a_wrong_answer_behind(tmp_path: Path) -> None:
     text = "def helper():\n    return asked(0)\ndef asked(n=1):\n    return (n and helper()) or abs(VALUE)\nVALUE = {v}"
     one, other = (asked(tmp_path, text.format(v=value)) for value in (0, 1))
     same = SameCode()
-    assert not same.functions(one, other)
-    assert not same.functions(one.__globals__["helper"], other.__globals__["helper"])
+    assert not same.values(one, other)
+    assert not same.values(one.__globals__["helper"], other.__globals__["helper"])
 
 
 def _even(number: int) -> bool:

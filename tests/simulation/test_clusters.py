@@ -19,7 +19,7 @@ from checker.diagnostics import NoteCode, WarningCode
 from checker.explore.options import CheckOptions
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import declare_written
-from checker.frontend.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode
 from checker.lang.errors import SpecError
 from checker.lang.goals import list_applicable_goals
 from checker.library.discovery import find, is_broken, library

@@ -24,8 +24,7 @@ from typing import Any, Optional, get_origin
 
 from attrs import frozen
 
-from checker.frontend.references import MISSING, lookup, member
-from checker.frontend.variables import (
+from checker.frontend.equivalence.variables import (
     COMPREHENSIONS,
     Variables,
     list_loads,
@@ -33,7 +32,8 @@ from checker.frontend.variables import (
     rebuild,
     resolve_names,
 )
-from checker.frontend.whole_program import BINDERS, WholeProgram, is_plain_function
+from checker.frontend.equivalence.whole_program import BINDERS, WholeProgram, is_plain_function
+from checker.frontend.references import MISSING, lookup, member
 from checker.lang import source
 from checker.lang.hints import field_hints
 from checker.lang.introspection import is_record_class, signature
@@ -97,9 +97,7 @@ class NormalSource:
             elif isinstance(node, ast.AST):
                 tokens.append(type(node).__name__)
                 for name, value in ast.iter_fields(node):
-                    if isinstance(node, ast.Nonlocal):
-                        add([ast.Name(each, ast.Load()) for each in value])
-                    elif value and name == BINDERS.get(type(node), "id"):
+                    if value and name == BINDERS.get(type(node), "id"):
                         tokens.append(numbers.setdefault(value, len(numbers)))
                         if not self.program.is_closed and isinstance(node, source.Definition):
                             tokens.append(value.partition("#")[0])
@@ -533,9 +531,6 @@ def _list_blocks(node: Any) -> Iterator[tuple[Block, bool]]:
         yield from ((handler.body, True) for handler in node.handlers)
     elif isinstance(node, ast.Match):
         yield from ((case.body, True) for case in node.cases)
-    elif isinstance(node, ast.TryStar):
-        yield from ((handler.body, False) for handler in node.handlers)
-        yield from ((node.body, False), (node.orelse, False), (node.finalbody, False))
     elif hasattr(node, "body"):
         yield node.body, isinstance(node, (ast.If, *_WITHS))
         yield getattr(node, "orelse", []), True
@@ -581,7 +576,7 @@ def _assign_result(block: Block, result: str, *, in_loop: bool = False) -> Block
     is_loop = isinstance(node, _LOOPS)
     if is_loop and not in_loop and not any(_list_jumps(node.body, ast.Break)):
         node.orelse, rest = node.orelse + rest, []
-    elif is_loop or (rest and not in_loop) or isinstance(node, ast.TryStar):
+    elif is_loop or (rest and not in_loop):
         return None
     # Cleanup may raise after the assignment, and a `with` or a `match` may end without reaching a `return`.
     if result and (isinstance(node, (*_WITHS, ast.Match)) or getattr(node, "finalbody", None)):

@@ -5,7 +5,7 @@ closure variable and default that they use has the same value. Values are compar
 not matter whether they were written in the source, computed, or loaded from a file.
 
 `SameCode.of_models` also accepts functions with the same normal form (`normal_source`). A helper then counts as part of
-its callers, and not of its class.
+its callers, and not of its class. `has_same_source` applies this to all of two models except their properties.
 
 Invariant: "same" is never a guess. Whatever cannot be inspected counts as different.
 """
@@ -31,9 +31,13 @@ import attrs
 from attrs import define, field
 
 from checker.frontend.bytecode import names_in
-from checker.frontend.classes import declared_attributes, domains_of, functions_in
+from checker.frontend.classes import declared_attributes, domains_of, functions_in, user_classes
 from checker.frontend.definitions import definition
-from checker.frontend.normal_source import NormalSource
+from checker.frontend.equivalence.normal_source import NormalSource
+from checker.frontend.equivalence.whole_program import WholeProgram
+from checker.frontend.marks import marked_methods
+from checker.frontend.methods import PROPERTIES, hands_model_on, steps_of
+from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import (
     MISSING,
     content,
@@ -43,12 +47,12 @@ from checker.frontend.references import (
     lookup,
     member,
 )
-from checker.frontend.whole_program import WholeProgram
 from checker.lang import source
 from checker.lang.closures import SNAPSHOTS
-from checker.lang.hints import field_hints, function_hints, is_alias
+from checker.lang.goals import list_goals
+from checker.lang.hints import all_type_arguments, field_hints, function_hints, is_alias
 from checker.lang.introspection import is_plain_class
-from checker.lang.model import ROLE, Model, Universe
+from checker.lang.model import ROLE, Model, Universe, constants_of
 from checker.lang.node_class import BaseNode, handlers_of
 from checker.lang.plain import field_names
 from checker.lang.shared import Each, default_of
@@ -102,14 +106,6 @@ class SameCode:
     def helpers(self) -> set[str]:
         """The names of the methods that are compared where they are called."""
         return {name for each in self.sources for name in each.program.helpers}
-
-    def functions(self, left: FunctionType, right: FunctionType) -> bool:
-        """True if two functions compute the same."""
-        return self.values(left, right)
-
-    def classes(self, left: type[Any], right: type[Any]) -> bool:
-        """True if two classes have the same definition, bases and attributes."""
-        return self.values(left, right)
 
     def values(self, left: Any, right: Any) -> bool:
         """True if one value can replace the other."""
@@ -209,6 +205,44 @@ class SameCode:
             if self.sources[0].program.is_closed and not method.name.startswith("__"):
                 method.args, method.returns = ast.arguments([], [], None, [], [], None, []), None
         return ast.dump(tree)
+
+
+def has_same_source(old: Model[Any], new: Model[Any]) -> bool:
+    """True if two models differ at most in properties, pictures and refactorings, in all code that they refer to."""
+    same = SameCode.of_models(old, new, {})
+    classes = type(old), type(new)
+    if any(hasattr(cls, "__getattr__") for cls in classes):  # attrs keeps cached properties there
+        return same.values(old, new)
+    may_call_any = any(hands_model_on(method) for cls in classes for method in steps_of(cls))
+    return same.values(*(_describe(each, same.helpers, with_properties=may_call_any) for each in (old, new)))
+
+
+def _describe(model: Model[Any], helpers: set[str], *, with_properties: bool) -> list[Any]:
+    cls = type(model)
+    marks = describe_marks(cls)
+    properties = {name for name, (role, *_) in marks.items() if role.kind in PROPERTIES} | picture_hooks(cls)
+    properties = (properties | list_goals(cls).keys()) - {method.name for method in steps_of(cls)}
+    members = [
+        (name, value, marks.get(name))
+        for owner in user_classes(cls)
+        for name, value in declared_attributes(owner)
+        if name not in helpers and (with_properties or name not in properties)
+    ]
+    members.sort(key=lambda member: member[0])
+    bases = [base for base in cls.__mro__ if base not in user_classes(cls)]
+    return [members, bases, constants_of(model), field_hints(cls), list(all_type_arguments(cls).values())]
+
+
+def describe_marks(cls: type[Any]) -> dict[str, Any]:
+    """Return the role (action, property, ...) and the parameter types of each decorated method, by name."""
+    marks = {}
+    for name, (function, role) in marked_methods(cls).items():
+        code, hints = function.__code__, function_hints(function)
+        ranging = code.co_varnames[
+            1 if role.kind == "initial" else 2 : code.co_argcount + code.co_kwonlyargcount
+        ]
+        marks[name] = [role, *map(hints.get, ranging)]
+    return marks
 
 
 def _parts(value: Any) -> Any:

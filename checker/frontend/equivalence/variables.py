@@ -7,7 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from checker.frontend.whole_program import BINDERS, list_bound
+from checker.frontend.equivalence.whole_program import BINDERS, list_bound
 from checker.lang import source
 
 COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
@@ -38,7 +38,7 @@ def rebuild(
         fields[key] = rename(fields[key])
     if isinstance(node, ast.Nonlocal):
         fields["names"] = [*map(rename, node.names)]
-    return change(type(node)(**fields))
+    return change(ast.copy_location(type(node)(**fields), node))
 
 
 def resolve_names(
@@ -64,8 +64,6 @@ def resolve_names(
             return node
         if isinstance(node, ast.Name) and node.id not in scope:
             return outer(node.id)
-        if isinstance(node, ast.Nonlocal):
-            return ast.Nonlocal([scope[name] for name in node.names])
         fields, inner = dict(ast.iter_fields(node)), scope
         if isinstance(node, _FUNCTIONS):
             inner = enter(scope, _list_locals(node))
@@ -94,14 +92,10 @@ def resolve_names(
 
 
 def _list_locals(function: source.Definition | ast.Lambda) -> list[str]:
-    names, nonlocals = (
-        [node.arg for node in ast.iter_child_nodes(function.args) if isinstance(node, ast.arg)],
-        [],
-    )
+    names = [node.arg for node in ast.iter_child_nodes(function.args) if isinstance(node, ast.arg)]
     pending: list[ast.AST] = [*function.body] if isinstance(function.body, list) else [function.body]
     for node in pending:
         names += list_bound(node)
-        nonlocals += node.names if isinstance(node, ast.Nonlocal) else []
         if isinstance(node, _FUNCTIONS):
             pending += [
                 *node.args.defaults,
@@ -112,7 +106,7 @@ def _list_locals(function: source.Definition | ast.Lambda) -> list[str]:
             pending += (
                 [node.iter, *node.ifs] if isinstance(node, ast.comprehension) else ast.iter_child_nodes(node)
             )
-    return [name for name in names if name not in nonlocals]
+    return names
 
 
 def list_stores(root: ast.AST) -> list[str]:
@@ -150,8 +144,6 @@ class Variables:
                         consumed.update(k.value for k in keywords if k.arg == "key" and callee is not dict)
                 case ast.Name(name, ast.Del()) | ast.NamedExpr(ast.Name(name)):
                     self.unbound.add(name)
-                case ast.Nonlocal(names):
-                    self.unbound.update(names)
             if (
                 isinstance(node, (*_FUNCTIONS, ast.GeneratorExp))
                 and node is not root
@@ -193,7 +185,7 @@ class Variables:
                 is_endless = isinstance(head[0], ast.Constant) and head[0].value is True
                 after = _meet(*breaks, self._flow(node.orelse, None if is_endless else bound))
                 return after and after - _list_caught(node)
-            case ast.Try() | ast.TryStar():
+            case ast.Try():
                 self.unbound |= bound & _list_caught(node)  # a handler deletes its variable
                 ends = [
                     self._flow(each.body, self._flow([each.type], bound | {*list_bound(each)}))

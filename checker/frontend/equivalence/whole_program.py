@@ -53,7 +53,7 @@ _OPENS = frozenset(
 )  # fmt: skip
 """Names by which code reaches attributes without naming them, or notices that a frame has ended."""
 
-_UNSUPPORTED = (ast.ClassDef, ast.Global, ast.Import, ast.ImportFrom)
+_UNSUPPORTED = (ast.ClassDef, ast.Global, ast.Nonlocal, ast.Import, ast.ImportFrom, ast.TryStar)
 _CONSTRUCTORS = ("__init__", "__post_init__", "__attrs_post_init__")
 
 
@@ -159,14 +159,7 @@ class WholeProgram(Walker):
         self.is_closed &= names.isdisjoint(_OPENS)
         self.is_quiet &= "defaultdict" not in names
         is_mangled = any(re.fullmatch(r"__.*(?<!__)", name) for name in names)
-        shared = {name for inner in parents if isinstance(inner, ast.Nonlocal) for name in inner.names}
-        has_state = not shared.isdisjoint(function.__code__.co_freevars)
-        if (
-            node is None
-            or is_mangled
-            or has_state
-            or any(isinstance(inner, _UNSUPPORTED) for inner in parents)
-        ):
+        if node is None or is_mangled or any(isinstance(inner, _UNSUPPORTED) for inner in parents):
             self.is_closed = False
             return
         self.functions[function] = node
