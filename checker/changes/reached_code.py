@@ -6,6 +6,7 @@ answer may therefore include too much, but misses no function that the code name
 
 from __future__ import annotations
 
+import ast
 import sys
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
@@ -17,7 +18,7 @@ from typing import Any
 from checker.frontend.bytecode import names_in, scan
 from checker.frontend.classes import unwrap
 from checker.frontend.declarations import Declaration
-from checker.frontend.methods import Method, hands_model_on, steps_of
+from checker.frontend.methods import Method, find_method, hands_model_on, steps_of
 from checker.frontend.owners import Owner, is_user_class, is_user_function, owner_of
 from checker.frontend.references import content, free_paths, lookup, member
 from checker.frontend.walker import Namespace, Origin, Walker
@@ -59,10 +60,13 @@ class ReachedCode(Walker):
             super().visit_function(function, origin)
             for name, *path in free_paths(function):  # `Base.helper(self)` runs what an override hides
                 inner += filter(unwrap, accumulate(path, member, initial=lookup(function, name)))
-            if "super" in function.__code__.co_names and isinstance(
-                cls := lookup(function, "__class__"), type
-            ):
-                inner += [member(base, key) for base in cls.__bases__ for key in names_in(function.__code__)]
+            if isinstance(cls := lookup(function, "__class__"), type):  # and so does `super().helper()`
+                heirs = [each for each in (*self._owners, *self.classes) if cls in each.__mro__] or [cls]
+                for node in source.nodes_in(source.code_node(function.__code__) or ast.Pass(), ast.Attribute):
+                    if ast.unparse(node.value).startswith("super("):
+                        inner += [
+                            each.function for heir in heirs if (each := find_method(heir, node.attr, cls))
+                        ]
         else:
             inner += map(content, function.__closure__ or ())
         self.follow(inner, origin)

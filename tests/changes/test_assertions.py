@@ -167,3 +167,32 @@ def test_the_condition_of_a_fault_survives_renames(tmp_path: Path, limit: str, w
     new = edited(FAULT, ("is_exposed", "may_crash"), ("hits", "strikes"), ("> 0", limit))
     matcher = match(tmp_path, IMPORTS + FAULT, IMPORTS + new)
     assert [*find_weaker_faults(*map(FaultModel, matcher.code), matcher.renaming, matcher.same)] == weaker
+
+
+@pytest.mark.parametrize(
+    ("call", "is_kept"), [("super().check()", True), ("Base.check(self)", True), ("self.check()", False)]
+)
+def test_an_override_hides_an_assertion(tmp_path: Path, call: str, is_kept: bool) -> None:
+    old = f"""{IMPORTS}
+class Base(Shared):
+    inside: int = 0
+
+    def check(self) -> None:
+        assert self.inside == 0
+
+    def enter(self) -> None: ...
+
+class State(Base):
+    #override
+    def leave(self) -> None:
+        super().enter()
+        {call}
+
+@frozen
+class Spec(Model[State]):
+    @action
+    def leaves(self, s: State) -> None:
+        s.leave()
+"""
+    matcher = match(tmp_path, old, edited(old, ("#override", "def check(self) -> None: ...")))
+    assert bool(matcher.weakened_assertions) != is_kept
