@@ -10,9 +10,10 @@ Invariant: a line counts as run only if CPython has executed it in a step from a
 from __future__ import annotations
 
 import ast
+import inspect
 import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import islice
@@ -43,7 +44,7 @@ MAX_STATES, CLUSTER_STATES = 3_000, 300
 
 @frozen
 class Part:
-    """A statement without its body, or an arm of a conditional expression."""
+    """A statement without its body, or an expression that its statement may skip."""
 
     routine: Routine
     node: ast.stmt | ast.expr
@@ -87,9 +88,11 @@ class Part:
         return {code: each for code, each in offsets.items() if each}
 
 
-def list_changed_parts(old: StepCode, new: StepCode) -> tuple[list[Part], list[Part]]:
-    """Return the parts of each version that the other one lacks."""
-    before, after = list(_list_parts(old)), list(_list_parts(new))
+def list_changed_parts(
+    old: StepCode, new: StepCode, edited: Collection[str]
+) -> tuple[list[Part], list[Part]]:
+    """Return the parts of each version that the other one lacks. The `edited` fields have other defaults or types."""
+    before, after = (list(_list_parts(code, {name: [id(code)] for name in edited})) for code in (old, new))
 
     def subtract(own: Sequence[Part], other: Sequence[Part]) -> list[Part]:
         surplus = Counter(part.key for part in own) - Counter(part.key for part in other)
@@ -98,14 +101,17 @@ def list_changed_parts(old: StepCode, new: StepCode) -> tuple[list[Part], list[P
     return subtract(before, after), subtract(after, before)
 
 
-def _list_parts(code: StepCode) -> Iterator[Part]:
+def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
     roles = roles_in(type(code.model))
     for routine in code.routines:
         if source.is_generated(routine.function.__code__.co_filename):
             continue
         if routine.name in roles and roles[routine.name].kind in ("fairness", "final", "boundary"):
             continue  # they belong to the definitions of the properties
-        values = code.settings | {path[-1]: [value] for path, value in routine.outer_values().items()}
+        parameters = inspect.signature(routine.function).parameters.values()
+        values = edits | {name: [*each, *edits.get(name, ())] for name, each in code.settings.items()}
+        values |= {path[-1]: [value] for path, value in routine.outer_values().items()}
+        values |= {each.name: [each.default] for each in parameters if each.default is not each.empty}
         # Turning a flag off leaves a branch dead on purpose, so only the test itself has changed.
         numbers = {name: [x for x in each if type(x) is not bool] for name, each in values.items()}
         for node, parent in routine.parents.items():
@@ -115,20 +121,36 @@ def _list_parts(code: StepCode) -> Iterator[Part]:
                 around = routine.name if parent is routine.node else _describe(parent, numbers)
                 context = around, name, *(_describe(each, {}) for each in earlier[-1:])
                 yield Part(routine, node, (context, _describe(node, values)))
-            elif isinstance(parent, ast.IfExp) and node is not parent.test and ast.unparse(node) != "None":
-                assert isinstance(node, ast.expr)
-                key = _describe(parent.test, numbers), node is parent.body, _describe(node, values)
-                yield Part(routine, node, key)
+            elif isinstance(node, ast.expr) and (guard := _find_guard(parent, node)) is not None:
+                is_first = node is getattr(parent, "body", None)
+                yield Part(routine, node, (_describe(guard, numbers), is_first, _describe(node, values)))
+
+
+def _find_guard(parent: ast.AST, node: ast.expr) -> ast.AST | None:
+    """Return what decides whether an expression is evaluated; None if it is whenever its parent is."""
+    match parent:
+        case ast.IfExp() if node is not parent.test and ast.unparse(node) != "None":
+            return parent.test
+        case ast.BoolOp(values=operands) if node is not operands[0]:
+            return operands[operands.index(node) - 1]
+        case ast.comprehension() if node in parent.ifs:
+            return parent.iter
+        case ast.ListComp() | ast.SetComp() | ast.DictComp() | ast.GeneratorExp():
+            return parent.generators[-1]
+        case ast.Lambda():
+            return parent.args
+    return None
 
 
 def _describe(root: ast.AST, values: Mapping[str, Sequence[Any]]) -> tuple[Any, ...]:
-    """Return the syntax of a node, and the values of its names. A function has parts of its own."""
+    """Return the syntax of a node, and the values of its names. A function's body has parts of its own."""
     nodes = list(_walk(root))
     names = [
         name for node in nodes for key in ("id", "attr", "name", "arg") if (name := getattr(node, key, ""))
     ]
     literals = [repr(node.value) for node in nodes if isinstance(node, ast.Constant)]
-    constants = (repr(value) for name in names for value in values.get(name, ()) if not callable(value))
+    read = (value for name in names for value in values.get(name, ()))
+    constants = (getattr(value, "__name__", None) or repr(value) for value in read)
     return *map(type, nodes), *names, *literals, *(re.sub(" at 0x\\w+", "", text) for text in constants)
 
 

@@ -283,7 +283,7 @@ class _Comparison:
                     found = self._with_old_definitions_at(larger, found, new)
         found = attrs.evolve(found, first=new, attempts=new.larger_bounds)
         limits = FaultLimits(*self.faults, {warning.code for warning in new.warnings})
-        systems = LargerSystems(limits, _list_kept(found, new), new, self.searching)
+        systems = LargerSystems(limits, _list_holding(found, new), new, self.searching)
         if not (found.lost or same):
             found = self._with_larger_systems(found, systems, new)
         if found.lost:
@@ -349,7 +349,9 @@ class _Comparison:
                     diff = self._with_old_definitions_at(larger, diff, new)
         if not (lost or diff.lost or self.searching.is_over()) and self.request.properties is None:
             with self.searching.phase("recovery from faults"):
-                if (stall := find_lost_recovery(*self.declared, self.searching)) is not None:
+                stall, idle = find_lost_recovery(*self.declared, self.searching)
+                diff = attrs.evolve(diff, stalls=() if stall else idle)
+                if stall is not None:
                     lost, constants = [stall[0]], stall[1].constants
         if not lost:
             return diff
@@ -857,7 +859,8 @@ class _Comparison:
 
     def _with_coverage(self, diff: Difference, systems: LargerSystems, limits: FaultLimits) -> Difference:
         """Add the changed lines that ran in none of the instances in which the properties were checked."""
-        old_parts, new_parts = list_changed_parts(*self.matcher.code)
+        edited = [each.name.rpartition(".")[2] for each in diff.methods if each.detail and "." in each.name]
+        old_parts, new_parts = list_changed_parts(*self.matcher.code, edited)
         searched = [each for each in diff.attempts if each.outcome == "holds" and not each.unbounded]
         raised = [
             raise_bounds(self.new_model, each.constants) for each in searched if each not in systems.attempts
@@ -953,10 +956,9 @@ def _count_states(result: Result) -> int:
     return 0 if result.states is None else result.states.represented or result.states.distinct
 
 
-def _list_kept(diff: Difference, new: Result) -> list[str]:
-    """Return the properties and goals that a larger system could lose. A `sometimes` has its witness."""
-    kept = (prop.new for prop in diff.properties if prop.outcome in ("kept", "vacuous", "restated"))
-    return [prop.name for prop in (*kept, *new.goals) if prop and prop.kind != "sometimes"]
+def _list_holding(diff: Difference, new: Result) -> list[str]:
+    """Return the properties and goals that hold in the new version."""
+    return [prop.name for prop in (*(each.new for each in diff.properties), *new.goals) if prop]
 
 
 def _compare(

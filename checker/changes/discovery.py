@@ -19,7 +19,7 @@ from attrs import frozen
 from checker.frontend.marks import KINDS
 
 QUORATE = {"checker", "quorate"}
-BASES = {"Model", "Cluster"}
+BASES = {"Model", "Cluster", "RecordingCluster", "System"}
 COLLECTIONS = (ast.List, ast.Tuple, ast.Set, ast.Dict, ast.ListComp, ast.SetComp, ast.DictComp)
 
 Carriers = dict[str, set[str]]

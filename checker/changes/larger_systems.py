@@ -6,7 +6,7 @@ old version to say so: a violation counts if, and only if, the old version holds
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -80,14 +80,16 @@ def prove_quickly(new: Declaration, searching: Searching) -> tuple[str, ...]:
 
 
 class LargerSystems:
-    """Checks the `kept` properties, which hold in both versions and in the new one's `first` search.
+    """Checks the properties that are `holding` in the new version's `first` search.
 
     The `attempts` list the instances, and `models` has both versions of those with no violation. A regression is
     `lost`, with its `constants`. Only the old version accepts the values of the `narrowed` constants.
     """
 
-    def __init__(self, faults: FaultLimits, kept: Sequence[str], first: Result, searching: Searching) -> None:
-        self._faults, self._kept, self._first, self._searching = faults, kept, first, searching
+    def __init__(
+        self, faults: FaultLimits, holding: Sequence[str], first: Result, searching: Searching
+    ) -> None:
+        self._faults, self._holding, self._first, self._searching = faults, holding, first, searching
         self._old, self._new = faults.old.code.model, faults.new.code.model
         self.attempts: list[WithLarger] = []
         self.models: list[tuple[Model[Any], Model[Any]]] = []
@@ -100,7 +102,7 @@ class LargerSystems:
     def run(self, proved: Sequence[str]) -> None:
         """Try each instance until there is a regression. The `proved` properties hold for any size."""
         for series in list_series(self._faults):
-            names = [*self._kept]
+            names = [*self._holding]
             before = size = max(1, self._first.states.distinct if self._first.states else MAX_STATES)
             for limits in series:
                 if self.lost or self._searching.is_over():
@@ -169,7 +171,7 @@ class LargerSystems:
         return self._searching.check(model, properties=[x for x in names if x in known], **budgets)
 
     def _search(self, old: Model[Any], new: Model[Any], names: list[str], attempt: WithLarger) -> WithLarger:
-        while names and is_refuted(result := self._check(new, names)):
+        while names and (result := self._check(new, names)).violated:
             attempt = self._blame(old, result, names, attempt)
             if attempt.outcome == "violated":
                 return attempt
@@ -199,10 +201,10 @@ class LargerSystems:
         raised = {name: value for name, value in result.constants if value != own.get(name)}
         old = evolve(old, **{name: value for name, value in raised.items() if name in constants_of(old)})  # type: ignore[misc]
         shared = []
-        for prop in (prop for prop in result.violated if prop.kind != "sometimes"):
-            before = self._decide(old, prop.name)
+        for prop in (prop for prop in result.violated if prop.kind != "sometimes" or not is_refuted(result)):
+            before = self._decide(old, prop)
             outcome = classify_outcome(before, prop)
-            if outcome == "violated in both":
+            if before is None or outcome == "violated in both":
                 shared.append(prop.name)
             else:
                 self.lost.append(ComparedProperty(prop.name, outcome, before, prop))
@@ -216,33 +218,35 @@ class LargerSystems:
             both=tuple(sorted({*attempt.both, *shared})),
         )
 
-    def _decide(self, old: Model[Any], name: str) -> PropertyResult:
-        """Check the old version as deeply as possible, since it may only fail later than the new one."""
-        goals = {key: goal for key, goal in list_applicable_goals(old).items() if key == name}
-        sampled = PropertyResult(name, "always", "", Verdict(Evidence.SAMPLED), "", accepts_samples=True)
-        if not goals and name not in names_of(self._searching.declare(old)):
-            return evolve(sampled, verdict=Verdict(Evidence.EXHAUSTIVE), evidence="no process can fail")
-        searched = None if goals else self._check(old, [name], 2)
-        if searched is not None and (searched[name].holds or searched[name].trace):
-            return searched[name]
-        result = self._searching.sample(old, [name], goals, self._first)
-        violated = (prop for prop in (result.violated if result else ()) if prop.name == name)
-        is_sampled = (
-            result is None and not self._searching.is_over() and (goals or name not in self._temporal)
-        )
-        unknown = evolve(sampled, verdict=Verdict(Evidence.UNKNOWN)) if searched is None else searched[name]
-        return next(violated, sampled if is_sampled else unknown)
+    def _decide(self, old: Model[Any], violated: PropertyResult) -> PropertyResult | None:
+        """Check the old version as deeply as possible, since it may only fail later than the new one.
 
-    @property
-    def _temporal(self) -> Iterator[str]:
-        return (prop.name for prop in self._first.properties if prop.kind == "temporal")
+        Return None if it says nothing about the property.
+        """
+        name, held = violated.name, evolve(violated, why=(), trace=None, hints=(), accepts_samples=True)
+        goals = {key: goal for key, goal in list_applicable_goals(old).items() if key == name}
+        if not goals and name not in names_of(self._searching.declare(old)):
+            is_added = hasattr(self._new, name)  # otherwise it is the generated one, that no process fails
+            return None if is_added else evolve(held, verdict=Verdict(Evidence.EXHAUSTIVE), evidence="")
+        searched = None if goals else self._check(old, [name], 2)[name]
+        if searched is not None and (searched.holds or searched.trace):
+            return searched
+        if violated.kind == "sometimes":
+            return None
+        if (result := self._searching.sample(old, [name], goals, self._first)) is not None:
+            return next(
+                (prop for prop in result.violated if prop.name == name),
+                None if searched is None else searched,
+            )
+        is_sampled = not self._searching.is_over() and (goals or violated.kind != "temporal")
+        return evolve(held, verdict=Verdict(Evidence.SAMPLED), evidence="") if is_sampled else searched
 
     def _is_new_error(self, error: QuorateError, old: Model[Any]) -> bool:
+        """True if the spec has raised an exception, and the old version is not seen to."""
         if not isinstance(error, SpecError) or is_native_obstacle(error) or self._searching.is_over():
             return False
         with suppress(QuorateError):
-            result = self._check(old, self._kept, 2)
-            return not result.violated and (
-                not result.stopped or self._searching.sample(old, self._kept, {}, self._first) is None
-            )
+            if self._check(old, (), 2).stopped:
+                self._searching.sample(old, self._holding, {}, self._first)
+            return True
         return False

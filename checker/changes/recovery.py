@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 from contextlib import suppress
+from functools import partial
 from operator import attrgetter
 from typing import Any, Never
 
@@ -19,6 +20,7 @@ from checker.changes.footprint import Footprint
 from checker.changes.searching import Searching
 from checker.checking.larger_instances import list_sizes
 from checker.checking.simulation import can_simulate
+from checker.checking.wide_walks import raise_bounds
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import Declaration
 from checker.lang.cluster import Cluster
@@ -33,37 +35,46 @@ from checker.result.result import Evidence, PropertyResult, Result, Verdict
 STEPS, OLD_STEPS, MIN_ENDINGS = 10_000, 50_000, 20
 """The budget of each version's simulation, and how often the old version must have reached a goal."""
 
+DOC = "The old version always gets there once faults stop. The spec declares no such goal."
+
 
 def find_lost_recovery(
     old: Declaration, new: Declaration, searching: Searching
-) -> tuple[ComparedProperty, Result] | None:
-    """Return a goal that only the old version reaches once faults stop, with the result that shows it."""
+) -> tuple[tuple[ComparedProperty, Result] | None, tuple[str, ...]]:
+    """Return a goal that only the old version reaches after faults, with the result that shows it.
+
+    Also return the goals that the new version misses even without faults. It may have dropped those on purpose.
+    """
     if not (can_simulate(old.model) and can_simulate(new.model)):
-        return None
+        return None, ()
     before, after = dict(_list_candidates(old)), dict(_list_candidates(new))
+    faultless = (
+        raise_bounds(new.model, (("lossy", False), ("crashes", 0), ("duplicating", False))) or new.model
+    )
+    optional: list[str] = []
     for is_answer in (False, True):
         # The simulator would add requests, and a later one often repairs what an earlier one has lost.
-        fixed = [*list_sizes(new.model), *["requests"] * (not is_answer)]
-        names = [name for name in before if name in after and (before[name].kind == "answers") is is_answer]
+        simulate = partial(
+            searching.simulation, fixed=[*list_sizes(new.model), *["requests"] * (not is_answer)]
+        )
+        goals = {
+            x: goal for x, goal in after.items() if x in before and (goal.kind == "answers") is is_answer
+        }
         with suppress(OutOfBudget):
-            reached = searching.simulation(new.model, (), {x: after[x] for x in names}, fixed).screen_goals(
-                STEPS
+            reached = simulate(new.model, (), goals).screen_goals(STEPS)
+            endings = simulate(old.model, (), {x: before[x] for x in goals if x not in reached}).screen_goals(
+                OLD_STEPS
             )
-            missed = {name: before[name] for name in names if name not in reached}
-            endings = searching.simulation(old.model, (), missed, fixed).screen_goals(OLD_STEPS)
-            for name in (name for name, count in endings.items() if count >= MIN_ENDINGS):
-                if (
-                    result := searching.simulation(new.model, (), {name: after[name]}, fixed).run()
-                ) is not None:
+            goals = {name: after[name] for name, count in endings.items() if count >= MIN_ENDINGS}
+            reached = simulate(faultless, (), goals).screen_goals(STEPS)
+            optional += [name for name in goals if name not in reached]
+            for name in reached:
+                if (result := simulate(new.model, (), {name: after[name]}).run()) is not None:
                     evidence, verdict = f"reached in {endings[name]} endings", Verdict(Evidence.SAMPLED)
                     held = PropertyResult(name, "temporal", "", verdict, evidence, accepts_samples=True)
-                    doc = (
-                        "The old version always gets there once faults stop. The spec declares no such goal."
-                    )
-                    return ComparedProperty(
-                        name, "lost", held, evolve(result.violated[0], doc=doc, hints=())
-                    ), result
-    return None
+                    lost = evolve(result.violated[0], doc=DOC, hints=())
+                    return (ComparedProperty(name, "lost", held, lost), result), ()
+    return None, tuple(optional)
 
 
 def _list_candidates(declaration: Declaration) -> Iterator[tuple[str, Goal]]:

@@ -323,7 +323,10 @@ class Searching:
             progress=self.progress(),
             stopped=self.request.stopped,
         )
-        return walk_widely(model, (), options, like.states)[0]
+        result, attempt = walk_widely(model, (), options, like.states)
+        if attempt.sample and attempt.sample.abandoned and result.engine != "python":
+            return self.walk(model, names, like, "python")  # generated code gives up where the spec may raise
+        return result
 
 
 def _describe_obstacle(problem: Problem) -> str:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import sys
 from collections.abc import Iterator, Sequence, Set
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -290,7 +290,10 @@ def _format_settings(entries: Sequence[Listed]) -> str:
 
 def _model_named(module: ModuleType, name: str) -> type[Model[Any]] | None:
     value = vars(module).get(name)
-    return value if isinstance(value, type) and is_concrete(value) else None
+    with suppress(QuorateError):  # a file's only model is checked even if it looks like a mere base class
+        if isinstance(value, type) and (is_concrete(value) or value is model_in(module, "")):
+            return value
+    return None
 
 
 def _models(module: ModuleType, exported: Set[str]) -> Models:

@@ -141,7 +141,8 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
     if not diff.lost:
         both = (each for each in diff.attempts if each.both)
         texts += [
-            f"with {format_limits(x.constants)}, both versions violate {', '.join(x.both)}" for x in both
+            f"with {format_limits(x.constants)}, the new version violates {', '.join(x.both)}, but the old one does not hold there either"
+            for x in both
         ]
         notes += summarise_bounds(diff.first) if diff.first and not diff.same_steps else ()
         if diff.only_new is not None and not (verbose or diff.gained):

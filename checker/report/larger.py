@@ -68,6 +68,7 @@ def _format_outcome(attempt: WithLarger) -> str:
         text = "cannot be checked" if attempt.outcome == "refused" else attempt.outcome
         text += _format_exceptions(attempt.cluster)
         text += f" for {', '.join(attempt.only)}" * bool(attempt.only and attempt.outcome == "not finished")
+    text += f" (except {', '.join(attempt.both)})" * bool(attempt.both)
     return text + f", reaches {', '.join(attempt.reached)}" * bool(attempt.reached)
 
 

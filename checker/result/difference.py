@@ -228,6 +228,8 @@ class Difference(InNotebook):
     changed_lines: int = 0
     """Number of changed statements and arms of conditional expressions, in the version that has more."""
     unrun: tuple[Unrun, ...] = ()
+    stalls: tuple[str, ...] = ()
+    """Derived goals that only the old version always reaches, even without faults."""
     volatile: tuple[str, ...] = ()
     """Fields that are no longer durable, in a cluster whose nodes never restart."""
     out_of_reach: Limits = ()
@@ -424,6 +426,9 @@ class Difference(InNotebook):
         for line in self.unrun:
             subject = "the deleted" if line.is_old else "the changed"
             yield f"{subject} `{line.text}` never ran{' in the old version' * line.is_old}", line.at, widen
+        for name in self.stalls[:1]:
+            text = f"even without faults, only the old version always reaches the goal {name}; declare it if it matters"
+            yield text, "", self._command("diff", "--verbose")
         for name in self.volatile:
             command = self._command("diff", constants=[("crashes", 1), ("restarts", True)])
             yield f"`{name}` is no longer durable, and no crash tests that", "", command

@@ -42,7 +42,7 @@ class WithLarger:
     An `unbounded` check has no bound on the network; it is "skipped" if its engine cannot be built. `cluster` is
     what a finished search of a cluster covered, and `conditions` are the constants without which that size is
     not covered. If a search on an unbounded network had decided some properties, `only` names the rest.
-    When two versions are compared, the outcome leaves out the properties that `both` violate.
+    When two versions are compared, the outcome leaves out the properties that fail in `both`, or that the old one lacks.
     """
 
     constants: tuple[tuple[str, Any], ...]

@@ -170,7 +170,7 @@ def test_a_violation_that_the_old_version_has_too_does_not_count(tmp_path):
         tmp_path, edited(VOTES, (QUORUM, "2")), ("len(s.no) >= quorum", "len(s.no) > len(s.yes) * 0 + 1")
     )
     assert difference.exit_code == 0
-    assert "with voters=4, both versions violate one_outcome" in report(difference)
+    assert "4  holds (except one_outcome)" in report(difference)
 
 
 def test_an_exception_that_needs_more_members_is_an_error(tmp_path):
@@ -215,6 +215,8 @@ def test_a_line_that_needs_a_second_fault_has_run(tmp_path):
 
 NEVER = {
     "a statement": ("        quorum =", "        if s.yes & s.no:\n            return State()\n        quorum =", "return State()"),
+    "an operand": ("accepted=len(s.yes) >= quorum", "accepted=len(s.yes) >= quorum or (len(s.yes) > 9 and s.rejected)", "s.rejected"),
+    "an element": ("accepted=len(s.yes) >= quorum", "accepted=len(s.yes) >= quorum + sum(len(s.no) for v in s.yes & s.no)", "len(s.no)"),
     "an arm": ("accepted=len(s.yes) >= quorum", "accepted=not s.rejected if s.yes & s.no else len(s.yes) >= quorum", "not s.rejected"),
 }  # fmt: skip
 
@@ -252,6 +254,40 @@ def test_a_quick_proof_covers_every_size(tmp_path):
         (("one_outcome",), [{"voters": 4}, {"voters": 5}]),
         (("one_outcome",), []),
     )
+
+
+def test_a_fix_that_breaks_the_same_property_in_a_larger_system_is_lost(tmp_path):
+    old = edited(VOTES, (QUORUM, f"1 if self.voters == 3 else {QUORUM}"))
+    difference = compare(tmp_path, old, edited(VOTES, (QUORUM, "2")), "Spec")
+    assert (difference.exit_code, dict(difference.constants)["voters"]) == (1, 4)
+
+
+def test_a_sometimes_that_only_the_old_version_reaches_in_a_larger_system_is_lost(tmp_path):
+    old = VOTES + "\n    @sometimes\n    def accepts(self, s: State) -> bool:\n        return s.accepted\n"
+    difference = diff(tmp_path, old, (QUORUM, "2 * self.voters - 3"))
+    assert (difference.exit_code, outcomes(difference)) == (1, {"accepts": "lost"})
+
+
+def test_an_exception_is_not_excused_by_another_violation(tmp_path):
+    with pytest.raises(SpecError, match="ZeroDivisionError"):
+        diff(tmp_path, edited(VOTES, (QUORUM, "2")), ("quorum = 2", "quorum = 2 + 0 // (4 - len(s.yes))"))
+
+
+UNUSED = edited(
+    VOTES,
+    ("@frozen\nclass Spec", "pick = max\n\n@frozen\nclass Rule:\n    least: int = 1\n\n@frozen\nclass Spec"),
+    ("    @always", "    def tie(self, s: State, extra: int = 1) -> int:\n        if s.yes & s.no:\n            first = extra\n"
+     "            second = pick(first, 0)\n            return second + Rule().least\n        return 0\n\n    @always"),
+    (QUORUM, f"{QUORUM} + self.tie(s)"),
+)  # fmt: skip
+
+
+@pytest.mark.parametrize(
+    "edit", [("extra: int = 1", "extra: int = 2"), ("= max", "= min"), ("least: int = 1", "least: int = 2")]
+)
+def test_a_value_that_only_dead_code_reads_is_not_tested(tmp_path, edit):
+    difference = diff(tmp_path, UNUSED, edit)
+    assert (difference.exit_code, len(difference.unrun)) == (3, 1)
 
 
 STALLS = {

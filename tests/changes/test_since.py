@@ -11,13 +11,15 @@ from importlib.util import spec_from_file_location
 from pathlib import Path
 
 import pytest
+import quorate
 from click.testing import CliRunner
 
-from checker.changes.discovery import discover
+from checker.changes.discovery import BASES, discover
 from checker.cli.app import group
 from checker.report.verdict_line import format_verdict_line
 from tests.changes.comparing import IMPORTS
 from tests.changes.test_false_fixes import RETRY
+from tests.changes.test_pull_requests import BACKUP, QUORUM, VOTES
 from tests.changes.test_versions import git
 from tests.library.scenarios import HEADER, HERE, READS_FILES, SCENARIOS, link, model, spec, write
 
@@ -589,3 +591,23 @@ def test_a_module_that_a_spec_imports_is_not_reported_on_its_own():
     write("parts.py", "from base import configure\nBase = configure(3)\n")
     write("s.py", spec("import parts", limit=3))
     assert discover(Path.cwd(), os.listdir()).uncertain == {}
+
+
+@pytest.mark.parametrize(
+    ("spec", "edit"),
+    [
+        (VOTES, (QUORUM, "1")),
+        (BACKUP, ("self.is_majority(self.acks | {self.me})", "True\n        self.stored = False")),
+    ],
+    ids=["frozen defaults", "node classes"],
+)
+def test_every_way_to_write_a_model_is_discovered(spec, edit):
+    Path("spec.py").write_text(spec)
+    commit()
+    Path("spec.py").write_text(spec.replace(*edit))
+    assert diff("HEAD")[0] == 1
+
+
+def test_every_exported_base_class_marks_a_spec():
+    classes = {name: value for name in quorate.__all__ if isinstance(value := getattr(quorate, name), type)}
+    assert {name for name, cls in classes.items() if issubclass(cls, quorate.Model)} <= BASES
