@@ -14,7 +14,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.changes.conditions import Guard, evaluate_flag, find_effects, find_guards, list_inputs
-from checker.changes.step_code import Routine, StepCode, last_name
+from checker.changes.step_code import Routine, StepCode, assigned_value, last_name
 from checker.frontend.equivalence.same_code import SameCode
 
 _CATCH_ALL = frozenset({"AssertionError", "Exception", "BaseException"})
@@ -57,6 +57,14 @@ def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> li
             if not (assertion.gives_up and after > before):  # a loop now retries without a limit
                 weakened.append(assertion.text)
     return list(dict.fromkeys(weakened))
+
+
+def is_failure(code: StepCode, node: ast.AST) -> bool:
+    """True for a `raise` that nothing catches. Like a failed assertion, it should never run."""
+    if not isinstance(node, ast.Raise):
+        return False
+    caught = {name for _, other in code.nodes for name in _list_caught(other)}
+    return caught.isdisjoint({_raised_class(node), *_CATCH_ALL})
 
 
 def _find_assertions(code: StepCode, caught: set[str]) -> Iterator[_Assertion]:
@@ -117,11 +125,19 @@ def _is_bypass(code: StepCode, guard: Guard, site: ast.stmt | ast.expr, test: as
 def _list_writes(
     code: StepCode, routine: Routine, site: ast.stmt, test: ast.AST | None
 ) -> set[tuple[str, bool]]:
-    fields = {node.attr for node in ast.walk(test) if isinstance(node, ast.Attribute)} if test else set()
+    """Return the writes to the fields that a test reads, itself or through locals, and if each precedes that read."""
+    reads: list[tuple[int, ast.AST]] = [] if test is None else [(site.lineno, test)]
+    for _, value in reads:
+        names = dict.fromkeys(node.id for node in ast.walk(value) if isinstance(node, ast.Name))
+        stores = [x for x in routine.parents if isinstance(x, ast.Name) and isinstance(x.ctx, ast.Store)]
+        found = ((x.lineno, assigned_value(routine, x)) for name in names for x in stores if x.id == name)
+        reads += [read for read in found if read[0] not in dict(reads)]
     return {
-        (ast.unparse(routine.parents[effect]), effect.lineno < site.lineno)
+        (f"{index} {ast.unparse(routine.parents[effect])}", effect.lineno < line)
+        for index, (line, value) in enumerate(reads)
         for effect in find_effects(code, routine.node.body)
-        if not fields.isdisjoint(map(last_name, ast.walk(effect)))
+        if {x.attr for x in ast.walk(value) if isinstance(x, ast.Attribute)}
+        & {*map(last_name, ast.walk(effect))}
     }
 
 

@@ -187,7 +187,9 @@ def _describe_edit(old: _Definition, new: _Definition, same: SameCode) -> str | 
 
 def _format_durability(hint: Any) -> str:
     marks = getattr(hint, "__metadata__", ())
-    return "Durable" if any(isinstance(mark, Durability) and mark.durable for mark in marks) else "Volatile"
+    return (
+        "Durable" if any(isinstance(mark, Durability) and mark.durable for mark in marks) else "not Durable"
+    )
 
 
 def _format_type(hint: Any) -> str:

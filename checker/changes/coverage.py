@@ -22,6 +22,7 @@ from typing import Any
 
 from attrs import field, frozen
 
+from checker.changes.assertions import is_failure
 from checker.changes.searching import Searching
 from checker.changes.step_code import Routine, StepCode
 from checker.checking.simulation import can_simulate
@@ -98,7 +99,9 @@ def list_changed_parts(
         surplus = Counter(part.key for part in own) - Counter(part.key for part in other)
         return [part for part in own if part.key in surplus and part.find_instructions()]
 
-    return subtract(before, after), subtract(after, before)
+    return [part for part in subtract(before, after) if not isinstance(part.node, ast.Pass)], subtract(
+        after, before
+    )
 
 
 def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
@@ -115,7 +118,7 @@ def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
         # Turning a flag off leaves a branch dead on purpose, so only the test itself has changed.
         numbers = {name: [x for x in each if type(x) is not bool] for name, each in values.items()}
         for node, parent in routine.parents.items():
-            if isinstance(node, ast.stmt) and not _is_docstring(node):
+            if isinstance(node, ast.stmt) and not (_is_docstring(node) or is_failure(code, node)):
                 name, block = next(x for x in ast.iter_fields(parent) if type(x[1]) is list and node in x[1])
                 earlier = [each for each in block[: block.index(node)] if not _is_docstring(each)]
                 around = routine.name if parent is routine.node else _describe(parent, numbers)

@@ -60,7 +60,7 @@ from checker.explore.reference.watchdog import Watchdog
 from checker.explore.search import DEADLOCK
 from checker.frontend.classes import unwrap, user_classes
 from checker.frontend.declarations import Property
-from checker.frontend.equivalence.same_code import SameCode
+from checker.frontend.equivalence.same_code import SameCode, has_same_source
 from checker.frontend.methods import is_protocol, methods_reached
 from checker.frontend.probe import ending_probes_when
 from checker.lang import source
@@ -217,6 +217,7 @@ class _Comparison:
     def difference(self) -> Difference:
         """Run the comparison and return its result."""
         same = same_steps(*self.declared) and all(same_steps(pair.old, pair.new) for pair in self.larger)
+        self._has_same_source &= same  # before any search, which may fill caches in the spec's globals
         return self._difference(same)
 
     @cached_property
@@ -269,6 +270,7 @@ class _Comparison:
             given_to_one=given_to_one(self.request.constants, self.old.cls, self.new.cls),
             not_lowered=self.searching.obstacle,
             old_stopped=old.stopped,
+            renames=self.old.renames,
             arguments=(self.old.given, self.new.given, *self.request.constants),
             old_constants=tuple(constants_of(self.original.model).items()),
         )
@@ -284,7 +286,7 @@ class _Comparison:
         found = attrs.evolve(found, first=new, attempts=new.larger_bounds)
         limits = FaultLimits(*self.faults, {warning.code for warning in new.warnings})
         systems = LargerSystems(limits, _list_holding(found, new), new, self.searching)
-        if not (found.lost or same):
+        if not (found.lost or self._has_same_source):
             found = self._with_larger_systems(found, systems, new)
         if found.lost:
             self.regressions.append(found)
@@ -311,11 +313,11 @@ class _Comparison:
             if not self.searching.failures:  # otherwise it may follow from a violation
                 raise
             found = attrs.evolve(found, needs_decided=not self.request.assumptions)
+        if found.exit_code == 0 and not same:
+            found = self._with_lost_work(found, old, new)
         if found.exit_code != 1 and not same:
             with self.searching.phase("running the changed lines"):
                 found = self._with_coverage(found, systems, limits)
-        if found.exit_code == 0 and not same:
-            found = self._with_lost_work(found, old, new)
         return attrs.evolve(
             found,
             places=(*self._list_places(), *found.places),
@@ -347,7 +349,10 @@ class _Comparison:
             ):
                 with self.searching.phase("old definitions in larger systems"):
                     diff = self._with_old_definitions_at(larger, diff, new)
-        if not (lost or diff.lost or self.searching.is_over()) and self.request.properties is None:
+        if (
+            not (lost or diff.lost or diff.same_steps or self.searching.is_over())
+            and self.request.properties is None
+        ):
             with self.searching.phase("recovery from faults"):
                 stall, idle = find_lost_recovery(*self.declared, self.searching)
                 diff = attrs.evolve(diff, stalls=() if stall else idle)
@@ -574,10 +579,16 @@ class _Comparison:
         names = list_changed_goals(self.old.cls, self.new.cls, self.same)
         return [name for name in names if self.request.properties is None or name in self.request.properties]
 
+    @cached_property
+    def _has_same_source(self) -> bool:
+        """Programs that only compile to the same steps may differ in what they raise, so they are still searched."""
+        return has_same_source(*(as_written(each).model for each in self.declared))
+
     def _is_unchanged(self, same_program: bool) -> bool:
         """True if both versions have the same steps, properties and claims. Trying larger bounds is then pointless."""
         return (
             same_program
+            and self._has_same_source
             and not self._has_new_claims
             and all(self.matches.get(name) is Match.SAME for name in self._list_compared(1))
         )

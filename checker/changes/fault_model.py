@@ -186,6 +186,11 @@ class FaultModel:
                 yield routine.name, list_inputs(self.code, routine, node.test, self.limit_names)
 
 
+def is_fault_word(name: str) -> bool:
+    """True if a field's name alone marks it as a counter of faults or ticks."""
+    return has_word(name, _COUNTERS)
+
+
 def _is_attribute(node: ast.AST, name: str) -> bool:
     return isinstance(node, ast.Attribute) and node.attr == name
 

@@ -17,7 +17,7 @@ from checker.changes.raised_limits import FaultLimits, Limits, with_limits
 from checker.changes.searching import Searching
 from checker.changes.written import as_written
 from checker.checking.engines import is_native_obstacle
-from checker.checking.larger_instances import list_sizes
+from checker.checking.larger_instances import bounds_among, list_sizes
 from checker.checking.recheck import explain_error, is_refuted
 from checker.checking.selection import names_of
 from checker.checking.simulation import can_simulate
@@ -26,6 +26,7 @@ from checker.explore.search import DEADLOCK
 from checker.frontend.declarations import Declaration
 from checker.frontend.lowering.assembly import FAULTS
 from checker.frontend.lowering.lowered import lowering_of
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT
 from checker.lang.cluster import Cluster
 from checker.lang.errors import QuorateError, SpecError
 from checker.lang.goals import list_applicable_goals
@@ -42,7 +43,7 @@ PROOF_S = 3.0
 
 
 def list_series(faults: FaultLimits) -> list[list[Limits]]:
-    """Return series of growing instances: one for each sort, one for the faults, and one for all of them."""
+    """Return series of growing instances: one for each sort, one for the faults, one for both, and one for each parameter."""
     sizes = list_sizes(faults.new.code.model)
     series: list[list[Limits]] = [
         [{name: n} for n in range(size + 1, faults.clamp(name, size + 2) + 1)] for name, size in sizes.items()
@@ -53,6 +54,15 @@ def list_series(faults: FaultLimits) -> list[list[Limits]]:
     first = [each[0] for each in series if each]
     if len(first) > 1:
         series.append([{limit: value for limits in first for limit, value in limits.items()}])
+    model, before = faults.new.code.model, constants_of(faults.old.code.model)
+    known = {*sizes, *faults.new.limits, *faults.base, *FAULTS, *SAMPLE_CONSTANTS.values(), SMALLEST_INT}
+    shared = [
+        name
+        for name, value in constants_of(model).items()
+        if type(value) is int and before.get(name) == value
+    ]
+    for name in sorted({*shared} - known - bounds_among(model, shared).keys()):  # `check` raises the bounds
+        series.append([{name: n} for n in [before[name] + 1] if faults.clamp(name, n) == n])
     return series
 
 
@@ -101,6 +111,7 @@ class LargerSystems:
 
     def run(self, proved: Sequence[str]) -> None:
         """Try each instance until there is a regression. The `proved` properties hold for any size."""
+        sizes = list_sizes(self._new)
         for series in list_series(self._faults):
             names = [*self._holding]
             before = size = max(1, self._first.states.distinct if self._first.states else MAX_STATES)
@@ -110,7 +121,7 @@ class LargerSystems:
                 has_faults = not limits.keys().isdisjoint(self._faults.base)
                 if [*limits] == ["crashes"] and self._covers_any_crashes(names):
                     break
-                names = [name for name in names if has_faults or name not in proved]
+                names = [name for name in names if name not in proved or not limits.keys() <= sizes.keys()]
                 # Even an unfinished search finds a shallow bug, so one that may be a few times too large is tried.
                 is_affordable = size < MAX_STATES / 2 and size * size / before < 4 * MAX_STATES
                 is_sampled = not has_faults or limits is series[-1]  # more faults include fewer

@@ -331,7 +331,7 @@ class Searching:
 
 def _describe_obstacle(problem: Problem) -> str:
     where = f" ({format_place(problem.at)})" if problem.at else ""
-    return f"{RUN}, not lowered to actions{where}: {problem.what}."
+    return f"{RUN}, not compiled{where}: {problem.what}."
 
 
 def list_default_properties(declaration: Declaration) -> list[str]:

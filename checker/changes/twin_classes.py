@@ -16,6 +16,7 @@ from types import CodeType, ModuleType
 from typing import Any
 
 from checker.frontend.equivalence.same_code import SameCode
+from checker.lang import source
 from checker.lang.model import Universe
 
 TWINS = "__quorate_twins__"
@@ -25,15 +26,17 @@ Twins = Mapping[str, Mapping[str, type[Any]]]
 
 
 class TwinLoader(SourceFileLoader):
-    """Loads a module, replacing some classes immediately after their definitions."""
+    """Loads a module, replacing some classes immediately after their definitions. `text` replaces its source."""
 
-    def __init__(self, twins: Twins, name: str, path: str) -> None:
+    def __init__(self, twins: Twins, name: str, path: str, text: str = "") -> None:
         super().__init__(name, path)
-        self.twins = twins.get(path, {})
+        self.twins, self.text = twins.get(path, {}), text
 
     def get_code(self, fullname: str) -> CodeType:
         """Compile the module from source, without writing a bytecode cache."""
-        tree = ast.parse(self.get_data(self.path), self.path)
+        if self.text:
+            source.register_text(self.path, self.text)
+        tree = ast.parse(self.text or self.get_data(self.path), self.path)
         tree.body = [node for statement in tree.body for node in (statement, *self._replacing(statement))]
         return compile(tree, self.path, "exec", dont_inherit=True)
 

@@ -19,9 +19,11 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from checker.changes.git_files import Snapshot, commit_of, repository_of, snapshot_of, suggest_revisions
+from checker.changes.renames import apply_renames, find_renames
 from checker.changes.twin_classes import TwinLoader, Twins, find_twins
 from checker.changes.version_modules import VersionModules
 from checker.frontend.owners import Owner, location_of, owner_of_module
+from checker.lang import source
 from checker.lang.errors import CallError
 from checker.lang.model import Model, identify
 from checker.library.discovery import (
@@ -48,6 +50,8 @@ class Version:
     modules: VersionModules | None = field(default=None, eq=False, repr=False)
     main: ModuleType | None = field(default=None, eq=False, repr=False)
     """The module of the file that was named, which may only import the class."""
+    renames: tuple[tuple[str, str], ...] = ()
+    """The names of the new version that an old one was loaded with."""
 
     def list_packages(self) -> tuple[Package, ...]:
         """Return the packages that this version has imported. A path in a revision is given as REVISION:PATH."""
@@ -64,12 +68,12 @@ def two_versions(old: str, new: str) -> tuple[Version, Version]:
 
     Raises the errors of `find`, and CallError for an unknown revision.
     """
-    if _rank(new) > _rank(old):
-        second, first = two_versions(new, old)  # library classes are imported by name and cannot be replaced
-        return first, second
     shared: dict[str, ModuleType] = {}
+    if _rank(new) > _rank(old):  # library classes are imported by name and cannot be replaced
+        earlier = _load(old, shared, None)
+        return earlier, _load(new, shared, earlier)
     later = _load(new, shared, None)
-    return _load(old, shared, later), later
+    return _load(old, shared, later, is_old=True), later
 
 
 def version_and_origin(new: str) -> tuple[Version, Version]:
@@ -128,7 +132,9 @@ def _at_revision(spec: str) -> re.Match[str] | None:
     return None if match is None or Path(match["revision"]).suffix == ".py" else match
 
 
-def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Version:
+def _load(
+    spec: str, shared: dict[str, ModuleType], other: Version | None, *, is_old: bool = False
+) -> Version:
     """Load a version. If `other` is given, load it twice: the second time with the other's equal classes."""
     snapshot, file, named = None, Path(file_and_name(spec)[0]), spec
     if (match := _at_revision(spec)) is not None:
@@ -137,10 +143,10 @@ def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Ve
     elif not is_path(spec):
         return Version(spec, find(spec))
 
-    def load(twins: Twins) -> tuple[VersionModules, ModuleType]:
+    def load(twins: Twins, text: str = "") -> tuple[VersionModules, ModuleType]:
         modules = VersionModules(snapshot, shared, twins)
         with modules.loading():
-            return modules, load_file(file, spec, partial(TwinLoader, twins))
+            return modules, load_file(file, spec, partial(TwinLoader, twins, text=text))
 
     if other is None:
         modules, main = load({})
@@ -154,6 +160,10 @@ def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Ve
         if snapshot is not None and owner_of_module(module) not in (Owner.PYTHON, Owner.QUORATE)
     }
     modules, main = load({})
+    renames = find_renames(main, twin, modules.modules.values()) if is_old else {}
+    text = apply_renames(source.module_text(str(main.__file__)), renames) if renames else ""
+    if renames:
+        modules, main = load({}, text)
 
     def twin_of(module: ModuleType) -> ModuleType | None:
         if module is main:
@@ -164,8 +174,8 @@ def _load(spec: str, shared: dict[str, ModuleType], other: Version | None) -> Ve
         return loaded.get(os.path.realpath(other.modules.locate(path) if other.modules else path))
 
     files = (module for module in modules.modules.values() if getattr(module, "__file__", None))
-    modules, main = load(find_twins([main, *files], twin_of))
-    return Version(spec, model_in(main, named), modules, main)
+    modules, main = load(find_twins([main, *files], twin_of), text)
+    return Version(spec, model_in(main, named), modules, main, tuple(renames.items()))
 
 
 def _real_file(module: ModuleType) -> str | None:

@@ -38,6 +38,13 @@ def register_text(file: str, text: str) -> None:
     linecache.cache[file] = (len(text), None, io.StringIO(text, newline="").readlines(), file)
 
 
+def reread(file: str) -> None:
+    """Read a file from disk again if it has changed, or if `register_text` has replaced it."""
+    if _texts.pop(file, None) is not None:
+        linecache.cache.pop(file, None)
+    linecache.checkcache(file)
+
+
 def _restore(file: str) -> None:
     if file in _texts and file not in linecache.cache:
         register_text(file, _texts[file])

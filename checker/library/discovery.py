@@ -326,7 +326,7 @@ def load_file(
             at=on_command_line(spec or str(path), 0, len(str(path))),
         )
     full = path.resolve()
-    linecache.checkcache(str(full))
+    source.reread(str(full))
     adopt(str(full))
     spec_imports.install()
     spec_imports.spec_folders.add(str(full.parent))

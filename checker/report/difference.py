@@ -21,6 +21,7 @@ from checker.report.layout import lines_of, table_of, to_text
 from checker.report.text import WIDTH, label_lines
 from checker.report.trace import Line, line, wrapped
 from checker.result.difference import ComparedProperty, Difference, OneSided, Safety, format_limits
+from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult
 from checker.result.trace import Trace
 
@@ -103,6 +104,7 @@ def _format_scope(diff: Difference, width: int, *, verbose: bool) -> list[Line]:
         for kind in ("changed", "added", "removed")
     }
     edits["changed"] += [f"{name}: {show(old)} → {show(new)}" for name, old, new in diff.other_constants]
+    edits["renamed"] = [f"{old} → {new}" for old, new in diff.renames]
     text = "; ".join(f"{kind}: {', '.join(names)}" for kind, names in edits.items() if names)
     text = (
         text
@@ -125,13 +127,26 @@ def _list_covered(diff: Difference) -> list[Row]:
     ):
         return []
     holding = tuple(prop for prop in diff.first.properties if prop.holds)
-    return list_instances(attrs.evolve(diff.first, properties=holding, larger_bounds=diff.attempts))
+    largest = tuple(
+        each for each in diff.attempts if not any(_includes(other, each) for other in diff.attempts)
+    )
+    return list_instances(attrs.evolve(diff.first, properties=holding, larger_bounds=largest))
+
+
+def _includes(wide: WithLarger, narrow: WithLarger) -> bool:
+    """True if a finished search has larger constants than another, whose row would add little."""
+    values, is_alike = dict(wide.constants), (wide.unbounded, wide.both) == (narrow.unbounded, narrow.both)
+    is_larger = wide.constants != narrow.constants and all(
+        values.get(key, -1) >= n for key, n in narrow.constants
+    )
+    return wide.outcome == narrow.outcome == "holds" and is_alike and is_larger
 
 
 def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
     notes = [(prop.name, text) for prop in diff.properties if (text := describe_recheck(prop))]
     lists = {
         "fixed": [prop.name for prop in diff.gained],
+        "added, and holds": [prop.name for prop in diff.properties if prop.outcome == "added"],
         "still fails": [prop.name for prop in diff.still_failing],
         "proved for any size": diff.proved if diff.exit_code != 1 else (),
     }

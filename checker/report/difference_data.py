@@ -31,6 +31,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
                 {"name": item.name, "change": item.where, "detail": item.detail or None, "file": item.at and item.at.file, "line": item.at and item.at.line}
                 for item in diff.methods
             ],
+            "renames": dict(diff.renames),
             "same_steps": diff.same_steps,
             "open": list(diff.open),
             "next": [["quorate", *point.command] for point in diff.open_points],

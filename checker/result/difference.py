@@ -240,6 +240,8 @@ class Difference(InNotebook):
     """The new version's own check."""
     proved: tuple[str, ...] = ()
     """Properties of the new version that were proved for any size."""
+    renames: tuple[tuple[str, str], ...] = ()
+    """The old and the new name of each renamed field, class and property."""
     arguments: tuple[str, ...] = ()
     """The two versions as the user named them, and the `-c` options."""
     places: tuple[tuple[str, Location], ...] = ()

@@ -7,6 +7,7 @@ import shlex
 
 import pytest
 
+from checker.changes.versions import two_versions
 from checker.lang.errors import SpecError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Safety
@@ -288,6 +289,75 @@ UNUSED = edited(
 def test_a_value_that_only_dead_code_reads_is_not_tested(tmp_path, edit):
     difference = diff(tmp_path, UNUSED, edit)
     assert (difference.exit_code, len(difference.unrun)) == (3, 1)
+
+
+def test_a_regression_that_needs_a_larger_parameter_is_lost(tmp_path):
+    old = edited(
+        VOTES,
+        ("    @action\n    def votes", "    margin: int = 0\n\n    @action\n    def votes"),
+        (QUORUM, f"{QUORUM} + self.margin"),
+    )
+    difference = diff(tmp_path, old, ("+ self.margin", "- self.margin"))
+    assert (difference.exit_code, dict(difference.constants)["margin"]) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("spec", "old", "new"),
+    [
+        (VOTES, "rejected", "refused"),
+        (VOTES, "one_outcome", "agrees"),
+        (BILLING, "Gateway", "Bank"),
+        (BACKUP, "Copy", "Replicate"),
+        (BACKUP, "acks", "confirmations"),
+    ],
+    ids=["field", "property", "service", "message", "field of a node"],
+)
+def test_a_renamed_definition_is_the_same_program(tmp_path, spec, old, new):
+    difference = diff(tmp_path, spec, (old, new))
+    assert (difference.safety, difference.renames) == (Safety.SAME_PROGRAM, ((old, new),))
+
+
+def test_a_rename_hides_no_regression(tmp_path):
+    difference = diff(
+        tmp_path,
+        VOTES,
+        ("rejected", "refused"),
+        ("one_outcome", "agrees"),
+        (QUORUM, "1"),
+        ("s.accepted and", "False and"),
+    )
+    assert (difference.exit_code, outcomes(difference)) == (1, {"agrees": "lost"})
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        ("class State(Shared):", "class Timer(Clock):\n    horizon: int = 5\n\nclass State(Shared):"),
+        ("class State(Shared):", "NAME = 'hori' 'zon'\n\nclass State(Shared):\n    horizon: int = 5"),
+    ],
+    ids=["inherited", "in a string"],
+)
+def test_a_name_that_other_code_may_know_is_not_renamed(tmp_path, edit):
+    for name, text in ("old", "horizon"), ("new", "furthest"):
+        (tmp_path / f"{name}.py").write_text(
+            edited(BILLING, edit)
+            .replace("horizon:", f"{text}:")
+            .replace("'hori' 'zon'", "'hori' 'zon'" if name == "old" else "''")
+        )
+    assert two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))[0].renames == ()
+
+
+def test_a_log_call_that_raises_in_a_larger_system_is_an_error(tmp_path):
+    with pytest.raises(SpecError, match="IndexError"):
+        diff(
+            tmp_path, VOTES, ("        quorum =", "        name = (0, 1, 2, 3)[len(s.yes)]\n        quorum =")
+        )
+
+
+def test_an_assertion_whose_local_is_read_after_the_write_is_weaker(tmp_path):
+    read, write = "        low = len(s.confirmed)\n", "        s.confirmed.add(me)\n"
+    old = edited(BILLING, (write, f"{read}{write}        assert low <= len(s.confirmed)\n"))
+    assert diff(tmp_path, old, (read + write, write + read)).weakened == ("assert low <= len(s.confirmed)",)
 
 
 STALLS = {

@@ -48,7 +48,7 @@ class Frontier(Generic[T]):
 
 def _features(value: Any, path: Any) -> Iterator[Any]:
     """Yield the classes and the leaves of a value, each with its path. The keys of a map are not told apart."""
-    if attrs.has(type(value)) and type(value).__eq__ is not object.__eq__:
+    if attrs.has(type(value)) and "__eq__" in vars(type(value)):
         yield path, type(value)
         for field in attrs.fields(type(value)):
             yield from _features(getattr(value, field.name), (path, type(value), field.name))

@@ -124,7 +124,7 @@ class NormalSource:
 
     def _outer(self, value: Any, name: str) -> ast.Constant:
         if type(value) is logging.Logger:  # each version has its own module, and so its own logger
-            value, name = logging.root, ""
+            value, name = logging.root, f"level {value.getEffectiveLevel()}, disabled: {value.disabled}"
         return ast.Constant(_Outer(value, name))  # type: ignore[arg-type]
 
     def link(self, node: Any, me: str | None) -> Any:
