@@ -86,12 +86,21 @@ def list_edits(old: StepCode, new: StepCode) -> tuple[ChangedMethod, ...]:
     same, edits = SameCode(), []
     before, after = ({each.key: each for each in _list_definitions(code)} for code in (old, new))
     classes = {owner for owner, _ in before} & {owner for owner, _ in after} | {""}
+
+    def is_only_in(definition: _Definition, other: StepCode) -> bool:
+        """False for a method that the other version has too, and merely never calls."""
+        owner, name = definition.key
+        return definition.is_listed(classes) and not any(
+            cls.__name__ == owner and isinstance(getattr(cls, name, None), FunctionType)
+            for cls in other.classes
+        )
+
     for key, now in after.items():
         if (then := before.get(key)) is None:
-            edits += [ChangedMethod(now.name, now.at, "added")] * now.is_listed(classes)
+            edits += [ChangedMethod(now.name, now.at, "added")] * is_only_in(now, old)
         elif (detail := _describe_edit(then, now, same)) is not None:
             edits.append(ChangedMethod(now.name, now.at, detail=detail))
-    removed = (then for key, then in before.items() if key not in after and then.is_listed(classes))
+    removed = (then for key, then in before.items() if key not in after and is_only_in(then, new))
     edits += [ChangedMethod(then.name, then.at, "removed") for then in removed]
     return tuple(dict.fromkeys(edits))  # roles may share a base
 

@@ -34,6 +34,7 @@ from checker.frontend.bytecode import nested_code
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.declarations import declare, declare_tabulated, has_processes
 from checker.frontend.marks import roles_in
+from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, QuorateError
 from checker.lang.guesses import restart_if_outgrown
@@ -107,7 +108,8 @@ def list_changed_parts(
 def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
     roles = roles_in(type(code.model))
     for routine in code.routines:
-        if source.is_generated(routine.function.__code__.co_filename):
+        file = routine.function.__code__.co_filename
+        if source.is_generated(file) or owner_of(file) not in (Owner.USER, Owner.LIBRARY):
             continue
         if routine.name in roles and roles[routine.name].kind in ("fairness", "final", "boundary"):
             continue  # they belong to the definitions of the properties

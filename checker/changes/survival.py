@@ -234,7 +234,7 @@ def _check_unlowered(
             original = _check(cls(**size.constants), properties, limits, None, stopped)
             if original.stopped is None and not refuted(original):
                 return tried(mutant, "noticed", killers, note=note)
-    return tried(mutant, "undecided", note=f"the mutant cannot be lowered: {obstacle.what}")
+    return tried(mutant, "undecided", note=f"the mutant cannot be compiled: {obstacle.what}")
 
 
 def simulate(

@@ -63,6 +63,7 @@ class DifferenceReport(Report):
             searched = [diff for diff in self.differences if diff.safety is not Safety.SAME_PROGRAM]
             warnings = sum(len(diff.warnings) for diff in self.differences)
             tail += ["within bounds"] * any(diff.first is not None and diff.first.limits for diff in searched)
+            tail += ["a larger system fails"] * any(each.both for diff in searched for each in diff.attempts)
             tail += [counted(warnings, "warning")] * bool(warnings)
         return ["; ".join(filter(None, (head, *tail))) for head in heads]
 
