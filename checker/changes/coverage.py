@@ -10,7 +10,6 @@ Invariant: a line counts as run only if CPython has executed it in a step from a
 from __future__ import annotations
 
 import ast
-import inspect
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -38,6 +37,7 @@ from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, QuorateError
 from checker.lang.guesses import restart_if_outgrown
+from checker.lang.introspection import signature
 from checker.lang.model import Model
 
 MAX_STATES, CLUSTER_STATES = 3_000, 300
@@ -113,7 +113,7 @@ def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
             continue
         if routine.name in roles and roles[routine.name].kind in ("fairness", "final", "boundary"):
             continue  # they belong to the definitions of the properties
-        parameters = inspect.signature(routine.function).parameters.values()
+        parameters = signature(routine.function).parameters.values()
         values = edits | {name: [*each, *edits.get(name, ())] for name, each in code.settings.items()}
         values |= {path[-1]: [value] for path, value in routine.outer_values().items()}
         values |= {each.name: [each.default] for each in parameters if each.default is not each.empty}

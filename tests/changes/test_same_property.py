@@ -179,7 +179,8 @@ def test_an_old_property_is_checked_on_a_state_with_more_fields(tmp_path: Path) 
 
 def test_an_old_property_that_cannot_be_checked_is_inconclusive(tmp_path: Path) -> None:
     new = edited(PLAIN, BUG, ("<= 1", "<= 2"), ("inside", "holders"))
-    difference = compare(tmp_path, PLAIN, new, "Lock")
+    old = PLAIN + "\nFIELD = 'inside'\n"  # a name that occurs in a string is not followed
+    difference = compare(tmp_path, old, new, "Lock")
     assert difference.exit_code == 3
     assert format_headline(difference).startswith("inconclusive:")
     assert any(

@@ -193,7 +193,7 @@ def test_rolling_upgrades(way):
         "diff auction.py changed.py --rolling", 1
     )
     edit("return amount", "return amount + 0")
-    output = run("diff auction.py changed.py --rolling", 3)  # no property depends on the change
+    output = run("diff auction.py changed.py --rolling --verbose", 0)
     assert re.search(r"nothing_is_invented( +\(?ok\)?){3}", output)
 
 
