@@ -2,16 +2,20 @@
 
 Replacing a name throughout a file by one that the file does not contain keeps the meaning of the old version, even
 if the pairing is a wrong guess. That needs the name to be private to the file: it must not occur in a string, in
-another module of the spec, in an imported base class, or among the names that Python or Quorate give a meaning.
+another module of the spec, among the attributes and parameters of what the file imports, or among the names that
+Python or Quorate give a meaning.
 """
 
 from __future__ import annotations
 
 import ast
 import builtins
+import inspect
 import re
+import sys
 from collections import Counter
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 from difflib import SequenceMatcher
 from types import ModuleType
 
@@ -22,7 +26,8 @@ from checker.lang import source
 from checker.lang.introspection import own_annotations
 from checker.lang.model import Universe
 
-RESERVED = {"id", *(name for owner in (builtins, list, set, dict, str) for name in dir(owner))}
+KEYWORDS = ("id", "key", "reverse", "start", "default", "strict")
+RESERVED = {*KEYWORDS, *(name for owner in (builtins, list, set, dict, str, int) for name in dir(owner))}
 
 
 def find_renames(old: ModuleType, new: ModuleType, others: Iterable[ModuleType]) -> dict[str, str]:
@@ -38,6 +43,7 @@ def find_renames(old: ModuleType, new: ModuleType, others: Iterable[ModuleType])
         source.module_text(getattr(module, "__file__", None) or "") for module in others if module is not old
     )
     taken = RESERVED | {word for text in (*strings, *texts) for word in re.findall(r"\w+", text)}
+    gone -= {*_list_foreign_names(old)}
     votes = Counter(
         pair
         for kind, start, end, first, last in SequenceMatcher(
@@ -65,6 +71,20 @@ def _list_words(module: ModuleType) -> list[str]:
     for node in source.nodes_in(tree, ast.Expr):
         node.value = ast.Constant(0) if isinstance(node.value, ast.Constant) else node.value
     return re.findall(r"\w+", ast.unparse(tree))
+
+
+def _list_foreign_names(module: ModuleType) -> Iterator[str]:
+    """Yield the attributes and parameters of what a file imports, and the attributes of Quorate's classes."""
+    values = [x for x in vars(module).values() if getattr(x, "__module__", None) != module.__name__]
+    for value in filter(callable, values):
+        with suppress(TypeError, ValueError):  # it is written in C
+            yield from inspect.signature(value).parameters
+    modules = [vars(x) for x in (*values, sys.modules.get("quorate")) if isinstance(x, ModuleType)]
+    exported = (each.get(name) for each in modules for name in each.get("__all__", each))
+    classes = [x for x in exported if isinstance(x, type)]
+    for value in (*values, *classes):
+        yield from dir(value)
+        yield from (key for base in getattr(value, "__mro__", ()) for key in own_annotations(base))
 
 
 def _list_own_names(module: ModuleType) -> Iterator[str]:

@@ -347,6 +347,13 @@ def test_a_name_that_other_code_may_know_is_not_renamed(tmp_path, edit):
     assert two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))[0].renames == ()
 
 
+def test_a_rename_does_not_cover_the_function_of_a_module(tmp_path):
+    field = ("class State(Shared):", "import math\n\nclass State(Shared):\n    floor: int = math.floor(2.5)")
+    (tmp_path / "old.py").write_text(text := edited(BILLING, field))
+    (tmp_path / "new.py").write_text(text.replace("floor", "ceil"))
+    assert two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))[0].renames == ()
+
+
 def test_a_log_call_that_raises_in_a_larger_system_is_an_error(tmp_path):
     with pytest.raises(SpecError, match="IndexError"):
         diff(
