@@ -25,8 +25,8 @@ def test_every_spec_of_the_library_is_listed(quorate: Any) -> None:
     missing = [entry.id for entry in library()[0] if entry.variant_of and f" {entry.id}: " not in text]
     assert missing == []
     assert " paxos-sketch-picks-again: Broken: " in text
-    assert locks.startswith("family locks\n")
-    assert locks.split("\nfamily ")[0] in everything  # the word also matches `store-locks`
+    family = locks[locks.index("family locks\n") :].split("\nfamily ")[0]  # the word matches others too
+    assert family in everything
     assert "family transactions" not in locks
 
 

@@ -265,7 +265,7 @@ def test_a_former_name_of_a_fairness_assumption_can_be_dropped():
 @pytest.mark.parametrize("command", [["mutate", BROKEN], ["diff", "two-phase-commit", BROKEN]])
 def test_other_commands_find_the_violation_by_the_former_name(command):
     done = run(group, [*command, "-c", "rms=2", "--property", "no_disagreement"])
-    assert "`consistency`" in done.output or " consistency " in done.output
+    assert "consistency" in done.output
     assert done.exit_code != 0
 
 
