@@ -142,6 +142,10 @@ class Heap:
         """Return the heap with more pairs. Each is stored in both directions."""
         return evolve(self, shared=self.shared.union(*(((a, b), (b, a)) for a, b in pairs)))
 
+    def joined(self, other: Heap) -> Heap:
+        """Return the heap with the pairs and the stale cells of another."""
+        return evolve(self, shared=self.shared | other.shared, stale=self.stale | other.stale)
+
     def share(self, new: Place, old: Place, *, exact: bool) -> Heap:
         """Record that `new` may share with `old`, and so with everything that `old` shares with."""
 

@@ -45,6 +45,9 @@ SHARING = [
     "s.rows = [[0]] * 2",
     "s.rows = [s.a for _ in range(1)]",
     "s.rows += s.rows",
+    "for i in range(2):\n    if i == s.n:\n        s.b = s.a\n        return",
+    "x = [1]\nfor i in range(2):\n    s.rows.append(x)\n    if s.n == 5:\n        return",
+    "x = [1]\nfor i in range(2):\n    if i == s.n:\n        s.b = x\n        return\n    s.a = x",
     "s.a = max(s.rows, key=len)",
     "s.a = first(s.rows)",
     "put(s.rows, s.b)",
@@ -70,6 +73,7 @@ ALLOWED = [
     "s.a = list(s.b)",
     "s.rows.append(s.a)\ns.a = []",
     "s.a = s.rows.pop()",
+    "x = [1]\nfor i in range(2):\n    if i == s.n:\n        s.rows.append(x)\n        return\ns.b = x",
     "s.db.value = 1",
 ]
 
