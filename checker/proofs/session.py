@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from math import inf
 
 import psutil
 from attrs import define, evolve, field, frozen
@@ -53,6 +54,18 @@ class Conditions:
     names: dict[Lit, str]
 
 
+@frozen
+class _Deadline:
+    """The end of a phase, in seconds of the session and by `time.process_time`. It has come once both have passed."""
+
+    wall: float
+    processor: float
+    reason: str
+
+    def seconds_left(self, now: float) -> float:
+        return max(self.wall - now, self.processor - time.process_time())
+
+
 @define
 class Session:
     """The budgets and resource usage of one proof attempt."""
@@ -70,7 +83,7 @@ class Session:
     obligations: list[Obligation] = field(factory=list)
     expected: tuple[tuple[str, ...], tuple[str, ...]] = ((), ())
     titles: dict[str, str] = field(factory=dict)
-    _until: tuple[float, str] | None = None
+    _deadlines: tuple[_Deadline, ...] = ()
 
     @property
     def seconds(self) -> float:
@@ -83,39 +96,39 @@ class Session:
             return INTERRUPTED
         if self.timeout_s is not None and self.seconds >= self.timeout_s:
             return out_of_time(self.timeout_s)
-        if self._until is not None and self.seconds >= self._until[0]:
-            return self._until[1]
-        return ""
+        return next((each.reason for each in self._deadlines if each.seconds_left(self.seconds) <= 0), "")
 
     def time_limit(self, seconds: float | None, what: str) -> AbstractContextManager[None]:
-        """Limit the block to `seconds`. `what` names the phase in the stop reason."""
+        """Limit the block to `seconds` of work. Time that other programs take does not count.
+
+        `what` names the phase in the stop reason.
+        """
         if seconds is None:
             return nullcontext()
         text = f"the time limit of {seconds:g} s for {what} was reached"
-        return self._deadline(seconds, Diagnostic(StopReason.PHASE_TIME_LIMIT, text))
+        return self._deadline(seconds, seconds, Diagnostic(StopReason.PHASE_TIME_LIMIT, text))
 
     def time_share(self, share: float) -> AbstractContextManager[None]:
         """Limit the block to a part of what is left of the timeout, so that later phases can still run."""
         if self.timeout_s is None:
             return nullcontext()
-        return self._deadline(share * (self.timeout_s - self.seconds), out_of_share(self.timeout_s))
+        return self._deadline(share * (self.timeout_s - self.seconds), -inf, out_of_share(self.timeout_s))
 
     @contextmanager
-    def _deadline(self, seconds: float, reason: str) -> Iterator[None]:
-        before, until = self._until, (self.seconds + seconds, reason)
-        self._until = min(until, before or until)
+    def _deadline(self, seconds: float, work: float, reason: str) -> Iterator[None]:
+        before = self._deadlines
+        self._deadlines += (_Deadline(self.seconds + seconds, time.process_time() + work, reason),)
         try:
             yield
         finally:
-            self._until = before
+            self._deadlines = before
 
     def seconds_left(self, most: float | None = None) -> float | None:
         """Return the remaining seconds, capped at `most`; None if there is no limit."""
         limits = [] if most is None else [most]
         if self.timeout_s is not None:
             limits.append(max(0.01, self.timeout_s - self.seconds))
-        if self._until is not None:
-            limits.append(max(0.01, self._until[0] - self.seconds))
+        limits += [max(0.01, each.seconds_left(self.seconds)) for each in self._deadlines]
         return min(limits, default=None)
 
     def solver(self, circuit: Circuit) -> Z3Solver:
@@ -133,6 +146,8 @@ class Session:
         limit = self.seconds_left(min(limits, default=None))
         answer = solver.check(assumptions, limit)
         if answer.status == "unknown" and limit is not None and answer.seconds >= limit:
+            if limit not in limits and not self.out_of_budget():  # the solver had to share its processor
+                return self.run_query(solver, assumptions, most_s)
             too_slow = Diagnostic(
                 StopReason.QUERY_TIME_LIMIT, f"a query took longer than {limit:g} s (--query-timeout)"
             )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from typing import Any, NoReturn
 
 import pytest
@@ -123,3 +124,13 @@ def test_the_option_is_named_whose_limit_ran_out(reason: StopReason, option: str
     """And no other."""
     assert options_for([Diagnostic(reason, "any text"), None]) == [option]
     assert options_for(["interrupted", "the formula has more than 9 gates"]) == []
+
+
+def test_waiting_for_a_processor_does_not_count_towards_a_phase():
+    session = Session()
+    with session.time_limit(0.05, "a test"):
+        time.sleep(0.1)
+        assert not session.out_of_budget()
+        while not session.out_of_budget():
+            pass
+    assert not session.out_of_budget()
