@@ -5,8 +5,8 @@ hold at several sizes. If the spec has lemmas, they are tried alone first.
 2. The finite-instance prover runs with the model's own constants. A counterexample found there is the result.
 Whatever it proves is then attempted for all sizes in first-order logic (`checker.proofs.first_order`). It only
 advises: if its circuit is too large, everything is attempted.
-3. For the remaining properties, the finite-instance prover tries other sizes. A counterexample found there is
-the result. Otherwise the verdict is `unknown`, with the sizes for which the property holds.
+3. For the remaining properties, larger instances are searched, and the finite-instance prover tries small ones. A
+counterexample found there is the result. Otherwise the verdict is `unknown`, with the sizes for which the property holds.
 4. The proved properties are cross-checked by searching two larger instances (`checker.proofs.cross_check`).
 
 Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
@@ -16,20 +16,24 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import cached_property
 from pathlib import Path
 
 from attrs import evolve, frozen
 
+from checker.checking.selection import names_of
 from checker.compiler.compile_model import compile_model
 from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.search import DEADLOCK
 from checker.explore.system import OutOfBudget
 from checker.frontend.declarations import FAIRNESS, Declaration
+from checker.lang import source
 from checker.lang.errors import InternalError, counted
 from checker.lang.plain import is_capped, is_guessed
 from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
+from checker.lang.wrappers import as_written
 from checker.proofs.api import (
     RECURSION_LIMIT,
     ProofRequest,
@@ -41,6 +45,7 @@ from checker.proofs.api import (
     result_of_violation,
 )
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
+from checker.proofs.clusters.abstraction import is_abstraction
 from checker.proofs.cross_check import cross_check
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.errors import Unsupported
@@ -52,6 +57,7 @@ from checker.proofs.first_order.polling import polling
 from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
+from checker.proofs.larger_violations import find_larger_violation
 from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.lemmas.search import LemmaFinder
@@ -61,7 +67,7 @@ from checker.proofs.small_violations import find_shallow_violation
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.verdicts import Verdicts, overall
-from checker.result.proof import WELL_DEFINED, Obligation
+from checker.result.proof import WELL_DEFINED, InductionFailure, Obligation
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 CONCLUSIVE = (Evidence.PROVED, Evidence.EXHAUSTIVE)
@@ -79,6 +85,9 @@ EARLY_STATES, EARLY_S, EARLY_SHARE = 50, 5.0, 0.25
 LATE_STATES = 2_000
 """Maximum number of states of each small instance that are searched after a proof has failed."""
 
+FORMULAS_S = 120.0
+"""Time limit for encoding the actions, unless there is a timeout. Their number of paths can explode."""
+
 LEMMAS_S = 120.0
 """Time limit for the lemma search, unless it was requested."""
 
@@ -95,12 +104,13 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     try:
         session.begin("formulas for any size")
         try:
-            claims, free = claims_of(request, session.out_of_budget)
+            with session.time_limit(None if session.timeout_s else FORMULAS_S, "building formulas"):
+                claims, free = claims_of(request, session.out_of_budget)
         except OutOfBudget as spent:
             return _unfinished(request, session, spent.reason)
         if (violation := _find_early_violation(request, session, free)) is not None:
             return result_of_violation(request, session, violation)
-        if request.declaration.lemmas and is_capped(request.declaration.state):
+        if has_own_lemmas(request.declaration) and is_capped(request.declaration.state):
             # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
             direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
             if direct.is_settled:
@@ -108,7 +118,7 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         if not request.plan.infers_lemmas:
             return _prove_with(LemmaSearch(), request, session, claims, free).result()
         first = None
-        if request.declaration.lemmas:
+        if has_own_lemmas(request.declaration):
             first = _prove_with(LemmaSearch(), request, session, claims, free)
             if first.is_settled:
                 return first.result()
@@ -124,6 +134,12 @@ def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
         return (first if first and is_worse else second).result()  # it is worse if time ran out
     finally:
         sys.setrecursionlimit(limit)
+
+
+def has_own_lemmas(declaration: Declaration) -> bool:
+    """True if the author has written a lemma. Node classes come with generated ones, which prove little alone."""
+    files = (as_written(lemma.function).__code__.co_filename for lemma in declaration.lemmas)
+    return not all(map(source.is_generated, files))
 
 
 def _goals(request: ProofRequest) -> list[str]:
@@ -154,7 +170,8 @@ def _search_lemmas(request: ProofRequest, session: Session, free: FreeConstants)
     """Search for lemmas, unless a sampled state violates a property, which ends the proof anyway."""
     goals = _goals(request)
     try:
-        with LemmaFinder(request.declaration, program_of(request), goals, session, free, MAX_GATES) as finder:
+        program = program_of(request, checks_order=False)
+        with LemmaFinder(request.declaration, program, goals, session, free, MAX_GATES) as finder:
             if finder.refuted([WELL_DEFINED, *goals]):
                 return LemmaSearch(is_refuted=True)
             return finder.run(goals, None if request.plan.find_lemmas else LEMMAS_S)
@@ -173,7 +190,8 @@ def _prove_with(
 ) -> _AnySize:
     """Run the finite-instance prover with the inferred lemmas, and prepare the proof for any size."""
     plan = evolve(ONE_SIZE, inferred=search, is_advisory=not search.is_refuted)
-    has_advised = search.is_narrowed and set(_goals(request)) <= set(search.proved)
+    is_hard = search.is_narrowed or is_abstraction(request.declaration.model)
+    has_advised = is_hard and set(_goals(request)) <= set(search.proved)
     if skips_circuit or has_advised or (request.declaration.lemmas and _has_wide_sets(request.declaration)):
         plan = evolve(plan, max_gates=0)
     small, attempt = attempt_proof(evolve(request, plan=plan, emit=None, recheck=False), session)
@@ -291,6 +309,8 @@ class _AnySize:
         induction, undecided = self.induction, self.undecided
         if undecided and (violation := self._find_late_violation()) is not None:
             return result_of_violation(self.request, self.session, violation)
+        if undecided and not self.free.names and (searched := self._search_only_instance()) is not None:
+            return searched
         tried: list[tuple[int, Result | None]] = []
         for instance in self._instances() if undecided and not self.session.out_of_budget() else ():
             other = self._prove_instance(instance.declaration, undecided)
@@ -298,7 +318,9 @@ class _AnySize:
                 return other
             if instance.size is not None:
                 tried.append((instance.size, other))
-            if self.session.out_of_budget():
+            if self.session.out_of_budget() or (
+                instance.size and other is not None and other.stopped and _has_wide_sets(instance.declaration)
+            ):
                 break
         held = {name: self._holds_for(name, tried) for name in undecided}
         reported = [prop for prop in self.small.properties if prop.name not in induction.unneeded]
@@ -314,12 +336,40 @@ class _AnySize:
         )
 
     def _find_late_violation(self) -> Result | None:
-        """Search the small instances further if they have wide integers, on which Z3 may use up their time."""
-        declaration = self.request.declaration
-        if not is_capped(declaration.state):
+        """Search larger instances. First search the small ones further, if Z3 may spend their time on wide integers."""
+        declaration, violation = self.request.declaration, None
+        if is_capped(declaration.state):
+            with self.session.time_limit(INSTANCE_S, "searching small instances"):
+                violation = find_shallow_violation(
+                    declaration, self.free, self.undecided, LATE_STATES, self.session
+                )
+        if violation is not None or is_abstraction(declaration.model):
+            return violation
+        names = [name for name in self.undecided if name in names_of(declaration)]
+        return find_larger_violation(declaration, names, self.request.search, self.session)
+
+    def _search_only_instance(self) -> Result | None:
+        """Without free constants there is one instance. Return its result if that is as strong as a proof."""
+        if is_abstraction(self.request.declaration.model):
             return None
-        with self.session.time_limit(INSTANCE_S, "searching small instances"):
-            return find_shallow_violation(declaration, self.free, self.undecided, LATE_STATES, self.session)
+        result = proof_of(evolve(self.request, plan=Plan("induction", None, find_lemmas=False)), self.session)
+        return result if result.holds and not result.limits else None
+
+    def _list_failures(self) -> tuple[InductionFailure, ...]:
+        """Return counterexamples to induction. If the lemmas that were found fail at other sizes, ignore them."""
+        assert self.small.proof is not None
+        goals = [name for name in self.undecided if name in _goals(self.request)]
+        failures = self.small.proof.failures or (self.attempt.lemmas.failures if goals else ())
+        if failures or not goals or self.session.out_of_budget():
+            return failures
+        declaration, program = self.request.declaration, program_of(self.request, checks_order=False)
+        with (
+            suppress(TooLarge, OutOfBudget),
+            self.session.time_limit(INSTANCE_S, "finding a counterexample to induction"),
+            LemmaFinder(declaration, program, _goals(self.request), self.session, None, MAX_GATES) as finder,
+        ):
+            return tuple(finder.list_first_failures(goals))
+        return ()
 
     def _never_taken(self) -> tuple[Diagnostic, ...]:
         """Warn about disabled actions, if the finite-instance prover could not look for them."""
@@ -511,7 +561,7 @@ class _AnySize:
             invariant=tuple(induction.invariant),
             obligations=tuple(obligations),
             bounds=induction.bounds,
-            failures=self.small.proof.failures or (self.attempt.lemmas.failures if self.undecided else ()),
+            failures=self._list_failures(),
             found=tuple(item for item in self.small.proof.found if item.name in induction.invariant),
             queries=self.session.queries,
             memory_mib=self.session.memory_mib,

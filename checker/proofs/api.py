@@ -147,17 +147,22 @@ def _reject_reserved_names(declaration: Declaration) -> None:
             )
 
 
-def program_of(request: ProofRequest) -> Program:
-    """Compile the model, adding the refinements to prove as properties."""
+def program_of(request: ProofRequest, *, checks_order: bool = True) -> Program:
+    """Compile the model, adding the refinements to prove as properties.
+
+    If it `checks_order`, a loop over a set is stuck unless all orders are known to agree. A proof for one size needs that.
+    """
     _reject_reserved_names(request.declaration)
     require_known_awaits(request.declaration)
     refined = request.refined
     own = request.declaration if refined is None else evolve(request.declaration, properties=refined.own)
     compiler = ModelCompiler(own)
-    compiler.unit.checks_order = True
+    compiler.unit.checks_order = checks_order
     program = compiler.program(None)
     if refined is not None:
         program = with_refinements(program, own)
+    if not checks_order:
+        return program
     strengthen = partial(
         in_every_order, functions={function.name: function for function in program.functions}
     )

@@ -33,11 +33,9 @@ def test_two_phase_commit_is_proved_for_any_number() -> None:
     assert result.proof.any_size == ("rms",)
 
 
-def test_what_holds_for_small_sizes_alone_is_unknown() -> None:
-    """It is false from five on, where nobody looks."""
+def test_what_holds_for_small_sizes_alone_is_violated() -> None:
     result = prove(Party(), any_size=True, deadlock=False)
-    assert (str(result.verdict), result.exit_code) == ("unknown", 3)
-    assert result["four_fit"].evidence.startswith("holds for sizes 1 to 4; not proved for any size")
+    assert (result.exit_code, [value for _, value in result.constants]) == (1, [5])
 
 
 def test_a_counterexample_comes_from_the_size_that_shows_it() -> None:

@@ -20,14 +20,17 @@ from checker.diagnostics import Diagnostic, NoteCode
 from checker.explore.budget import Budget
 from checker.explore.options import CheckOptions, Walks
 from checker.explore.search import DEADLOCK
-from checker.frontend.declarations import STEPS, declare
+from checker.frontend.declarations import STEPS, Declaration, declare
 from checker.frontend.marks import marked_methods
 from checker.frontend.network_lemmas import proof_fields_in
 from checker.lang.errors import MANUAL, SpecError
 from checker.lang.guesses import restart_if_outgrown
-from checker.lang.plain import is_capped
+from checker.lang.model import constants_of
+from checker.lang.plain import is_capped, is_guessed
+from checker.lang.type_parts import all_parts
+from checker.lang.types import IntType
 from checker.network.conditions import Unsupported
-from checker.proofs.any_size import proof_for_any_size
+from checker.proofs.any_size import has_own_lemmas, proof_for_any_size
 from checker.proofs.api import ProofRequest, blank_result, proof_of, result_of_violation
 from checker.proofs.attempt import SEARCH_S, Plan
 from checker.proofs.clusters.abstraction import (
@@ -43,6 +46,7 @@ from checker.proofs.clusters.abstraction import (
 from checker.proofs.clusters.lost_outputs import may_prune_lost_outputs
 from checker.proofs.first_order.errors import CODE
 from checker.proofs.guessed_types import declare_like
+from checker.proofs.larger_violations import find_larger_violation
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
@@ -51,6 +55,12 @@ from checker.temporal.refinement.step_property import prepare_refinements
 
 WALKS, WALKS_S = Walks(behaviours=10, depth=30, swarm=True), 3.0
 """The random walks that rule out an abstraction before a proof is tried on it, and their time limit."""
+
+EARLY_STEPS, LATE_STEPS = 1_500, 10_000
+"""The budget for simulating each larger cluster: before a proof, and after it has failed."""
+
+DETOUR_S, DETOUR_SHARE = 120.0, 0.5
+"""Limits for a proof for any size that stands in for one size: its seconds, and its part of the timeout."""
 
 _UNKNOWN = Verdict(Evidence.UNKNOWN)
 _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
@@ -66,8 +76,16 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
         # A subclass may have no abstraction; an error in the spec is raised again below.
         with suppress(SpecError):
             return _ClusterProver(request, session, any_size=False).run()
-    if plan.method == "bmc" or not plan.infers_lemmas or declaration.lemmas:
+    if plan.method == "bmc" or not plan.infers_lemmas or has_own_lemmas(declaration):
         return proof_of(request, session)
+    if _sends_plain_integers(declaration) and not (request.emit or request.recheck):
+        # They make the circuit for one size harder than the formulas for all sizes.
+        with suppress(SpecError), session.time_share(DETOUR_SHARE), session.time_limit(DETOUR_S, "any size"):
+            general = _ClusterProver(request, session, any_size=True, is_detour=True).run()
+            if general.holds or (
+                general.violated and dict(general.constants) == constants_of(declaration.model)
+            ):
+                return general
     real = proof_of(evolve(request, plan=Plan("induction", None, find_lemmas=False)), session)
     proved = {prop.name for prop in real.properties if prop.verdict.evidence is Evidence.PROVED}
     goals = tuple(prop for prop in request.selected if prop.kind != "sometimes")
@@ -82,6 +100,11 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
                 return _merge(real, abstract)
     is_decided = all(prop.name in proved or prop.kind == "sometimes" for prop in real.properties)
     return real if is_decided or real.violated or session.out_of_budget() else proof_of(request, session)
+
+
+def _sends_plain_integers(declaration: Declaration) -> bool:
+    network = dict(declaration.state.fields)["in_flight"]
+    return any(isinstance(part, IntType) and is_guessed(part) for part in all_parts(network))
 
 
 def _merge(real: Result, abstract: Result) -> Result:
@@ -118,10 +141,16 @@ def _fields_in_lemmas(model: AnyCluster) -> frozenset[str]:
 
 
 class _ClusterProver:
-    """Runs one proof on the abstractions of a cluster."""
+    """Runs one proof on the abstractions of a cluster.
 
-    def __init__(self, request: ProofRequest, session: Session, *, any_size: bool) -> None:
+    A detour is a proof for any size when only one size was asked for. It must decide that size's deadlock freedom.
+    """
+
+    def __init__(
+        self, request: ProofRequest, session: Session, *, any_size: bool, is_detour: bool = False
+    ) -> None:
         self._request, self._session, self._any_size = request, session, any_size
+        self._is_detour = is_detour
         self._model = cast(AnyCluster, request.declaration.model)
         self._goals = [prop.name for prop in request.selected if prop.kind != "sometimes"]
         self._why_not: dict[str, str] = {}
@@ -131,6 +160,12 @@ class _ClusterProver:
 
     def run(self) -> Result:
         """Return the result for the real cluster. Raises SpecError if it has no abstraction."""
+        # A first draft may be wrong, and a failed search for lemmas takes minutes.
+        if (
+            not has_own_lemmas(self._request.declaration)
+            and (early := self._find_larger_violation(EARLY_STEPS)) is not None
+        ):
+            return early
         best: tuple[Abstraction, Result] | None = None
         for abstraction, is_last in self._abstractions():
             # Without a refutation, only the most precise one may do better.
@@ -157,6 +192,8 @@ class _ClusterProver:
                 break
         is_complete = best is not None and self._proved(best[1]).issuperset(self._goals)
         violation = None if is_complete else self._find_real_violation({})
+        if violation is None and not is_complete and self._refusal is None:
+            violation = self._find_larger_violation(LATE_STEPS)
         if violation is None and best is None and self._refusal is not None:
             raise self._refusal
         return self._report(best) if violation is None else violation
@@ -313,6 +350,12 @@ class _ClusterProver:
             return None
         return result_of_violation(self._request, self._session, result)
 
+    def _find_larger_violation(self, steps: int) -> Result | None:
+        request, session = self._request, self._session
+        names = self._goals if self._any_size and not self._is_detour else ()
+        result = find_larger_violation(request.declaration, names, request.search, session, steps)
+        return None if result is None else result_of_violation(request, session, result)
+
     # -- the result --
 
     def _report(self, best: tuple[Abstraction, Result] | None) -> Result:
@@ -344,7 +387,7 @@ class _ClusterProver:
         if request.deadlock:
             deadlock = decided.pop(DEADLOCK, PropertyResult(DEADLOCK, "deadlock", "", _UNKNOWN, ""))
             why = "the proof does not count the messages in flight; for the model's own constants, a search says: "
-            if not self._any_size or deadlock.verdict.evidence is Evidence.VIOLATED:
+            if not self._any_size or self._is_detour or deadlock.verdict.evidence is Evidence.VIOLATED:
                 properties.append(deadlock)
             elif request.all_lemmas and self._goals:  # it was not selected by name
                 note = Diagnostic(

@@ -53,7 +53,7 @@ def require_uniform(declaration: Declaration, program: Program, free: FreeConsta
 
     Both instances get the same guessed types. Raises Outgrown if the model must be declared again for that.
     """
-    _require_independent_constants(declaration.model, free)
+    require_independent_constants(declaration.model, free)
     _require_written_keys(program)
     _require_checked_expressions(declaration)
     other = _other_instance(declaration, free)
@@ -113,7 +113,7 @@ def _require_written_keys(program: Program) -> None:
             )
 
 
-def _require_independent_constants(model: Any, free: FreeConstants) -> None:
+def require_independent_constants(model: Any, free: FreeConstants) -> None:
     """Raise SpecError if the model's constructor may compute a fixed constant from a free one.
 
     The proof would wrongly keep that constant's current value at every size.

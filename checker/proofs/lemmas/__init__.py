@@ -5,6 +5,7 @@
 | `terms`, `translation`, `grounding` | formulas that hold no constants of an instance; their IR; their circuits |
 | `transitions`, `netlist`, `sampling` | next-state functions, and random walks on them |
 | `instance`, `narrowing` | one instance of the model, in which plain integers have small types |
+| `quantities` | which integers the program relates, and with which constants |
 | `vocabulary`, `sums` | the atoms of which lemmas are made |
 | `truth_table`, `separation` | the lightest conjunction of atoms that holds in a CTI and in no sample |
 | `consecution`, `learner` | the loop that learns, retracts and minimises lemmas for one instance |

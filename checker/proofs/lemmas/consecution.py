@@ -134,11 +134,17 @@ class Consecution(ExitStack):
             if answer.status == "sat"
         ]
 
-    def as_failure(self, name: str, counterexample: Counterexample) -> Failure:
-        """Convert a counterexample for the report. Its state is fixed, since a smaller one might be excluded."""
+    def as_failure(
+        self, name: str, counterexample: Counterexample, hypotheses: Iterable[Conjunct] = ()
+    ) -> Failure:
+        """Convert a counterexample for the report, which minimises its state within the `hypotheses`.
+
+        Without any, the state is fixed, since a lemma might exclude a smaller one.
+        """
         claim, assignment = self._claim(name, counterexample.action), counterexample.assignment
         state = [each if assignment.get(each) else -each for each in self.transitions.variables]
-        return Failure(evolve(claim, context=(*claim.context, *state)), (), assignment)
+        context = [self.transitions.well_typed, *map(self.hypothesis, hypotheses)] if hypotheses else state
+        return Failure(evolve(claim, context=(*claim.context, *context)), (), assignment)
 
     def _claim(self, name: str, action: str) -> Claim:
         return self.theory.no_deadlock() if name == DEADLOCK else self.theory.preserved(name, action)

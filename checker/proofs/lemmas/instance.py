@@ -80,7 +80,7 @@ class Instance:
     @cached_property
     def vocabulary(self) -> Vocabulary:
         """The source of templates."""
-        return Vocabulary(self.grounder, self.quorums, self.scope.can_call)
+        return Vocabulary(self.grounder, self.quorums, _size_constants(self.declaration), self.scope.can_call)
 
     @cached_property
     def sums(self) -> list[Template]:
@@ -114,20 +114,18 @@ class Instance:
         return families
 
     def implicit_lemmas(self) -> list[Lemma]:
-        """Return what narrowing has assumed, and a proof with the real types may need.
+        """Return what this instance takes for granted, and a proof with the real types may need.
 
         Integers are not negative, and a dict that has room only for the key 0, like the groups of a `gather`, has no other.
+        A dict that always has every key needs to say so too, even if a property would raise without one.
         """
-        if not self.is_narrowed:
-            return []
-        lemmas = []
-        for formula in (*self.vocabulary.below_range(), *self.vocabulary.beyond_only_key()):
+        vocabulary, lemmas = self.vocabulary, []
+        narrowed = (*vocabulary.below_range(), *vocabulary.beyond_only_key()) if self.is_narrowed else ()
+        for formula in (*narrowed, *vocabulary.missing_keys()):
             variables = tuple(name_variables(each.domain for each in formula.free))
-            lemmas.append(
-                Lemma(
-                    variables, (), (substitute(formula, dict(zip(formula.free, variables, strict=True))),), 0
-                )
-            )
+            literal = substitute(formula, dict(zip(formula.free, variables, strict=True)))
+            if formula in narrowed or not self.refutes(Lemma(variables, (), (literal,), 0)):
+                lemmas.append(Lemma(variables, (), (literal,), 0))
         return lemmas
 
     def can_express(self, lemma: Lemma) -> bool:

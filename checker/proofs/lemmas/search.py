@@ -113,6 +113,16 @@ class LemmaFinder(ExitStack):
             failures=tuple(self._explain([goal for goal in goals if goal not in proved])),
         )
 
+    def list_first_failures(self, goals: Sequence[str]) -> Iterator[InductionFailure]:
+        """Yield a counterexample to induction for each goal that the spec's own invariants do not prove."""
+        instance, consecution = self._base.instance, self._base.consecution
+        hypotheses = instance.surviving([*instance.theory.invariants], instance.reachable)
+        for goal in goals:
+            with suppress(OutOfBudget, TooLarge, Unconfirmed):
+                if (failure := consecution.check(goal, hypotheses)) is not None:
+                    builder = CounterexampleBuilder(instance.declaration, instance.theory, self._session)
+                    yield builder.build(consecution.as_failure(goal, failure, hypotheses))
+
     # -- one instance --
 
     def _build_learner(self, declaration: Declaration, program: Program, max_gates: int | None) -> Learner:
@@ -265,7 +275,10 @@ class LemmaFinder(ExitStack):
         namer = Namer(titles | {frame.__name__: position.name for frame, position in positions.items()})
         translator, taken = Translator(self._program), {*dir(instance.declaration.model), *goals}
         found, names = [], {}
-        for lemma in merge(self._best.lemmas) + instance.implicit_lemmas() if goals else ():
+        implicit = (
+            [each for each in instance.implicit_lemmas() if each not in self._best.lemmas] if goals else []
+        )
+        for lemma in merge(self._best.lemmas) + implicit if goals else ():
             with suppress(Untranslatable):
                 if formula := anchor(lemma):
                     found.append(

@@ -12,14 +12,14 @@ from math import gcd
 
 from checker.lang import types as ty
 from checker.proofs.lemmas.sampling import Samples
-from checker.proofs.lemmas.terms import Term, apply, number, substitute, variable
+from checker.proofs.lemmas.terms import Term, apply, conjoin, number, substitute, variable
 from checker.proofs.lemmas.vocabulary import SIMPLEST, Template, Vocabulary
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.lifting import lits_of
 from checker.proofs.symbolic.values import Bits, Cases
 
 MAX_ROWS, MAX_QUANTITIES, MAX_ADDENDS = 300, 40, 7
-COUNT_WEIGHT = 9
+SUM_WEIGHT, COUNT_WEIGHT = 6, 9
 
 
 def sum_templates(vocabulary: Vocabulary, samples: Samples) -> Iterator[Template]:
@@ -33,15 +33,34 @@ def sum_templates(vocabulary: Vocabulary, samples: Samples) -> Iterator[Template
     for total, scalar in product([*sums, *sizes], scalars):
         for test in apply("<=", total, scalar), apply("<=", scalar, total):
             yield Template(test, 5, 5)
-    if not (amounts := [*sums, *scalars][:MAX_QUANTITIES]) or not samples.states:
+    yield from _equations(vocabulary, samples, [*sizes, *_counts(vocabulary)], [*sums, *scalars])
+    for domain in (name for name in vocabulary.grounder.sizes if not vocabulary.translator.is_ordered(name)):
+        key = variable("_key", domain)
+        keyed = [
+            (leaf, substitute(leaf.term, {leaf.term.free[0]: key}))
+            for leaf in vocabulary.leaves
+            if not leaf.guards and [each.domain for each in leaf.term.free] == [domain]
+        ]
+        lengths = [apply("len", term) for leaf, term in keyed if isinstance(leaf.type, ty.SetType)]
+        amounts = [term for leaf, term in keyed if isinstance(leaf.type, ty.IntType)]
+        yield from _equations(vocabulary, samples, [*lengths, *_counts_for(vocabulary, key)], amounts)
+
+
+def _equations(
+    vocabulary: Vocabulary, samples: Samples, counts: Sequence[Term], amounts: Sequence[Term]
+) -> Iterator[Template]:
+    """Yield the linear equations that determine an amount in all samples."""
+    if not (amounts := amounts[:MAX_QUANTITIES]) or not samples.states:
         return
-    quantities = [number(1), *[*sizes, *_counts(vocabulary)][:MAX_QUANTITIES], *amounts]
+    quantities = [number(1), *counts[:MAX_QUANTITIES], *amounts]
     constants = {name: value for name, value in vocabulary.translator.constants.items() if type(value) is int}
     for factors in linear_dependencies([_measure(vocabulary, samples, each) for each in quantities]):
         addends = [(factor, each) for factor, each in zip(factors[1:], quantities[1:], strict=True) if factor]
         if addends[-1][1] in amounts and len(addends) <= MAX_ADDENDS:
             # The first-order prover has more trouble with counts than with any other atom.
-            weight = COUNT_WEIGHT if any(each.operator == "count" for _, each in addends) else SIMPLEST
+            weight = COUNT_WEIGHT if any(each.operator == "count" for _, each in addends) else SUM_WEIGHT
+            if vocabulary.quantities.is_tally(addends[-1][1], vocabulary.sizes):
+                weight = SIMPLEST  # the spec itself counts, so nothing simpler will do at every size
             for offset in _spellings(abs(factors[0]), constants):
                 equation = [*addends, (1 if factors[0] > 0 else -1, offset)] if factors[0] else addends
                 yield Template(apply("==", _side(equation, 1), _side(equation, -1)), 0, weight)
@@ -94,11 +113,25 @@ def _counts(vocabulary: Vocabulary) -> Iterator[Term]:
             tests = [test for test in vocabulary.tests(leaf) if len(test.free) == 1]
             for test in tests[:1] if isinstance(leaf.type, ty.BoolType) else tests[1:] + tests[:1]:
                 yield Term("count", _bind(test))
+        elif isinstance(leaf.type, ty.BoolType) and len(leaf.term.free) == 1:  # such as a reply on its way
+            yield Term("count", _bind(conjoin(*leaf.guards, leaf.term)))
+
+
+def _counts_for(vocabulary: Vocabulary, key: Term) -> Iterator[Term]:
+    """Yield the number of members whose value is a key, or contains it: the orders for one product."""
+    for leaf in (leaf for leaf in vocabulary.leaves if len(leaf.term.free) == 1):
+        for test in vocabulary.tests(leaf):
+            for other in (
+                each for each in test.free if each not in leaf.term.free and each.domain == key.domain
+            ):
+                body = substitute(conjoin(*leaf.guards, test), {other: key})
+                member = variable("x", leaf.term.free[0].domain)
+                yield apply("count", member, substitute(body, {leaf.term.free[0]: member}))
 
 
 def _measure(vocabulary: Vocabulary, samples: Samples, quantity: Term) -> list[int]:
-    """Return the value of an integer term in some of the samples."""
-    value, _ = vocabulary.grounder.evaluate(quantity, ())
+    """Return the value of an integer term in some of the samples. By symmetry, the first key stands for all."""
+    value, _ = vocabulary.grounder.evaluate(quantity, (0,) * len(quantity.free))
     assert isinstance(value, Bits | Cases)
     gates = [abs(lit) for lit in lits_of(value)]
     columns = dict(zip(gates, samples.evaluate(gates), strict=True))

@@ -6,7 +6,7 @@
 | `variable` | | `name:domain` | ranges over a sort, or over the integers up to a bound |
 | `literal`, `constant` | | source, name | a value; a constant of the model |
 | `field`, `item`, `index` | x | name, position | part of a record, tuple or sequence |
-| `get` | map, key | | `map[key]` |
+| `get`, `index` | map, key; xs, i | | `map[key]`; `xs[i]` |
 | `is`, `as`, `option` | x | tag | test, downcast and upcast for a union |
 | `element` | xs | name, if not `m` | the item that an enclosing `some` or `total` binds |
 | `copies` | element | | the number of its copies in its bag |

@@ -153,8 +153,8 @@ class Translator:
             case Term("item", (whole,), position):
                 items = _require(type_of(whole), ty.TupleType).items
                 return ir.Item(translate(whole), int(position), type=items[int(position)])
-            case Term("index", (sequence,), position):
-                index = ir.Literal(int(position), type=INT)
+            case Term("index", (sequence, *computed), position):
+                index = translate(computed[0]) if computed else ir.Literal(int(position), type=INT)
                 return ir.Index(translate(sequence), index, type=self._item_type(sequence))
             case Term("get", (table, key)):
                 mapping = _require(type_of(table), ty.MapType)

@@ -1,4 +1,4 @@
-"""The templates of atoms, derived from the type of the state and from the spec's helper methods."""
+"""The templates of atoms, derived from the type of the state, the spec's helper methods, and its `Quantities`."""
 
 from __future__ import annotations
 
@@ -11,8 +11,10 @@ from attrs import evolve, frozen
 
 from checker.compiler.ir.nodes import INT
 from checker.lang import types as ty
+from checker.lang.node_class import ROLES
 from checker.lang.plain import Absent, is_guessed, is_partial
 from checker.proofs.lemmas.grounding import Grounder
+from checker.proofs.lemmas.quantities import Quantities, name_of
 from checker.proofs.lemmas.terms import (
     STATE,
     Term,
@@ -84,9 +86,15 @@ def guarded(guards: Sequence[Term], test: Term, weight: int) -> list[Template]:
 
 
 class Vocabulary:
-    """The templates for one instance. `is_callable` says whether a lemma can call the function with a title."""
+    """The templates for one instance. `is_callable` says whether a lemma can call the function with a title.
 
-    def __init__(self, grounder: Grounder, quorums: Quorums, is_callable: Callable[[str], bool]) -> None:
+    `sizes` names the constants that are sizes of sorts.
+    """
+
+    def __init__(
+        self, grounder: Grounder, quorums: Quorums, sizes: Sequence[str], is_callable: Callable[[str], bool]
+    ) -> None:
+        self.sizes = sizes
         self.grounder, self.translator, self.quorums = grounder, grounder.translator, quorums
         self._names = count()
         self._ordered = {
@@ -95,6 +103,8 @@ class Vocabulary:
             if isinstance(type_, ty.IntType) and 0 < type_.count() <= MAX_DOMAIN
         }
         self.leaves = [leaf for root in (STATE, *self._calls(is_callable)) for leaf in self.walk(root)]
+        self.quantities = Quantities(self.translator.program)
+        self.leaves += [*self._items_at_positions()]
         self.facts = [fact for leaf in self.leaves for fact in self._facts(leaf)]
 
     def select(self, tier: Tier, extra: Sequence[Template]) -> list[Template]:
@@ -156,6 +166,14 @@ class Vocabulary:
                         )
                         yield conjoin(*leaf.guards, negate(absent), negate(is_zero))
 
+    def missing_keys(self) -> Iterator[Term]:
+        """Yield, for each dict whose keys are the members of a sort, the formula that it lacks one."""
+        for leaf in self.leaves:
+            match leaf.term:
+                case Term("get", (_, Term("variable") as key)) if not self.translator.is_ordered(key.domain):
+                    if _empty_tag(leaf.type) == Absent.__name__:
+                        yield conjoin(*leaf.guards, Term("is", (leaf.term,), Absent.__name__))
+
     def _templates(self, tier: Tier) -> Iterator[Template]:
         for fact in self.facts:
             if_absent = fact.weight + 1 if tier >= Tier.EXISTENTIAL else 0
@@ -164,8 +182,8 @@ class Vocabulary:
             yield Template(apply("==", self._fresh(name), number(type_.low or 0)), 3, 3)
             if name != INTEGERS and INTEGERS in self._ordered:
                 yield Template(apply("==", self._fresh(name), self._fresh(INTEGERS)), 2, 0)
-        yield from self._comparisons()
-        yield from self._item_comparisons()
+        yield from self._comparisons(tier)
+        yield from self._item_comparisons(tier)
         yield from self._partial_prefixes()
         if tier >= Tier.EXISTENTIAL:
             yield from self._quantified()
@@ -228,7 +246,9 @@ class Vocabulary:
         """Yield the leaves below a term."""
         match type_ := self.translator.type_of(term):
             case ty.RecordType(fields=fields):
-                for name, _ in fields:
+                for name in (
+                    name for name, _ in fields if name != ROLES
+                ):  # the class of a node says the same
                     yield from self.walk(Term("field", (term,), name), guards)
             case ty.TupleType(items=parts):
                 for position in range(len(parts)):
@@ -255,6 +275,21 @@ class Vocabulary:
                 yield Leaf(term, type_, guards)
             case ty.EnumType() if type_.count() > 1:
                 yield Leaf(term, type_, guards)
+
+    def _items_at_positions(self) -> Iterator[Leaf]:
+        """Yield the leaves below `log[index]`, for a list that the program indexes and each related integer."""
+        logs = (
+            x
+            for x in self.leaves
+            if isinstance(x.type, ty.SeqType) and name_of(x.term) in self.quantities.indexed
+        )
+        positions = [x for x in self.leaves if isinstance(x.type, ty.IntType) and x.term.operator != "len"]
+        for log, position in product(logs, positions):
+            length = apply("len", log.term)
+            if self.quantities.are_related(length, position.term) and not log.guards:
+                index = (position := _with_owners_of(log, position)).term
+                exists = apply("<=", number(0), index), negate(apply("<=", length, index))
+                yield from self.walk(apply("index", log.term, index), (*position.guards, *exists))
 
     def _apart(self, leaf: Leaf) -> Leaf:
         """Return a leaf with new variables."""
@@ -283,8 +318,12 @@ class Vocabulary:
         yield apply("==", term, number(_lowest(type_))), 2
         if bound_of(type_) in self.translator.constants:
             yield apply("<=", Term("constant", (), bound_of(type_)), term), 5
-        for value in self._values(type_):
-            weight = 2 if value.free else 5 if bound_of(type_) else 3  # a particular ballot rarely matters
+        mentioned = self.quantities.list_values(term)
+        for value in dict.fromkeys((*mentioned, *self._values(type_))):
+            # A particular ballot rarely matters, and neither does a number that the program never mentions.
+            is_arbitrary = bound_of(type_) or (is_guessed(type_) and value is not number(1))
+            weight = 2 if value.free or value.operator == "constant" else 5 if is_arbitrary else 3
+            weight = min(weight, 3) if value in mentioned and bound_of(type_) in ("", INTEGERS) else weight
             for test in apply("<=", term, value), apply("<=", value, term), apply("==", term, value):
                 yield test, weight
 
@@ -330,14 +369,39 @@ class Vocabulary:
     def _comparable(self) -> list[Leaf]:
         return [leaf for leaf in self.leaves if isinstance(leaf.type, ty.IntType | ty.SeqType | ty.EnumType)]
 
-    def _comparisons(self) -> Iterator[Template]:
+    def _compare(
+        self, left: Leaf, right: Leaf, tier: Tier, *, with_equality: bool
+    ) -> Iterator[tuple[Term, int]]:
+        """Yield the comparisons of two leaves, with their weights."""
+        a, b = left.term, right.term
+        if isinstance(left.type, ty.IntType) and isinstance(right.type, ty.IntType):
+            bounds = [bound_of(each.type).partition(" ")[0] for each in (left, right)]  # type: ignore[arg-type]
+            is_related = self.quantities.are_related(a, b)
+            weight = 2 if is_related or bounds[0] == bounds[1] not in ("", INTEGERS) else 4
+            if weight > 2 and (tier is Tier.UNIVERSAL or len({*bounds} - {"", INTEGERS}) > 1):
+                return
+            yield apply("<=", a, b), weight
+            yield apply("==", a, apply("+", b, number(1))), weight + 3
+            for offset in self.quantities.list_offsets(a) if is_related else ():
+                yield apply("<=", a, apply("+", b, offset)), weight
+        elif left.type != right.type:
+            return
+        elif isinstance(left.type, ty.SeqType):
+            weight = 3
+            yield apply("==", a, apply("take", b, apply("len", a))), 2
+        else:
+            weight = 4
+        if with_equality:
+            yield apply("==", a, b), weight
+
+    def _comparisons(self, tier: Tier) -> Iterator[Template]:
         leaves = self._comparable()
         for (i, left), (j, right) in product(enumerate(leaves), enumerate(map(self._apart, leaves))):
-            for test, weight in _compare(left, right, with_equality=i <= j):
+            for test, weight in self._compare(left, right, tier, with_equality=i <= j):
                 weight += bool(left.guards) + bool(right.guards)
                 yield from guarded((*left.guards, *right.guards), test, weight)
 
-    def _item_comparisons(self) -> Iterator[Template]:
+    def _item_comparisons(self, tier: Tier) -> Iterator[Template]:
         """Compare the state with the fields of messages that no variable ranges over: logs and wide integers."""
         others = [self._apart(leaf) for leaf in self._comparable() if not leaf.guards]
         for collection in self.leaves:
@@ -358,8 +422,8 @@ class Vocabulary:
                     if tag_of(each.type) == owner.domain and set(each.guards) <= set(field.guards)
                 ]
                 tests = [
-                    *_compare(field, other, with_equality=True),
-                    *_compare(other, field, with_equality=False),
+                    *self._compare(field, other, tier, with_equality=True),
+                    *self._compare(other, field, tier, with_equality=False),
                 ]
                 for (test, weight), link in product(tests, [conjoin(), *owners]):
                     for outcome in test, negate(test):
@@ -370,15 +434,10 @@ class Vocabulary:
         """Yield atoms like: a node's log, up to its commit index, is a prefix of another log."""
         plain = [leaf for leaf in self.leaves if not leaf.guards]
         logs = [leaf for leaf in plain if isinstance(leaf.type, ty.SeqType)]
-        lengths = [
-            leaf.term for leaf in plain if isinstance(leaf.type, ty.IntType) and leaf.term.operator != "len"
-        ]
+        lengths = [x for x in plain if isinstance(x.type, ty.IntType) and x.term.operator != "len"]
         for log, other, length in product(logs, map(self._apart, logs), lengths):
             if log.type == other.type:
-                owners = {
-                    a: b for a, b in zip(length.free, log.term.free, strict=False) if a.domain == b.domain
-                }
-                end = substitute(length, owners)
+                end = _with_owners_of(log, length).term
                 yield Template(
                     apply("==", apply("take", log.term, end), apply("take", other.term, end)), 0, 3
                 )
@@ -407,6 +466,11 @@ class Vocabulary:
             formula, weight = fact.formula, fact.weight
             yield from self._quorum_atoms(member, formula, weight + 2, weight + 1)
             yield from self._quorum_atoms(member, negate(formula), weight + 3, weight + 2)
+            for other in formula.free if formula.operator == "some" else ():
+                if other.domain == member.domain and other is not member:  # a node sends no vote to itself
+                    yield from self._quorum_atoms(
+                        member, disjoin(apply("==", member, other), formula), weight + 2, weight + 1
+                    )
             rounds = [each for each in formula.free if each.domain in self._ordered]
             if len(rounds) == 1 and formula.operator in ("some", "in"):
                 bound = variable("y", rounds[0].domain)  # "in no round has a quorum voted for this value"
@@ -448,6 +512,14 @@ class Vocabulary:
                     yield Template(apply("all", member, disjoin(first, negate(second))), 5, 0)
 
 
+def _with_owners_of(owner: Leaf, leaf: Leaf) -> Leaf:
+    """Return a leaf of the same node or process as another, as far as their variables have the same domains."""
+    names = {a: b for a, b in zip(leaf.term.free, owner.term.free, strict=False) if a.domain == b.domain}
+    return Leaf(
+        substitute(leaf.term, names), leaf.type, tuple(substitute(each, names) for each in leaf.guards)
+    )
+
+
 def _lowest(type_: ty.IntType) -> int:
     """Return the least interesting value of a type. A guessed type extends far below the values in use."""
     return type_.low if type_.low is not None and type_.low > -MAX_NUMBERS // 2 else 0
@@ -457,25 +529,3 @@ def _empty_tag(type_: ty.FiniteType) -> str:
     """Return the tag for "no value" if a type is an optional value or a dict's entry, and else an empty string."""
     tags = list(map(tag_of, type_.options)) if isinstance(type_, ty.UnionType) else []
     return next((tag for tag in (Absent.__name__, NONE_TAG) if tag in tags and len(tags) == 2), "")
-
-
-def _compare(left: Leaf, right: Leaf, *, with_equality: bool) -> Iterator[tuple[Term, int]]:
-    """Yield the comparisons of two leaves, with their weights."""
-    a, b = left.term, right.term
-    if isinstance(left.type, ty.IntType) and isinstance(right.type, ty.IntType):
-        bounds = {bound_of(left.type).partition(" ")[0], bound_of(right.type).partition(" ")[0]}
-        bounds -= {INTEGERS}
-        if len(bounds) > 1 and "" not in bounds:
-            return
-        weight = 2 if len(bounds) <= 1 or "len" in (a.operator, b.operator) else 4
-        yield apply("<=", a, b), weight
-        yield apply("==", a, apply("+", b, number(1))), weight + 3
-    elif left.type != right.type:
-        return
-    elif isinstance(left.type, ty.SeqType):
-        weight = 3
-        yield apply("==", a, apply("take", b, apply("len", a))), 2
-    else:
-        weight = 4
-    if with_equality:
-        yield apply("==", a, b), weight

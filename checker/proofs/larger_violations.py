@@ -1,0 +1,91 @@
+"""Looks for a violation with more members of a sort, before a failed proof is blamed on a missing lemma.
+
+A fixed quorum of three is right for five nodes and wrong for six. So the sizes follow the numbers with which the
+program compares the size of a set.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import product
+from typing import Any
+
+from attrs import evolve
+
+from checker.checking.larger_instances import list_sizes, valid_instance
+from checker.checking.simulation import Simulation, can_simulate
+from checker.compiler.compile_model import compile_model
+from checker.explore.budget import Budget
+from checker.explore.options import CheckOptions
+from checker.explore.system import OutOfBudget
+from checker.frontend.declarations import Declaration
+from checker.frontend.relaxed import list_provided, marks_of_constants
+from checker.lang.arithmetic import evaluate_condition
+from checker.lang.bounds import Between
+from checker.lang.errors import QuorateError
+from checker.lang.hints import Place
+from checker.lang.model import Model, constants_of
+from checker.proofs.first_order.free_constants import free_constants
+from checker.proofs.first_order.uniformity import require_independent_constants
+from checker.proofs.lemmas.quantities import Quantities
+from checker.proofs.reachable_states import search_in_session
+from checker.proofs.session import Session
+from checker.result.result import Result
+
+SIZES, MAX_SIZE = (5, 6), 12
+"""The sizes that are always tried, and the largest that a number in the program can call for."""
+
+MAX_STATES, PYTHON_STATES = 100_000, 2_000
+"""The budget for searching one instance, if it can be compiled and if not."""
+
+
+def find_larger_violation(
+    declaration: Declaration, names: Sequence[str], options: CheckOptions, session: Session, steps: int = 0
+) -> Result | None:
+    """Return the result of the first larger instance that violates a property. A cluster is simulated for `steps`.
+
+    Errors in the spec are left to the proof.
+    """
+    budget = Budget(max_states=MAX_STATES, python_states=PYTHON_STATES)
+    options, too_large = evolve(options, budget=budget, keep_going=False, temporal=False), set[str]()
+    for size, instance in _list_instances(declaration) if names else ():
+        if session.out_of_budget():
+            break
+        with suppress(QuorateError, OutOfBudget):
+            result = None
+            if can_simulate(instance):
+                session.begin("simulating a larger cluster")
+                timed = evolve(options, properties=(), budget=Budget(timeout_s=session.seconds_left()))
+                result = Simulation(instance, names, {}, timed, ()).run(steps)
+            elif size not in too_large:
+                result = search_in_session(instance, names, options, session)
+                too_large.update([size] * (result is None or bool(result.stopped)))
+            if result is not None and result.violated:
+                return result
+    return None
+
+
+def _list_instances(declaration: Declaration) -> Iterator[tuple[str, Model[Any]]]:
+    """Yield the name of a size and the model with that size raised, smallest first."""
+    model = declaration.model
+    own, constants, thresholds = list_sizes(model), constants_of(model), set[int]()
+    try:
+        require_independent_constants(model, free_constants(declaration))
+    except QuorateError:
+        return  # a copy would keep a constant that is computed from the size
+    with suppress(QuorateError):  # the proof reports what does not compile
+        thresholds = Quantities(compile_model(declaration)).list_thresholds(constants)
+    highest = {name: mark.high for _, name, mark in marks_of_constants(type(model), Between)}
+    wanted = {
+        *SIZES,
+        *(size for n in thresholds for size in (n, n + 1, 2 * n, 2 * n + 2) if size <= MAX_SIZE),
+    }
+    place = Place("a `Provided` condition", lambda: None)
+    for size, name in product(sorted(wanted | {size + 1 for size in own.values()}), own):
+        conditions = [*list_provided(type(model)).values(), f"{name} <= ({highest.get(name, size)})"]
+        is_meant = size > own[name] and all(
+            evaluate_condition(x, constants | {name: size}, place) for x in conditions
+        )
+        if is_meant and (instance := valid_instance(model, ((name, size),))) is not None:
+            yield name, instance

@@ -1,0 +1,101 @@
+"""First drafts in the tutorial's syntax, which have no lemmas: the search must take them from the program."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from checker.api import prove_model as prove
+from checker.explore.options import CheckOptions
+from checker.frontend.declarations import declare
+from checker.library.discovery import find
+from checker.proofs.larger_violations import find_larger_violation
+from checker.proofs.session import Session
+from checker.result.result import Evidence
+
+DRAFTS = Path(__file__).with_name("drafts")
+
+
+def load(name, folder=None, *edit):
+    file, _, cls = name.partition(":")
+    path = DRAFTS / f"{file}.py"
+    if edit:
+        assert edit[0] in path.read_text()
+        (folder / path.name).write_text(path.read_text().replace(*edit))
+        path = folder / path.name
+    return find(f"{path}:{cls}".rstrip(":"))()
+
+
+@pytest.mark.parametrize(
+    ("name", "atom"),
+    [
+        ("payment", "self.price"),
+        ("projector", 's.topic.events[s.local_at(c1, "consumer.apply", "offset")]'),
+        ("credit_flow", "+ self.window"),
+        ("stock", "sum(1 for x in self.every(Order) if s.holds[x] == p1)"),
+        ("election:Fix", "x == n1 or Packet(x, n1, Vote(t1)) in s.sent"),
+    ],
+    ids=lambda text: text[:11],
+)
+def test_a_draft_is_proved_with_a_term_of_its_own(name, atom):
+    result = prove(load(name), any_size=True)
+    assert result.verdict.evidence is Evidence.PROVED_ANY
+    assert any(atom in " ".join(lemma.source.split()) for lemma in result.proof.found)
+
+
+@pytest.mark.parametrize(
+    ("name", "edit", "size"),
+    [
+        ("fixed_quorum", (), ("nodes", 6)),
+        (
+            "fixed_quorum",
+            ("len(s.yes) < 3 or len(s.no) < 3", "len(s.yes) < 5 or len(s.no) < 5"),
+            ("nodes", 10),
+        ),
+        ("stock", ("n <= 20 for", "n > 14 for"), ("orders", 6)),
+        ("config_push", ("len(acked) == self.nodes", "len(acked) == min(self.nodes, 4)"), ("nodes", 5)),
+    ],
+    ids=["a quorum of three", "a quorum of five", "a reserve", "a cluster"],
+)
+def test_a_draft_that_fails_only_in_a_large_instance_is_violated(tmp_path, name, edit, size):
+    result = prove(load(name, tmp_path, *edit), any_size=True, deadlock=False)
+    assert (result.verdict.evidence, size in result.constants) == (Evidence.VIOLATED, True)
+
+
+def test_one_size_of_a_cluster_with_plain_integers_takes_the_proof_for_all():
+    result = prove(load("config_push"))
+    assert result["stable_is_everywhere"].verdict.evidence is Evidence.PROVED_ANY
+    assert result["deadlock_freedom"].holds
+
+
+def test_a_failure_beyond_every_instance_has_a_counterexample_to_induction(tmp_path):
+    result = prove(load("stock", tmp_path, "n <= 20 for", "n > 3 for"), any_size=True)
+    assert result["never_above_stock"].verdict.evidence is Evidence.UNKNOWN
+    assert result["never_above_stock"].evidence.startswith("holds for sizes 1 to 4")
+    assert [failure.action for failure in result.proof.failures] == ["reserve"]
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        ("nodes: Size[Node] = 5", "nodes: Annotated[Size[Node], Between(1, 5)] = 5"),
+        (
+            "nodes: Size[Node] = 5",
+            "nodes: Size[Node] = 5\n    half: int = Factory(lambda self: self.nodes // 2, True)",
+        ),
+    ],
+    ids=["a bound on the size", "a computed constant"],
+)
+def test_an_instance_that_the_author_did_not_mean_is_not_searched(tmp_path, edit):
+    text = (DRAFTS / "fixed_quorum.py").read_text()
+    assert edit[0] in text
+    header = "from typing import Annotated\nfrom attrs import Factory\nfrom quorate import Between\n"
+    (tmp_path / "spec.py").write_text(header + text.replace(*edit))
+    model, options = find(str(tmp_path / "spec.py"))(), CheckOptions(deadlock=False)
+    assert find_larger_violation(declare(model), ["one_outcome"], options, Session()) is None
+
+
+def test_a_helper_and_its_caller_may_name_two_lists_alike():
+    """Both lists are carried through the helper's loop. In one cell, the caller would see the helper's `[2]`."""
+    assert prove(load("same_name"), deadlock=False)["is_never_one"].verdict.evidence is Evidence.VIOLATED
