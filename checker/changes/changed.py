@@ -17,7 +17,7 @@ from checker.changes.step_code import StepCode
 from checker.frontend.classes import declared_attributes, methods_in, unwrap, user_classes
 from checker.frontend.equivalence.same_code import SameCode, describe_marks, dump_body, dump_syntax
 from checker.frontend.methods import Method, find_method, steps_of
-from checker.frontend.owners import is_user_function
+from checker.frontend.owners import Owner, is_user_function, owner_of
 from checker.frontend.references import MISSING, free_paths, lookup, member
 from checker.lang import source
 from checker.lang.bounds import Durability
@@ -123,7 +123,9 @@ class _Definition:
 def _list_definitions(code: StepCode) -> Iterator[_Definition]:
     """Yield what a version's steps use. Of two definitions with one key, the later one counts."""
     model = type(code.model)
-    functions = [routine.function for routine in code.routines]
+    # Go by the file, because the wrapper of a service's method has that method's name and module.
+    files = ((routine.function, routine.function.__code__.co_filename) for routine in code.routines)
+    functions = [function for function, file in files if owner_of(file) is not Owner.QUORATE]
     functions = [each for each in functions if is_user_function(each) and each.__code__.co_filename[0] != "<"]
     classes = [*code.classes]
     methods = {

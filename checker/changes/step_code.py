@@ -31,7 +31,6 @@ from checker.frontend.definitions import body_nodes
 from checker.frontend.equivalence.variables import list_loads, list_stores, rebuild
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import steps_of
-from checker.frontend.owners import Owner, owner_of
 from checker.frontend.references import free_paths, lookup, member
 from checker.frontend.relaxed import marks_of_constants
 from checker.lang import source
@@ -113,10 +112,6 @@ class StepCode:
         is_compiled = self.declaration.tabulation is None
         reached = ReachedCode(cls, steps_of(cls), roots, self.classes, with_installed=is_compiled)
         functions = {function.__code__: function for function in reached.functions}
-        # The wrapper of a service's method has that method's name and module.
-        functions = {
-            code: f for code, f in functions.items() if owner_of(code.co_filename) is not Owner.QUORATE
-        }
         return [
             Routine(functions[code], node)
             for code in sorted(functions, key=lambda code: (code.co_filename, code.co_firstlineno))
