@@ -41,7 +41,7 @@ ALLOWED = {
     "checker.checking": {"checker.tables.engine", "checker.compiler", "checker.coroutines", "checker.explore", "checker.library.discovery", "checker.library.manifest", "checker.library.packages", "checker.lint", "checker.native",
                          "checker.network", "checker.result", "checker.simulation", "checker.temporal", "checker.lang", "attrs"},
     "checker.proofs": {"checker.checking", "checker.compiler", "checker.explore", "checker.native", "checker.result",
-                       "checker.installation", "checker.network.conditions", "checker.temporal", "checker.lang", "attrs", "psutil", "z3", "cvc5"},
+                       "checker.installation", "checker.network.conditions", "checker.temporal", "checker.lang", "attrs", "networkx", "psutil", "z3", "cvc5"},
     "checker.proofs.symbolic": {"checker.compiler.ir", "checker.lang", "attrs"},
     "checker.proofs.solvers": {"checker.installation", "checker.proofs.symbolic.circuit", "checker.lang", "attrs", "z3", "cvc5"},
     "checker.api": {"checker.checking", "checker.explore", "checker.lint", "checker.proofs", "checker.result",

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import ast
 import builtins
-import inspect
 import re
 import sys
 from collections import Counter
@@ -23,7 +22,7 @@ from checker.changes.fault_model import is_fault_word
 from checker.frontend.marks import marked_methods
 from checker.frontend.methods import PROPERTIES
 from checker.lang import source
-from checker.lang.introspection import own_annotations
+from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import Universe
 
 KEYWORDS = ("id", "key", "reverse", "start", "default", "strict")
@@ -78,7 +77,7 @@ def _list_foreign_names(module: ModuleType) -> Iterator[str]:
     values = [x for x in vars(module).values() if getattr(x, "__module__", None) != module.__name__]
     for value in filter(callable, values):
         with suppress(TypeError, ValueError):  # it is written in C
-            yield from inspect.signature(value).parameters
+            yield from signature(value).parameters
     modules = [vars(x) for x in (*values, sys.modules.get("quorate")) if isinstance(x, ModuleType)]
     exported = (each.get(name) for each in modules for name in each.get("__all__", each))
     classes = [x for x in exported if isinstance(x, type)]

@@ -72,7 +72,7 @@ CASES = [  # the file, the command, its exit code, and a part of its output
     ("proof_compare_false", "check {} -c clients=5 --engine native", 2, "not compared field by field"),
     ("proof_alias_batch", "prove {} --any-size", 3, "two places"),
     ("proof_errno_small", "prove {} --any-size", 1, "no_needless_failover is violated"),
-    ("proof_errno_subclass", "prove {} --any-size", 3, "unknown"),
+    ("proof_errno_subclass", "prove {} --any-size", 1, "workers=6"),
     ("proof_default_factory", "prove {} --any-size --no-deadlock", 2, "error"),
     ("prove_list_of_ids_crash", "prove {}", 0, "PASS"),
     ("prove_wal_crash", "prove {}:After --method induction", 0, "PASS"),

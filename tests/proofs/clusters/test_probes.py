@@ -30,6 +30,9 @@ def test_the_abstraction_is_not_probed_again(monkeypatch):
     monkeypatch.setattr(probe, "CALLS", 50)
     monkeypatch.setattr(declarations, "probe", probes)
     monkeypatch.setattr(prover, "WALKS_S", 0.01)
+    monkeypatch.setattr(
+        prover, "find_larger_violation", Mock(return_value=None)
+    )  # other instances, other probes
     monkeypatch.setattr(prover, "proof_for_any_size", stop)
     with pytest.raises(Reached):
         prove(Fresh(), any_size=True)
