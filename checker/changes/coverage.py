@@ -22,6 +22,7 @@ from typing import Any
 from attrs import field, frozen
 
 from checker.changes.assertions import is_failure
+from checker.changes.reached_code import is_own
 from checker.changes.searching import Searching
 from checker.changes.step_code import Routine, StepCode
 from checker.checking.simulation import can_simulate
@@ -33,7 +34,6 @@ from checker.frontend.bytecode import nested_code
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.declarations import declare, declare_tabulated, has_processes
 from checker.frontend.marks import roles_in
-from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, QuorateError
 from checker.lang.guesses import restart_if_outgrown
@@ -109,7 +109,7 @@ def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:
     roles = roles_in(type(code.model))
     for routine in code.routines:
         file = routine.function.__code__.co_filename
-        if source.is_generated(file) or owner_of(file) not in (Owner.USER, Owner.LIBRARY):
+        if source.is_generated(file) or not is_own(file):
             continue
         if routine.name in roles and roles[routine.name].kind in ("fairness", "final", "boundary"):
             continue  # they belong to the definitions of the properties

@@ -124,8 +124,9 @@ class Instance:
         for formula in (*narrowed, *vocabulary.missing_keys()):
             variables = tuple(name_variables(each.domain for each in formula.free))
             literal = substitute(formula, dict(zip(formula.free, variables, strict=True)))
-            if formula in narrowed or not self.refutes(Lemma(variables, (), (literal,), 0)):
-                lemmas.append(Lemma(variables, (), (literal,), 0))
+            lemma = Lemma(variables, (), (literal,), 0)
+            if formula in narrowed or not self.refutes(lemma):
+                lemmas.append(lemma)
         return lemmas
 
     def can_express(self, lemma: Lemma) -> bool:

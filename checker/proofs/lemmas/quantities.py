@@ -39,7 +39,7 @@ class Quantities:
         self._classes: UnionFind[str] = UnionFind()
         self._uses: list[tuple[frozenset[Origin], frozenset[Origin]]] = []
         self._calls: dict[tuple[str, tuple[Value, ...]], Value] = {}
-        self._signs: set[tuple[Origin, str]] = set()
+        self._signs: set[tuple[str, str]] = set()
         self._tallies: set[str] = set()
         self.indexed: set[str] = set()
         for action in (*program.initial, *program.actions):
@@ -75,7 +75,7 @@ class Quantities:
         So is one that goes up and down, since only a conservation law can bound it.
         """
         own = self._classes[name_of(term)]
-        signs = {sign for name, sign in self._signs if isinstance(name, str) and self._classes[name] == own}
+        signs = {sign for name, sign in self._signs if self._classes[name] == own}
         is_sized = any(each.operator == "constant" and each.label in sizes for each in self.list_values(term))
         return is_sized or {"+", "-"} <= signs or any(self._classes[name] == own for name in self._tallies)
 
