@@ -9,8 +9,7 @@ says why.
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from contextvars import ContextVar
 from functools import lru_cache, partial
 from math import inf
@@ -74,21 +73,6 @@ on_obstacles: ContextVar[Callable[[SpecError | CallError], None] | None] = Conte
 )
 """Is told what keeps a spec from the native engine, before the slower search starts."""
 
-_skip_trial: ContextVar[bool] = ContextVar("skip_trial", default=False)
-
-
-@contextmanager
-def skipping_trial(skip: bool = True) -> Iterator[None]:
-    """Make `auto` start natively inside the `with` block, for searches that are known to be large.
-
-    Unlike `engine="native"`, this still falls back to the reference engine if the spec cannot be compiled.
-    """
-    token = _skip_trial.set(skip)
-    try:
-        yield
-    finally:
-        _skip_trial.reset(token)
-
 
 def explore(task: Task) -> Explored:
     """Run a search on the engine that the options select. If a budget runs out, return the partial outcome.
@@ -116,7 +100,7 @@ def explore(task: Task) -> Explored:
             return _search_slowly(task)
         if options.engine == "native" or options.is_large:
             return _search_natively(task)
-        if not _skip_trial.get() and not task.trial.is_lost:
+        if not (options.skips_trial or task.trial.is_lost):
             so_far, task.trial.is_lost = _trial(task, so_far)
             if not task.trial.is_lost:
                 return so_far

@@ -24,12 +24,7 @@ from typing import Any
 import attrs
 from attrs import define, evolve
 
-from checker.checking.engines import (
-    MAX_TRIAL_STATES,
-    TRIAL_STATES,
-    is_native_obstacle,
-    skipping_trial,
-)
+from checker.checking.engines import MAX_TRIAL_STATES, TRIAL_STATES, is_native_obstacle
 from checker.checking.larger_instances import (
     IN_FLIGHT,
     all_raised,
@@ -359,9 +354,9 @@ class _Plan:
         python_states = max(MULTIPLE * base, proportional, MIN_PYTHON_STATES)
         options = self.recheck.options_for(names, larger, limit or self.states.left)
         options = evolve(options, budget=evolve(options.budget, python_states=python_states))
+        is_large = self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2
         try:
-            with skipping_trial(self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2):
-                result = run_check(model, options)
+            result = run_check(model, evolve(options, skips_trial=is_large))
         except (SpecError, CallError) as error:
             if larger in self.declared and isinstance(error, SpecError) and not is_native_obstacle(error):
                 error.add(explain_error(larger))

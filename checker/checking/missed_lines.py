@@ -12,7 +12,7 @@ from types import FunctionType
 
 from attrs import evolve
 
-from checker.checking.engines import explore, skipping_trial
+from checker.checking.engines import explore
 from checker.checking.task import Explored, Task
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
@@ -81,13 +81,11 @@ def are_unreachable(
         budget=Budget(max_states=MAX_STATES if explored else MAX_STATES_FOR_PROOF),
         engine="python" if explored and explored.engine == "python" else "auto",
         stopped=is_stopped,
+        skips_trial=True,
     )
     probe = evolve(declaration, actions=tuple(map(with_traps, declaration.actions)), properties=(), lemmas=())
     try:
-        with skipping_trial():
-            return explore(
-                Task(probe, (), options, options.start_meter(), deadlock=False)
-            ).exploration.complete
+        return explore(Task(probe, (), options, options.start_meter(), deadlock=False)).exploration.complete
     except SpecError:
         return False
 

@@ -9,11 +9,12 @@ from hypothesis import Phase, settings
 from hypothesis.stateful import run_state_machine_as_test
 
 from checker import check, simulate
-from checker.checking.engines import skipping_trial
+from checker.checking.one_check import run_check
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.printer import format_program
 from checker.engine.declare import declare
 from checker.engine.native.generate import generate_code
+from checker.engine.search.options import CheckOptions
 from checker.lang import Between, Model, action, always, evolve, frozen, initial, lemma, sometimes
 from checker.lang.errors import CallError
 from checker.pytest_support.machine import state_machine
@@ -202,7 +203,6 @@ def test_generated_code_numbers_lemmas_after_every_always() -> None:
 def test_a_lemma_that_cannot_be_compiled_harms_no_search_that_leaves_it_out() -> None:
     """Only what is asked for is compiled."""
     assert check(Unread(), engine="native").engine == "native"
-    with skipping_trial():
-        asked = check(Unread(), properties=["printed_is_short"])
+    asked = run_check(Unread(), CheckOptions(properties=["printed_is_short"], skips_trial=True))
     assert (asked.engine, asked.holds) == ("python", True)
     assert any("the native engine cannot run this" in note for note in asked.notes)

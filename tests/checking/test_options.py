@@ -9,10 +9,11 @@ from typing import Any
 import pytest
 
 from checker.api import check, prove, simulate
-from checker.checking.engines import skipping_trial
+from checker.checking.one_check import run_check
 from checker.cli.check import command
 from checker.engine.native.partitions import ray_pool
 from checker.engine.native.partitions.distributed_search import PoolPlan
+from checker.engine.search.options import CheckOptions
 from checker.engine.search.storage import DiskOptions, RayOptions
 from checker.lang.errors import CallError
 from specs.transactions.two_phase_commit import TwoPhaseCommit
@@ -92,7 +93,6 @@ def test_workers_do_not_choose_the_engine() -> None:
 
 
 def test_a_search_that_is_known_to_be_large_starts_natively() -> None:
-    with skipping_trial():
-        result = check(TwoPhaseCommit(), workers=2)
+    result = run_check(TwoPhaseCommit(), CheckOptions(workers=2, skips_trial=True))
     assert (result.engine, result.workers) == ("native", 2)
     assert check(TwoPhaseCommit(rms=2)).engine == "python"

@@ -57,7 +57,8 @@ class CheckOptions:
     With `walks`, the search is a simulation. `cut_loops` enables the warning that a bound may hide a liveness violation.
     Without `hangs`, only a state without successors is a deadlock. Without `advice`, a search that runs out of budget
     does not look for cheaper constants, which takes a new declaration for each. Without `witnesses`, the native engine
-    rebuilds no trace for a `sometimes`.
+    rebuilds no trace for a `sometimes`. With `skips_trial`, `auto` starts natively, but unlike `engine="native"` it
+    still falls back to CPython if the spec cannot be compiled.
     """
 
     properties: Sequence[str] | None = None
@@ -82,6 +83,7 @@ class CheckOptions:
     hangs: bool = True
     advice: bool = True
     witnesses: bool = True
+    skips_trial: bool = False
     unbounded_network: bool = False
     any_crashes: bool = False
 

@@ -10,7 +10,7 @@ from typing import Any, Final, Literal, NoReturn
 
 from attrs import define, evolve, field, frozen
 
-from checker.checking.engines import TRIAL_STATES, skipping_trial
+from checker.checking.engines import TRIAL_STATES
 from checker.checking.larger_instances import list_sizes
 from checker.checking.recheck import is_refuted
 from checker.checking.selection import names_of
@@ -186,10 +186,10 @@ class Searching:
             progress=self.progress(max_states, python_states),
             stopped=watchdog,
             advice=False,
+            skips_trial=large,
             **options,
         )
-        with skipping_trial(large):
-            result = watchdog.run(lambda: check_with_recheck(model, checking, larger_bounds))
+        result = watchdog.run(lambda: check_with_recheck(model, checking, larger_bounds))
         if result.engine == "tables" and not self.obstacle:
             notes = (note for note in result.notes if note.code is NoteCode.COROUTINES_RUN)
             self._switch_engine(next(notes, RUN))

@@ -15,7 +15,6 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.checking.engines import skipping_trial
 from checker.checking.simulation import Simulation
 from checker.checking.whole_check import check_with_recheck
 from checker.compiler.compile_model import compile_model
@@ -186,8 +185,7 @@ def _check_applied(
                 model, is_compiled = with_guesses(selected, size.guesses), True
             elif size.distinct <= SMALL_STATES:
                 limits = budget.on("python")
-            with skipping_trial(is_compiled):  # an obstacle to the native engine must not count as a kill
-                result = _check(model, properties, limits, size.distinct, stopped)
+            result = _check(model, properties, limits, size.distinct, stopped, skips_trial=is_compiled)
         except SpecError as error:
             is_our_limit = size.is_run and error.problem.code not in KILLING_ERRORS
             if error.problem.code == "run/unfinished" or is_our_limit:
@@ -317,6 +315,8 @@ def _check(
     budget: MutationLimits,
     distinct: int | None,
     stopped: Callable[[], bool] | None,
+    *,
+    skips_trial: bool = False,
 ) -> Result:
     max_states = None if distinct is None else budget.times * distinct + SPARE_STATES
     watchdog = Watchdog(budget.left_s, stopped)
@@ -326,6 +326,7 @@ def _check(
         engine=budget.engine,
         stopped=watchdog,
         advice=False,  # it would declare and probe smaller instances of each mutant
+        skips_trial=skips_trial,  # with engine="native", an obstacle would count as a kill
     )
     return watchdog.run(lambda: check_with_recheck(model, options))
 

@@ -8,7 +8,8 @@ import pytest
 
 from checker.api import check
 from checker.checking import native_search
-from checker.checking.engines import skipping_trial
+from checker.checking.one_check import run_check
+from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
 from checker.lang import Between, Model, action, always, evolve, frozen, initial
 from checker.lang.errors import SpecError
@@ -76,7 +77,6 @@ def test_code_that_was_not_ready_in_time_is_named(monkeypatch: pytest.MonkeyPatc
         raise OutOfBudget("the time budget of 6 s ran out")
 
     monkeypatch.setattr(native_search, "compiled", late)
-    with skipping_trial():
-        found = check(Climbs())
+    found = run_check(Climbs(), CheckOptions(skips_trial=True))
     assert found.not_native == native_search.NOT_READY
     assert "while the spec was being compiled" in " ".join(render_brief(found).split())

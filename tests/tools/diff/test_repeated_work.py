@@ -95,10 +95,10 @@ def test_steps_and_lost_work_share_one_graph_of_each_version(
 def test_the_trial_is_skipped_after_a_native_search(
     file: Path, monkeypatch: pytest.MonkeyPatch, engine: str, skips: bool
 ) -> None:
-    skipping = Mock(return_value=searching.skipping_trial(False))
-    monkeypatch.setattr(searching, "skipping_trial", skipping)
+    check = Mock(wraps=searching.check_with_recheck)
+    monkeypatch.setattr(searching, "check_with_recheck", check)
     Searching(ComparisonRequest(), engine=engine).check(load_file(file).Old())
-    skipping.assert_called_once_with(skips)
+    assert check.call_args.args[1].skips_trial is skips
 
 
 def test_dropping_assumptions_keeps_to_the_time_limit(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
