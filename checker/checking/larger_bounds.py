@@ -43,7 +43,6 @@ from checker.checking.recheck import (
     Recheck,
     explain_error,
     format_constants,
-    is_refuted,
     list_reached,
 )
 from checker.checking.simulation import SIMULATED, STEPS, Simulation, can_simulate
@@ -365,7 +364,7 @@ class _Plan:
             return None
         assert result.states is not None
         states = result.states.distinct
-        if is_refuted(result):
+        if result.refuted:
             return self.recheck.report_violation(result, WithLarger(larger, "violated", states))
         self.states.left -= max(states, COMPILATION_STATES) if states > TRIAL_STATES else states
         if not result.stopped:

@@ -17,7 +17,6 @@ from checker.checking.recheck import (
     Recheck,
     explain_error,
     format_constants,
-    is_refuted,
     list_reached,
 )
 from checker.checking.unbounded import check_unbounded
@@ -73,7 +72,7 @@ class _UnboundedSearches:
         if result is None or self.counts_crashes:
             return search(options.properties)
         undecided = _list_undecided(options.properties or (), result)
-        if not undecided or result.stopped or is_refuted(result):
+        if not undecided or result.stopped or result.refuted:
             return result
         return _combine(result, search(undecided))  # a property may read the crash counter
 
@@ -99,7 +98,7 @@ def _list_undecided(names: Sequence[str], result: Result) -> list[str]:
 
 def _combine(uncounted: Result, counted: Result) -> Result:
     """Add the verdicts of a search that counted crashes to those of one that allowed any number."""
-    if is_refuted(counted):
+    if counted.refuted:
         return counted
     if counted.stopped:
         return uncounted
@@ -162,7 +161,7 @@ class NetworkRecheck:
                 raise
             recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what, unbounded=True))
         else:
-            if is_refuted(result):
+            if result.refuted:
                 return self._report_violation(result)
             self._record(larger, result)
         return None

@@ -134,11 +134,6 @@ class Recheck:
         return None if timeout is None else timeout - self.first.seconds - (time.monotonic() - self.began)
 
 
-def is_refuted(result: Result) -> bool:
-    """True if a property is violated. A `sometimes` need not be reached in every instance."""
-    return any(prop.kind != "sometimes" for prop in result.violated)
-
-
 def list_reached(result: Result) -> tuple[str, ...]:
     """Return the names of the `sometimes` properties that were reached."""
     return tuple(prop.name for prop in result.properties if prop.kind == "sometimes" and prop.holds)

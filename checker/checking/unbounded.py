@@ -14,7 +14,6 @@ from attrs import evolve, frozen
 from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.exactness import check_exactness
 from checker.checking.one_check import list_order_warnings, run_check, select_checkable
-from checker.checking.recheck import is_refuted
 from checker.checking.selection import Selection, list_guards
 from checker.checking.shortening import Shortener
 from checker.checking.task import Explored, Task, symmetry_of, unexplored
@@ -74,7 +73,7 @@ def check_with_unbounded_network(
     meter = options.start_meter()
     if subject is not given and _reads_crashes(declare(given)):  # with crashes=1, it may be another protocol
         own = check_with_unbounded_network(given, evolve(options, any_crashes=False), check_bounded)
-        if own.stopped or is_refuted(own):
+        if own.stopped or own.refuted:
             return own
         options = _with_time_left(options, meter)
     try:
@@ -84,7 +83,7 @@ def check_with_unbounded_network(
         return _add_warning(check_bounded(subject, _with_time_left(options, meter)), text)
     first = unbounded.result
     assert first.cluster is not None
-    if not first.cluster.bounded or first.stopped or (is_refuted(first) and not options.keep_going):
+    if not first.cluster.bounded or first.stopped or (first.refuted and not options.keep_going):
         return first
     has_defaults = options.properties is None and options.budget.max_states is None
     is_optional = has_defaults and bool(first.properties)
@@ -94,7 +93,7 @@ def check_with_unbounded_network(
     if is_optional:
         limit = BOUNDED_STATES if unbounded.covers_safety else SAFETY_STATES
         options = evolve(options, budget=evolve(options.budget, max_states=limit))
-    bounded = (run_check if is_refuted(first) else check_bounded)(subject, options)
+    bounded = (run_check if first.refuted else check_bounded)(subject, options)
     return evolve(_merge(first, bounded, is_optional), seconds=meter.seconds)
 
 
@@ -263,8 +262,8 @@ def _merge(first: Result, bounded: Result, is_optional: bool) -> Result:
     reasons = [
         note for note in first.notes if note.code in (NoteCode.BOUNDED_NETWORK, NoteCode.NETWORK_ASSUMPTION)
     ]
-    has_violation = is_refuted(bounded)
-    if not first.properties or (has_violation and not is_refuted(first)):
+    has_violation = bool(bounded.refuted)
+    if not first.properties or (has_violation and not first.refuted):
         result = evolve(bounded, notes=tuple(dict.fromkeys((*reasons, *bounded.notes))))
         return (
             result

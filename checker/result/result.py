@@ -257,6 +257,11 @@ class Result(InNotebook):
         return tuple(p for p in self.properties if p.verdict.evidence is Evidence.VIOLATED)
 
     @property
+    def refuted(self) -> tuple[str, ...]:
+        """The names of the violated properties that have a counterexample. An unreached `sometimes` has none."""
+        return tuple(p.name for p in self.violated if p.kind != "sometimes")
+
+    @property
     def exit_code(self) -> int:
         """0: every property holds; 1: something is violated; 3: inconclusive."""
         if self.verdict.evidence is Evidence.VIOLATED:

@@ -15,7 +15,6 @@ from checker.checking.wide_walks import DEPTHS, MIN_STEPS
 from checker.engine.search.options import CheckOptions, Walks
 from checker.lang.model import constants_of
 from checker.library.discovery import find
-from checker.tools.mutate.survival import refuted
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.table import head, row
 
@@ -53,7 +52,7 @@ CASES = [
 def breadth_first(case: Case, seeds: int) -> str:
     """Use one worker: with more, thread timing decides which states of the last level fit in the budget."""
     result = check(case.model(1), properties=case.properties, max_states=BUDGET, temporal=False, workers=1)
-    return "found" if refuted(result) else "-"
+    return "found" if result.refuted else "-"
 
 
 def walks(*, swarm: bool) -> Callable[[Case, int], str]:
@@ -69,7 +68,7 @@ def default_plan(case: Case, seeds: int) -> str:
     result = check(case.model(), properties=case.properties, larger_bounds=[*constants_of(case.model())])
     if not result.larger_bounds:
         raise WrongResult(f"{case.spec} does not pass with {case.constants}")
-    if not refuted(result):
+    if not result.refuted:
         return "-"
     trace = result.violated[0].trace
     assert trace is not None

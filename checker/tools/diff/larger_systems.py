@@ -14,7 +14,7 @@ from attrs import evolve
 
 from checker.checking.engines import is_native_obstacle
 from checker.checking.larger_instances import bounds_among, list_sizes
-from checker.checking.recheck import explain_error, is_refuted
+from checker.checking.recheck import explain_error
 from checker.checking.selection import names_of
 from checker.checking.simulation import can_simulate
 from checker.engine.search.search import DEADLOCK
@@ -216,7 +216,7 @@ class LargerSystems:
         }
         old = evolve(old, **{name: value for name, value in raised.items() if name in constants_of(old)})  # type: ignore[misc]
         shared = []
-        for prop in (prop for prop in result.violated if prop.kind != "sometimes" or not is_refuted(result)):
+        for prop in (prop for prop in result.violated if prop.kind != "sometimes" or not result.refuted):
             before = self._decide(old, prop)
             outcome = classify_outcome(before, prop)
             if before is None or outcome == "violated in both":

@@ -12,7 +12,6 @@ from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES
 from checker.checking.larger_instances import list_sizes
-from checker.checking.recheck import is_refuted
 from checker.checking.selection import names_of
 from checker.checking.simulation import Simulation, can_simulate
 from checker.checking.whole_check import check_with_recheck
@@ -302,7 +301,7 @@ class Searching:
         else:
             with suppress(OutOfBudget):
                 result = self.simulation(model, names, goals, list_sizes(model)).run(SIMULATED_STEPS)
-        return result if result is not None and is_refuted(result) else None
+        return result if result is not None and result.refuted else None
 
     @with_watchdog
     def check_goal(self, model: Model[Any], name: str, goal: Goal) -> PropertyResult:

@@ -55,7 +55,6 @@ from checker.tools.mutate.survival import (
     ReferenceRun,
     check_mutant,
     check_reference,
-    refuted,
     simulate,
     simulate_mutant,
 )
@@ -264,10 +263,10 @@ def check_original(
     """Check the unmutated model. Raise CallError if it violates a property or the search does not finish."""
     constants = _constants(cls, request.constants)
     reference, result = check_reference(cls, constants, request.properties or None, request.budget, stopped)
-    if refuted(result):
+    if result.refuted:
         raise CallError(
             "call/contradiction",
-            f"`{request.spec}` violates {refuted(result)[0]} without any change",
+            f"`{request.spec}` violates {result.refuted[0]} without any change",
             why="A mutant is killed only if it violates a property that the original satisfies.",
             instead="Correct the spec first, or name properties that hold with --property.",
         )
@@ -305,7 +304,7 @@ def _check_instance(
     other, result = check_reference(
         cls, instance.constants, request.properties or None, request.budget, stopped
     )
-    return evolve(other, is_requested=False) if result.stopped is None and not refuted(result) else None
+    return evolve(other, is_requested=False) if result.stopped is None and not result.refuted else None
 
 
 def _list_instances(request: MutationRequest, given: Constants) -> list[Expected]:

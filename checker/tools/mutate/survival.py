@@ -234,16 +234,16 @@ def _check_unlowered(
     killers, note = [], ""
     try:
         with applied(cls, mutant) as mutant_cls:
-            killers = refuted(
-                _check(mutant_cls(**size.constants), properties, limits, size.distinct, stopped)
-            )
+            killers = [
+                *_check(mutant_cls(**size.constants), properties, limits, size.distinct, stopped).refuted
+            ]
     except QuorateError as error:
         if isinstance(error, SpecError) and error.problem.code == "action/raises":
             killers, note = [f"error {error.problem.code}"], error.problem.what
     if killers:
         with suppress(QuorateError):
             original = _check(cls(**size.constants), properties, limits, None, stopped)
-            if original.stopped is None and not refuted(original):
+            if original.stopped is None and not original.refuted:
                 return tried(mutant, "noticed", killers, note=note)
     return tried(mutant, "undecided", note=f"the mutant cannot be compiled: {obstacle.what}")
 
@@ -290,7 +290,7 @@ def simulate_mutant(
     if result is None:
         return None
     note = f"in a simulated run {_format_constants(dict(result.larger_bounds[-1].constants))}"
-    return tried(mutant, "noticed", refuted(result), note.strip())
+    return tried(mutant, "noticed", result.refuted, note.strip())
 
 
 def tried(mutant: Mutant, fate: Fate, by: Sequence[str] = (), note: str = "") -> MutantResult:
@@ -336,15 +336,9 @@ def _failing(result: Result) -> list[str]:
 
     Unreached `sometimes` properties count only if the search finished without any other violation.
     """
-    violated = refuted(result)
-    if violated or result.stopped is not None:
-        return violated
+    if result.refuted or result.stopped is not None:
+        return list(result.refuted)
     return [prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds]
-
-
-def refuted(result: Result) -> list[str]:
-    """Return the violated properties that have a counterexample. A `sometimes` has none and never stops a search."""
-    return [prop.name for prop in result.violated if prop.kind != "sometimes"]
 
 
 def _distinct(result: Result) -> int:
