@@ -13,7 +13,6 @@ from typing import Any, cast
 
 import attrs
 
-from checker.checking.wide_walks import raise_bounds
 from checker.engine.declare import declare
 from checker.frontend.bounding import written_constants
 from checker.frontend.constants import constants_in, defaults_of
@@ -103,6 +102,14 @@ def all_raised(bounds: dict[str, int], amount: int) -> Larger:
 def without_in_flight(larger: Larger) -> Larger:
     """Return the constants that matter on an unbounded network."""
     return tuple((name, value) for name, value in larger if name != IN_FLIGHT)
+
+
+def raise_bounds(model: Model[Any], larger: Larger) -> Model[Any] | None:
+    """Return the model with larger constants, or None if its class rejects them."""
+    try:
+        return cast("Model[Any]", attrs.evolve(cast(Any, model), **dict(larger)))
+    except Exception:
+        return None  # the class validates its own constants
 
 
 def valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:

@@ -16,12 +16,11 @@ from typing import Any
 
 from attrs import define, evolve, field
 
-from checker.checking.larger_instances import covers, list_declared, list_free
+from checker.checking.larger_instances import covers, list_declared, list_free, raise_bounds
 from checker.checking.lifted_bounds import Use, clamp, classify_constants, lift
 from checker.checking.recheck import format_constants
 from checker.checking.simulated_instances import Setting, drop_bounds, find_size_constant, list_settings
 from checker.checking.simulated_traces import Reporter, Unconfirmed, exceeds_types
-from checker.checking.wide_walks import raise_bounds
 from checker.engine.search.budget import INTERRUPTED
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget

@@ -11,11 +11,12 @@ from collections.abc import Collection
 from contextlib import suppress
 from functools import cache
 from math import inf
-from typing import Any, cast
+from typing import Any
 
 from attrs import evolve, frozen
 
 from checker.checking.engines import explore, is_native_obstacle
+from checker.checking.larger_instances import raise_bounds
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import select
 from checker.checking.shortening import Moves, Shortener
@@ -127,14 +128,6 @@ def _prepare(model: Subject, options: CheckOptions, meter: Meter) -> RandomBehav
         refinements=refined.steps,
     )
     return RandomBehaviours(task, chosen, refined, ())
-
-
-def raise_bounds(model: Model[Any], larger: Larger) -> Model[Any] | None:
-    """Return the model with larger constants, or None if its class rejects them."""
-    try:
-        return cast("Model[Any]", evolve(cast(Any, model), **dict(larger)))
-    except Exception:
-        return None  # the class validates its own constants
 
 
 @frozen

@@ -18,9 +18,14 @@ from typing import Any
 
 import attrs
 
-from checker.checking.larger_instances import IN_FLIGHT, declared_models, larger_models, valid_instance
+from checker.checking.larger_instances import (
+    IN_FLIGHT,
+    declared_models,
+    larger_models,
+    raise_bounds,
+    valid_instance,
+)
 from checker.checking.selection import names_of
-from checker.checking.wide_walks import raise_bounds
 from checker.engine.reference.watchdog import Watchdog
 from checker.engine.search.budget import Progress
 from checker.engine.search.search import DEADLOCK
