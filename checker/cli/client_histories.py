@@ -16,13 +16,6 @@ def exit_with_verdict(ctx: click.Context, code: int, evidence: str) -> NoReturn:
     ctx.exit(code)
 
 
-def find_violation(history: list[dict[str, Any]], model: str = "linearizable") -> str | None:
-    """Return None if a history satisfies the model, or else a description of the violation or of why the
-    check was inconclusive.
-    """
-    return check_client_history(history, model)[0]
-
-
 def check_client_history(
     history: list[dict[str, Any]], model: str, seconds: float = 60.0, *, strict: bool = False
 ) -> tuple[str | None, int]:

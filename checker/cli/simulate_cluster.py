@@ -257,15 +257,6 @@ def run_batch(
     return counts, gaps, None
 
 
-def load_checked_subject(name: str) -> tuple[Subject, Callable[[Run], str | None]]:
-    """Load a service or spec for simulation, together with a function that checks a run.
-
-    The function returns a description of the violation, or None.
-    """
-    target = load_target(name, ())
-    return target.subject, target.check
-
-
 def load_target(name: str, constants: Sequence[str]) -> Target:
     """Load the named service or spec. `constants` are the assignments from -c."""
     from impl.simulation.faults import Faults

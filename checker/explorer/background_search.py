@@ -69,12 +69,6 @@ class BackgroundSearch:
         """Ask the search to stop. Its result then says how far it got."""
         self._stop.set()
 
-    def wait(self) -> dict[str, Any]:
-        """Wait for the search to finish, and return its result."""
-        self._thread.join()
-        assert self.answer is not None
-        return self.answer
-
     def _run(self, declaration: Declaration | None = None) -> None:
         try:
             self.answer = self._search(declaration or declare(self.model))

@@ -45,11 +45,6 @@ def majority_warning(rows: Sequence[Mapping[str, Any]]) -> list[str]:
     return [f"{count} of {len(rows)} nodes {'answers' if count == 1 else 'answer'}, which is not a majority"]
 
 
-def leader(folder: Path) -> str | None:
-    """Return the leader with the highest term, or None if no node is leader."""
-    return latest_leader(collect_status(folder))
-
-
 def latest_leader(rows: Sequence[Mapping[str, Any]]) -> str | None:
     """Return the leader with the highest term in these status rows, or None."""
     leaders = [row for row in rows if row["role"] == "leader"]

@@ -32,10 +32,6 @@ class Faults:
     lasts: tuple[float, float] = (0.05, 1.0)  # how long a node is down or paused, or a partition lasts
 
 
-NONE = Faults(lossy=0, duplicating=0, delay=(0.0005, 0.01), crashes=0, pauses=0, partitions=0, drift=0)
-"""No faults, only message latency."""
-
-
 def allowed_by(model: Any) -> Faults:
     """Return the default limits, without the faults that the constants of a `Cluster` model rule out."""
     faults = Faults(fifo=model.fifo)

@@ -27,10 +27,10 @@ from attrs import evolve, frozen
 from impl.cluster import local, settings
 from impl.cluster.creation import LOCAL, free_ports, make
 from impl.cluster.files import AUTHORITY, TOKEN
-from impl.cluster.status import leader
 from impl.services.store.client import StoreClient
 from tests.benchmarks.measure import Unavailable
 from tests.benchmarks.table import head, row
+from tests.impl.runs import leader
 
 VALUE = b"x" * 100
 NODES = ("n1", "n2", "n3")

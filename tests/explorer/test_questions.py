@@ -10,10 +10,16 @@ from checker.explorer.links import LinkedTrace
 from tests.explorer.walks import COUNTS, LETTERS, explorer_of, step
 
 
+def wait_for(search: BackgroundSearch) -> dict[str, Any]:
+    search._thread.join()
+    assert search.answer is not None
+    return search.answer
+
+
 def hunted(explorer: Explorer, view: dict[str, Any]) -> dict[str, Any]:
     explorer.hunt({"run": view["run"], "at": view["at"]})
     assert explorer._hunt is not None
-    return explorer._hunt.wait()
+    return wait_for(explorer._hunt)
 
 
 def test_a_violation_is_found_from_the_state_on_the_screen_and_can_be_seen() -> None:
@@ -50,7 +56,7 @@ def test_a_search_that_was_stopped_excludes_nothing() -> None:
     explorer.hunt({"run": view["run"]})
     explorer.hunted({"stop": True})
     assert explorer._hunt is not None
-    answer = explorer._hunt.wait()
+    answer = wait_for(explorer._hunt)
     assert not answer["found"]
     assert answer["said"].startswith("Inconclusive. No violation was found")
 
@@ -64,7 +70,7 @@ def test_a_search_without_time_promises_no_more_steps_than_its_bounds_allow() ->
         game = explorer_of(spec, *constants).get_simulator(LinkedTrace())
         hunt = BackgroundSearch(game.model, game.follow(()).states, max_states=200)
         hunt.start()
-        assert hunt.wait()["said"].endswith(said)
+        assert wait_for(hunt)["said"].endswith(said)
 
 
 def test_beyond_the_boundary_nothing_is_looked_at_and_the_answer_says_so() -> None:

@@ -17,7 +17,7 @@ from impl.node import Input, Node
 from impl.services.bank.ledger import Ledger, Transfer, parse_transfer
 from impl.services.bank.service import PREFIX, BankService
 from impl.simulation.cluster import Cluster, Parts
-from impl.simulation.faults import NONE, Crash
+from impl.simulation.faults import Crash
 from impl.simulation.schedules import MemoryJournal
 from impl.storage.archive import Archive
 from specs.transactions import three_phase_commit_site as three_phase
@@ -25,6 +25,7 @@ from specs.transactions import two_phase_commit_site as two_phase
 from specs.transactions.three_phase_commit_site import ThreePhaseCommitSite
 from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import TwoPhaseCommitSite
+from tests.impl.runs import NONE
 
 NAMES = {RM(1): "n1", RM(2): "n2", RM(3): "n3"}
 CODEC = Codec(NAMES)

@@ -14,7 +14,6 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import find_violation
 from checker.lang import Request
 from checker.tools.validate.nodes import Explained, Unexplained, validate
 from impl.cluster.creation import make
@@ -34,6 +33,7 @@ from impl.simulation.schedules import Run, play, schedule
 from impl.simulation.services import ServiceSubject
 from specs.transactions.transaction_commit import RM, Outcome
 from specs.transactions.two_phase_commit_site import Local, Record
+from tests.impl.runs import find_violation
 from tests.impl.test_bank import THREE, TWO, Commitment, balances, cluster
 from tests.impl.test_bank import Customer as Learner
 

@@ -10,16 +10,16 @@ from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
 
-from checker.cli.client_histories import find_violation
-from checker.cli.simulate_cluster import load_checked_subject
+from checker.cli.simulate_cluster import load_target
 from impl.services.store.lease_timer import LOOKAHEAD_TICKS, wait_ms
 from impl.services.store.simulated import SimulatedStore
 from impl.simulation.cluster import Cluster
-from impl.simulation.faults import NONE, Faults
+from impl.simulation.faults import Faults
 from impl.simulation.schedules import play, schedule
 from specs.store import machine
 from specs.store import operations as op
 from specs.store.leases import TICK_MS
+from tests.impl.runs import NONE, find_violation
 
 
 def leased(key: str, lease_ms: int, value: bytes = b"") -> op.Transact:
@@ -144,7 +144,7 @@ def test_clients_see_an_expired_key_that_is_read(monkeypatch: pytest.MonkeyPatch
 
     monkeypatch.setattr(machine.Machine, "expire_keys", without_expired)
     monkeypatch.setattr(machine.Machine, "get", get)
-    subject, _ = load_checked_subject("store")
+    subject = load_target("store", ()).subject
     for seed in range(40):
         old.clear()
         chance = Random(seed)

@@ -13,7 +13,6 @@ from checker.lang import Request
 from impl.calls import Refused, submit_and_wait
 from impl.cluster import local, settings
 from impl.cluster.creation import make
-from impl.cluster.status import leader
 from impl.node import Input
 from impl.services.store.protocol import encode_command
 from impl.storage.journal import FILE
@@ -22,6 +21,7 @@ from specs.consensus.raft.server import Role, Timer
 from specs.consensus.raft.transfer import Transfer
 from specs.store import operations as op
 from tests.impl.hosts import NODES, Hosts
+from tests.impl.runs import leader
 
 
 def test_a_read_sees_the_last_write_and_writes_nothing(tmp_path: Path) -> None:

@@ -12,8 +12,7 @@ import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import find_violation
-from checker.cli.simulate_cluster import load_checked_subject
+from checker.cli.simulate_cluster import load_target
 from impl.cluster import local, settings
 from impl.cluster.creation import make
 from impl.cluster.identity import Introduction
@@ -24,6 +23,7 @@ from impl.services.store.client import StoreClient
 from impl.simulation.faults import Faults
 from impl.simulation.lost_disks import SimulatedGuard
 from impl.simulation.schedules import play, schedule
+from tests.impl.runs import find_violation
 
 NODES = ("n1", "n2", "n3")
 LOST = Faults(lost_disks=1)
@@ -31,14 +31,16 @@ LOST = Faults(lost_disks=1)
 
 def test_nothing_is_lost_with_a_disk() -> None:
     """The others do not hear the node, and the clients go on or wait."""
-    subject, wrong = load_checked_subject("store")
+    target = load_target("store", ())
+    subject, wrong = target.subject, target.check
     for seed in range(1000, 1008):
         assert wrong(play(subject, schedule(subject, seed, LOST, 4))) is None, f"seed {seed}"
 
 
 def test_a_write_is_lost_if_nobody_minds(monkeypatch: pytest.MonkeyPatch) -> None:
     """And with the same faults nothing is lost, if the others mind."""
-    subject, wrong = load_checked_subject("store")
+    target = load_target("store", ())
+    subject, wrong = target.subject, target.check
     admits = SimulatedGuard.admits
 
     def hears_all(self: SimulatedGuard, introduction: Introduction) -> bool:

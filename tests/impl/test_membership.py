@@ -13,7 +13,6 @@ from attrs import evolve
 from click.testing import CliRunner
 
 from checker.cli.app import group
-from checker.cli.client_histories import find_violation
 from checker.cli.journals import explain
 from checker.lang.errors import CallError
 from impl.cluster import local, settings
@@ -26,6 +25,7 @@ from impl.services.store.watch_client import Watching
 from impl.storage.journal import FILE
 from impl.torture.clients import Clients
 from impl.torture.workloads import StoreWorkload
+from tests.impl.runs import find_violation
 
 ANSWERS = 60
 """Answers that clients get between two changes."""

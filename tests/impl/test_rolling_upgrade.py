@@ -14,16 +14,15 @@ from pathlib import Path
 import psutil
 import pytest
 
-from checker.cli.client_histories import find_violation
 from impl.cluster import local, settings
 from impl.cluster.client import Unanswered
 from impl.cluster.creation import make
 from impl.cluster.membership import ChangeRejected, add
-from impl.cluster.status import leader
 from impl.services.store.client import StoreClient
 from impl.torture.clients import Clients
 from impl.torture.workloads import StoreWorkload
 from specs.store.operations import Fence
+from tests.impl.runs import find_violation, leader
 
 pytestmark = pytest.mark.external
 

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 from attrs import evolve, frozen
 
-from checker.cli.client_histories import find_violation
-from checker.cli.simulate_cluster import load_checked_subject
+from checker.cli.simulate_cluster import load_target
 from checker.lang import Cluster, Model, NodeProtocol
 from checker.lang.hints import type_arguments
 from checker.lang.node_handlers import Part, generate_cluster, parts_of
@@ -19,7 +18,7 @@ from checker.tools.validate.nodes import Explained, Unexplained, validate
 from impl.services.store.histories import completion_event, find_token_violation, invocation_event
 from impl.services.store.simulated import SimulatedStore
 from impl.services.store.simulated_changes import Change
-from impl.simulation.faults import NONE, Faults
+from impl.simulation.faults import Faults
 from impl.simulation.protocols import ClientRequest, ProtocolSubject, with_constants_of, with_large_bounds
 from impl.simulation.schedules import play, schedule, shrink
 from impl.simulation.subjects import SUBJECTS
@@ -30,6 +29,7 @@ from specs.consensus.raft.membership import Configuration, RaftLearnerRefusesVot
 from specs.consensus.raft.reads import RaftReadsLed
 from specs.consensus.raft.snapshots import SnapshotServer
 from specs.store import operations as op
+from tests.impl.runs import NONE, find_violation
 from tests.manifest import AUXILIARY
 
 ROUGH = Faults(lossy=0.25, duplicating=0.5, delay=(0.0005, 0.1), crashes=3, partitions=2)
@@ -147,7 +147,8 @@ STANDS = {name: CRASHES if name == "three-phase-bank" else Faults() for name in 
 
 def stands(service: str, seeds: range) -> None:
     """What nodes do is explained by their protocol, and what users see is what it promises."""
-    subject, wrong = load_checked_subject(service)
+    target = load_target(service, ())
+    subject, wrong = target.subject, target.check
     finished = 0
     for seed in seeds:
         run = play(subject, schedule(subject, seed, STANDS[service], 4))
@@ -164,7 +165,8 @@ def test_a_service_stands_many_schedules(service: str) -> None:
 
 def test_three_phases_go_wrong_where_the_network_is_divided() -> None:
     """Some decide one thing, some another, and money comes from nowhere."""
-    subject, wrong = load_checked_subject("three-phase-bank")
+    target = load_target("three-phase-bank", ())
+    subject, wrong = target.subject, target.check
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(100))
     assert any(wrong(run) for run in runs)
 

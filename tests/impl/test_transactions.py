@@ -11,8 +11,7 @@ from typing import Any
 import pytest
 from starlette.exceptions import HTTPException
 
-from checker.cli.client_histories import find_violation
-from checker.cli.simulate_cluster import load_checked_subject
+from checker.cli.simulate_cluster import load_target
 from impl.services.store.json_values import condition_to_json
 from impl.services.store.protocol import REQUESTS, apply, encode_command
 from impl.services.store.roster import Roster
@@ -23,6 +22,7 @@ from impl.simulation.schedules import play, schedule
 from specs.store import machine
 from specs.store import operations as op
 from specs.store.machine import Machine
+from tests.impl.runs import find_violation
 
 A, B, C = (op.Write(key, key.encode()) for key in "abc")
 
@@ -279,6 +279,6 @@ def test_clients_see_a_wrong_transaction(
 ) -> None:
     """In simulated time, within a few schedules."""
     monkeypatch.setattr(Machine, "transact", wrong)
-    subject, _ = load_checked_subject("store")
+    subject = load_target("store", ()).subject
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
     assert any("store" in (find_violation(run.history) or "") for run in runs)

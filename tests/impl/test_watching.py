@@ -8,8 +8,7 @@ from typing import Any
 
 import pytest
 
-from checker.cli.client_histories import find_violation
-from checker.cli.simulate_cluster import load_checked_subject
+from checker.cli.simulate_cluster import load_target
 from impl.services.store import changes as kept
 from impl.services.store import watching
 from impl.services.store.changes import Change, Changes, HistoryCompacted
@@ -20,6 +19,7 @@ from impl.simulation.schedules import play, schedule
 from specs.store import machine
 from specs.store import operations as op
 from tests.impl.logs import Log
+from tests.impl.runs import find_violation
 
 
 def test_each_request_has_its_changes() -> None:
@@ -136,7 +136,7 @@ def repeats(self: Changes, before: machine.State, after: machine.State) -> list[
 def test_a_wrong_change_is_seen(wrong: Callable[..., Any], monkeypatch: pytest.MonkeyPatch) -> None:
     """In simulated time, by what watchers and writers were told."""
     monkeypatch.setattr(Changes, "add", wrong)
-    subject, _ = load_checked_subject("store")
+    subject = load_target("store", ()).subject
     runs = (play(subject, schedule(subject, seed, Faults(), 4)) for seed in range(20))
     assert any("watch event" in (find_violation(run.history) or "") for run in runs)
 
