@@ -1,24 +1,21 @@
-"""Draws a history as SVG: one lane for each process, operations as intervals, and the impossible operation in red.
-
-The SVG is self-contained and suits light and dark pages. Text comes from the history, so it is escaped, and
-characters that XML forbids are replaced.
-"""
+"""Draws a history as SVG: one lane for each process, operations as intervals, and the impossible operation in red."""
 
 from __future__ import annotations
 
-import re
 import textwrap
 from collections.abc import Iterator
 from xml.etree import ElementTree as ET
 
+from checker.report import svg
 from checker.report.history import assign_roles
+from checker.report.svg import LETTER
 from checker.report.timeline import Bar, Role, Timeline, timeline
 from checker.tools.history.judgement import Judgement, Verdict
 from checker.tools.history.operations import Operation
 from checker.tools.history.wording import describe_operation, use_notation
 
-LETTER, LANE, HEIGHT = 7.3, 40, 26
-"""In pixels: the width of a character, the distance between lanes, and the height of an interval."""
+LANE, HEIGHT = 40, 26
+"""In pixels: the distance between lanes, and the height of an interval."""
 
 TOP, LEFT, LINE, NARROWEST = 24, 24, 18, 720
 
@@ -27,8 +24,6 @@ MOST = 16
 
 ORDER = "only the order of calls and returns is drawn"
 LEGEND = f"red: impossible; orange: what it contradicts; {ORDER}"
-
-FORBIDDEN = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 STYLE = """
 svg { background: #fff; color: #1d2433; font: 12px ui-monospace, Menlo, Consolas, 'DejaVu Sans Mono', monospace }
@@ -61,17 +56,12 @@ def _picture(judgement: Judgement, name: str) -> str:
     captions = list(_captions(judgement, name, len(shown), int((width - 2 * LEFT) / LETTER)))
     top = TOP + LINE * (len(captions) + 1)
     height = top + LANE * len(drawn.lanes) + 2 * LINE
-    svg = ET.Element(
-        "svg", xmlns="http://www.w3.org/2000/svg", role="img", width=f"{width:.0f}", height=f"{height:.0f}",
-        viewBox=f"0 0 {width:.0f} {height:.0f}",
-    )  # fmt: skip
-    ET.SubElement(svg, "title").text = _clean(f"{name}: {judgement.words}")
-    ET.SubElement(svg, "style").text = STYLE
+    root = svg.picture(width, height, f"{name}: {judgement.words}", STYLE)
     for number, (words, kind) in enumerate(captions):
-        _text(svg, LEFT, TOP + LINE * number, words, kind)
-    _draw(svg, drawn, LEFT + label_width * LETTER, top, width)
-    _text(svg, LEFT, height - LINE / 2, LEGEND if violation else ORDER, "quiet")
-    return ET.tostring(svg, encoding="unicode") + "\n"
+        svg.text(root, LEFT, TOP + LINE * number, words, kind)
+    _draw(root, drawn, LEFT + label_width * LETTER, top, width)
+    svg.text(root, LEFT, height - LINE / 2, LEGEND if violation else ORDER, "quiet")
+    return svg.serialise(root)
 
 
 def render_page(judgement: Judgement, name: str) -> str:
@@ -115,42 +105,22 @@ def _captions(judgement: Judgement, name: str, shown: int, columns: int) -> Iter
         yield f"{shown} of {len(judgement.operations):,} operations are drawn: {where}", "quiet"
 
 
-def _draw(svg: ET.Element, drawn: Timeline, left: float, top: float, width: float) -> None:
+def _draw(root: ET.Element, drawn: Timeline, left: float, top: float, width: float) -> None:
     for number, lane in enumerate(drawn.lanes):
         middle = top + LANE * number + LANE / 2
-        _text(svg, LEFT, middle + 4, f"process {lane}", "quiet")
-        ET.SubElement(
-            svg,
-            "line",
-            {"class": "lane"},
-            x1=f"{left:.1f}",
-            x2=f"{width - LEFT:.1f}",
-            y1=f"{middle:.1f}",
-            y2=f"{middle:.1f}",
-        )
+        svg.text(root, LEFT, middle + 4, f"process {lane}", "quiet")
+        svg.line(root, (left, middle), (width - LEFT, middle), "lane")
     for bar in drawn.bars:
-        _bar(svg, bar, left, top + LANE * bar.lane + (LANE - HEIGHT) / 2)
+        _bar(root, bar, left, top + LANE * bar.lane + (LANE - HEIGHT) / 2)
 
 
-def _bar(svg: ET.Element, bar: Bar, left: float, top: float) -> None:
+def _bar(root: ET.Element, bar: Bar, left: float, top: float) -> None:
     kind = bar.role.value + (" open" if bar.open else "")
-    group = ET.SubElement(svg, "g", {"class": kind})
+    group = ET.SubElement(root, "g", {"class": kind})
     impossible = " is impossible" if bar.role is Role.CULPRIT else ""
-    ET.SubElement(group, "title").text = _clean(describe_operation(bar.operation) + impossible)
+    ET.SubElement(group, "title").text = svg.clean(describe_operation(bar.operation) + impossible)
     x, width = left + bar.start * LETTER, (bar.end - bar.start) * LETTER
     ET.SubElement(
         group, "rect", x=f"{x:.1f}", y=f"{top:.1f}", width=f"{width:.1f}", height=str(HEIGHT), rx="5"
     )
-    _text(group, x + width / 2, top + HEIGHT / 2 + 4, bar.text, "", middle=True)
-
-
-def _text(parent: ET.Element, x: float, y: float, words: str, kind: str, *, middle: bool = False) -> None:
-    attributes = {"x": f"{x:.1f}", "y": f"{y:.1f}"}
-    attributes |= {"class": kind} if kind else {}
-    attributes |= {"text-anchor": "middle"} if middle else {}
-    ET.SubElement(parent, "text", attributes).text = _clean(words)
-
-
-def _clean(words: str) -> str:
-    """Replace the characters that XML forbids."""
-    return FORBIDDEN.sub("\N{REPLACEMENT CHARACTER}", words)
+    svg.text(group, x + width / 2, top + HEIGHT / 2 + 4, bar.text, middle=True)

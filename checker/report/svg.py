@@ -30,14 +30,14 @@ text { fill: currentColor; white-space: pre } .title { font-size: 16px; font-wei
 """
 
 
-def picture(width: float, height: float, title: str) -> ET.Element:
+def picture(width: float, height: float, title: str, style: str = STYLE) -> ET.Element:
     """Create an empty SVG of the given size."""
     svg = ET.Element(
         "svg", xmlns="http://www.w3.org/2000/svg", role="img", width=f"{width:.0f}", height=f"{height:.0f}",
         viewBox=f"0 0 {width:.0f} {height:.0f}",
     )  # fmt: skip
     ET.SubElement(svg, "title").text = clean(title)
-    ET.SubElement(svg, "style").text = STYLE
+    ET.SubElement(svg, "style").text = style
     return svg
 
 
