@@ -170,6 +170,11 @@ def counted(number: int, noun: str) -> str:
     return f"{number:,} {noun if number == 1 else plural(noun)}"
 
 
+def clip(text: str, length: int) -> str:
+    """Return `text`, cut to at most `length` characters with an ellipsis at the end."""
+    return text if len(text) <= length else f"{text[: length - 1]}…"
+
+
 def nearest(name: str, known: Iterable[str]) -> str:
     """Return the end of a sentence that suggests the closest known name ("did you mean `x`?"), or lists them all."""
     names = sorted(set(known))

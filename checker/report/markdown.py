@@ -10,7 +10,7 @@ import re
 from collections.abc import Sequence
 
 from checker.frontend.display.escaping import escape, escape_lines
-from checker.lang.errors import counted
+from checker.lang.errors import clip, counted
 from checker.report.findings import Finding, Level
 
 MOST = 65_000
@@ -73,18 +73,14 @@ def _row(finding: Finding) -> str:
     if finding.file is not None and finding.level in ("error", "warning"):
         message += f" ({finding.file}:{finding.line})"
     cells = (finding.subject, finding.title, finding.verdict, message)
-    return f"| {MARKS[finding.level]} | {' | '.join(escaped(_short(cell)) for cell in cells)} |\n"
-
-
-def _short(text: str) -> str:
-    return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
+    return f"| {MARKS[finding.level]} | {' | '.join(escaped(clip(cell, LONGEST)) for cell in cells)} |\n"
 
 
 def _folded(finding: Finding) -> str:
     """Render the details of a finding as a collapsed code block, with a fence longer than any in the text."""
     text = escape_lines(finding.details.strip("\n"))
     fence = "`" * max(3, 1 + max(map(len, re.findall("`+", text)), default=0))
-    title = escaped(_short(f"{finding.subject}: {finding.title} ({finding.verdict})"))
+    title = escaped(clip(f"{finding.subject}: {finding.title} ({finding.verdict})", LONGEST))
     return f"\n<details><summary>{title}</summary>\n\n{fence}text\n{text}\n{fence}\n\n</details>\n"
 
 

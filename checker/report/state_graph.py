@@ -13,6 +13,7 @@ import networkx as nx
 
 from checker.frontend.display.changes import changes
 from checker.frontend.display.show import show
+from checker.lang.errors import clip
 from checker.report import svg
 from checker.result.state_graph import StateGraph
 
@@ -56,12 +57,8 @@ def _text_of(graph: StateGraph, number: int) -> list[str]:
             for change in changes(first, each.state)
         }
         fields = [(name, getattr(node.state, name)) for name in sorted(differing) if name]
-        lines = [_short(f"{name} {show(value)}") for name, value in fields] or lines
-    return lines + [_short(f"✗ {name}") for name in node.violated]
-
-
-def _short(text: str) -> str:
-    return text if len(text) <= LONGEST else f"{text[: LONGEST - 1]}…"
+        lines = [clip(f"{name} {show(value)}", LONGEST) for name, value in fields] or lines
+    return lines + [clip(f"✗ {name}", LONGEST) for name in node.violated]
 
 
 def _rows(graph: StateGraph) -> list[list[int]]:

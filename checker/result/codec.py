@@ -30,7 +30,7 @@ from typing import Any
 
 import attrs
 
-from checker.lang.errors import MANUAL, CallError, suggestion
+from checker.lang.errors import MANUAL, CallError, clip, suggestion
 from checker.lang.freezing import describe
 from checker.lang.plain import ABSENT, Text, is_guessed, is_partial, is_plain, is_text, options_of
 from checker.lang.types import (
@@ -406,7 +406,7 @@ def _reject(data: Any, kind: FiniteType, path: str) -> Any:
     text = repr(data)
     raise CallError(
         "trace/bad-value",
-        f"{_format_path(path, '')} is {text if len(text) <= 60 else text[:59] + '…'}, which is not JSON for: {_describe(kind)}",
+        f"{_format_path(path, '')} is {clip(text, 60)}, which is not JSON for: {_describe(kind)}",
         why="Each type has exactly one JSON encoding.",
         instead=f'See {MANUAL}/results.md, "Values".',
     )

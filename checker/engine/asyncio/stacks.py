@@ -12,7 +12,7 @@ from checker.frontend.display.process_view import format_place
 from checker.frontend.display.tasks import StackFrame
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
-from checker.lang.errors import Location
+from checker.lang.errors import Location, clip
 
 MAX_CODE = 64
 """Maximum length of a quoted line."""
@@ -29,7 +29,7 @@ class Position(NamedTuple):
     def code(self) -> str:
         """The text of the line. It reads a file, so it cannot be used in the sandbox."""
         text = source.line_text(self.at.file, self.at.line).partition("  #")[0].strip().removesuffix(":")
-        return text if len(text) <= MAX_CODE else text[: MAX_CODE - 1] + "…"
+        return clip(text, MAX_CODE)
 
     @property
     def place(self) -> str:

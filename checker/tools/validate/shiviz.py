@@ -16,6 +16,7 @@ from typing import Any
 from checker.files.journal import JournalEntry, Started, Stepped
 from checker.frontend.display.show import show
 from checker.lang import Receive, Request, Send, Start, Timeout
+from checker.lang.errors import clip
 from checker.tools.validate.nodes import message_key
 
 EXPRESSION = r"(?<host>\S*) (?<clock>{.*})\n(?<event>.*)"
@@ -86,5 +87,4 @@ def _format_event(entry: Stepped, names: Mapping[Any, str]) -> str:
             text = "starts"
         case other:
             text = show(other)
-    text = " ".join(f"{entry.instance}: {text}".removeprefix(": ").split())
-    return text if len(text) <= MAX_EVENT_LENGTH else f"{text[: MAX_EVENT_LENGTH - 1]}…"
+    return clip(" ".join(f"{entry.instance}: {text}".removeprefix(": ").split()), MAX_EVENT_LENGTH)

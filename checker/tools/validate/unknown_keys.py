@@ -17,7 +17,7 @@ from typing import Any
 
 from checker.files.nested import unwrap_field
 from checker.frontend.declared import Action, Declaration
-from checker.lang.errors import CallError, suggestion
+from checker.lang.errors import CallError, clip, suggestion
 from checker.lang.types import FiniteType
 from checker.tools.validate.log_values import Line, Log, LogValue
 from checker.tools.validate.partial_values import parse_partial
@@ -65,7 +65,7 @@ def _format_line_count(count: int) -> str:
 
 def _format_first_line(number: int, text: str) -> str:
     shown = " ".join(text.split())
-    return f"the first is line {number}: {shown if len(shown) <= 60 else shown[:59] + '…'}"
+    return f"the first is line {number}: {clip(shown, 60)}"
 
 
 # -- misspelt and misplaced keys --

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 
 from checker.engine.servers.postgres.wire import decode, find_error, read_sql, read_values, split
+from checker.lang.errors import clip
 
 MAX_SQL, MAX_ROWS = 140, 70
 
@@ -29,24 +30,20 @@ class Answer(bytes):
         if not self.reply:
             return "waits for a lock"
         if (error := find_error(self.reply)) is not None:
-            return f"error {error.fields['C']}, {_cut(error.fields['M'], MAX_ROWS)}"
+            return f"error {error.fields['C']}, {clip(error.fields['M'], MAX_ROWS)}"
         packets = split(self.reply)
         rows = [
             f"({', '.join(map(_format_value, read_values(body)))})" for kind, body in packets if kind == b"D"
         ]
         tag = next((decode(body[:-1]) for kind, body in packets if kind == b"C"), "done")
         if rows:
-            return _cut(", ".join(rows), MAX_ROWS)
+            return clip(", ".join(rows), MAX_ROWS)
         count = tag.rpartition(" ")[2]
         return (
             {"0": "no rows", "1": "1 row"}.get(count, f"{count} rows")
             if count.isdigit()
             else _TAGS.get(tag, "ok")
         )
-
-
-def _cut(text: str, length: int) -> str:
-    return text if len(text) <= length else f"{text[: length - 1]}…"
 
 
 def _format_value(value: bytes | None) -> str:
@@ -69,7 +66,7 @@ def shorten(sql: str, *, has_values: bool = True) -> str:
     text = re.sub(r'"s\d+_(x\d+)"', r"\1", text).replace(
         '"', ""
     )  # Django's savepoints have the id of a thread
-    return _cut(text if has_values else re.sub(r"'[^']*'|(?<![\w$])\d+\b", "?", text), MAX_SQL)
+    return clip(text if has_values else re.sub(r"'[^']*'|(?<![\w$])\d+\b", "?", text), MAX_SQL)
 
 
 def describe_request(messages: bytes) -> tuple[str, str]:
