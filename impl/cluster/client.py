@@ -43,24 +43,16 @@ RELEASED_PREFIXES = {
 class Unanswered(Exception):
     """A request got no response. `done` is False if it had no effect, and None if the outcome is unknown.
 
-    `runs` describes how many nodes are reachable. `all_run` is True if all are, and `has_majority` if they include
-    a majority of the voters.
+    `runs` describes how many nodes are reachable. `has_majority` is True if they include a majority of the voters.
     """
 
     def __init__(
-        self,
-        why: str,
-        *,
-        done: bool | None = None,
-        runs: str = "",
-        all_run: bool = False,
-        has_majority: bool = False,
+        self, why: str, *, done: bool | None = None, runs: str = "", has_majority: bool = False
     ) -> None:
         is_repeated = why.removeprefix("last error: ") in runs
         super().__init__(runs if is_repeated else f"{runs}; {why}" if runs else why)
         self.done = done
         self.runs = runs
-        self.all_run = all_run
         self.has_majority = has_majority
 
 
@@ -349,10 +341,7 @@ class Client:
         """Build the error for a failed request, with the nodes that are reachable now."""
         statuses = self._poll_nodes()
         has_majority = not self.node and _has_majority(statuses)
-        all_run = not self.node and all(row["role"] != SILENT for row in statuses.values())
-        return Unanswered(
-            why, done=done, runs=self._describe(statuses), all_run=all_run, has_majority=has_majority
-        )
+        return Unanswered(why, done=done, runs=self._describe(statuses), has_majority=has_majority)
 
     def _poll_nodes(self) -> dict[str, dict[str, Any]]:
         return {name: self._fetch_status(url) for name, url in self.urls.items() if self.node in {None, name}}

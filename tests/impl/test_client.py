@@ -89,7 +89,7 @@ def test_a_learner_does_not_count_towards_the_majority(
         return httpx.Response(200, json={"role": role}) if name == "n2" else only("n1")(name)
 
     error = client(answer)[0].unanswered("the request timed out", done=None)
-    assert (str(error).startswith(runs), error.has_majority, error.all_run) == (True, has_majority, False)
+    assert (str(error).startswith(runs), error.has_majority) == (True, has_majority)
 
 
 def test_a_node_with_a_fault_does_not_count(client: Made) -> None:
