@@ -19,7 +19,7 @@ from checker.cli.streams import Command
 @options.engine
 @options.workers
 @options.ray
-@options.table_form
+@options.plain_form
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Check SPEC with all its assumptions, then without each one in turn, and print a table of verdicts.

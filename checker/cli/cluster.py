@@ -190,7 +190,7 @@ def leader(ctx: click.Context, folder: Path) -> None:
 @command.command("status", cls=Command)
 @folder
 @click.option("--watch", is_flag=True, help="Refresh every second, until Ctrl-C.")
-@click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@options.plain_form
 @click.pass_context
 def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
     """Show each node's role, term, log and latency.

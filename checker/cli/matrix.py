@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 @options.workers
 @options.strict
 @options.strict_bounds
-@options.table_form
+@options.plain_form
 @click.pass_context
 def command(ctx: click.Context, /, **given: Any) -> None:
     """Check each SPEC, and print a table with a verdict for each property and spec.

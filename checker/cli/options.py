@@ -219,14 +219,7 @@ ray: Callable[[F], F] = click.option(
     help="Use the machines of a Ray cluster, for example 10.0.0.1:6379. `local` starts Ray on this machine.",
 )
 
-plain_form: Callable[[F], F] = click.option(
-    "--format",
-    "form",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="The format of the report.",
-)
+plain_form: Callable[[F], F] = _form(["text", "json"])
 
 trace: Callable[[F], F] = option_with_alias(
     "--save-trace",
@@ -259,15 +252,6 @@ states_each: Callable[[F], F] = click.option(
     show_default=True,
     metavar="N",
     help="Visit at most N states for each column of the table.",
-)
-
-table_form: Callable[[F], F] = click.option(
-    "--format",
-    "form",
-    type=click.Choice(["text", "json"]),
-    default="text",
-    show_default=True,
-    help="The format of the table.",
 )
 
 

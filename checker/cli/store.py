@@ -16,7 +16,7 @@ import click
 
 from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
-from checker.cli.options import Finite
+from checker.cli.options import Finite, plain_form
 from checker.cli.quoting import quote_name
 from checker.cli.store_responses import (
     COUNTER_SERVICES,
@@ -36,11 +36,6 @@ revision_option = click.option(
     "--revision",
     type=click.IntRange(min=0),
     help="Proceed only if the key is at this revision; 0 means it must not exist.",
-)
-
-
-format_option = click.option(
-    "--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True
 )
 
 
@@ -66,7 +61,7 @@ def get(folder: Path, key: str, node: str | None, raw: bool) -> None:
 @kv.command("list", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("prefix", default="")
-@format_option
+@plain_form
 @node_option
 def list_keys(folder: Path, prefix: str, form: str, node: str | None) -> None:
     """List the keys that start with PREFIX in sorted order, with their revisions if the service has them.
@@ -168,7 +163,7 @@ def value(folder: Path, name: str, node: str | None) -> None:
 @counter.command("list", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("prefix", default="")
-@format_option
+@plain_form
 def list_counters(folder: Path, prefix: str, form: str) -> None:
     """List the counters that start with PREFIX in sorted order, with their values."""
     counters = _read_all(folder, "counters", prefix)
@@ -220,7 +215,7 @@ def get_lock(folder: Path, name: str) -> None:
 @lock.command("list", cls=HyphenArgumentsCommand)
 @folder
 @click.argument("prefix", default="")
-@format_option
+@plain_form
 def list_locks(folder: Path, prefix: str, form: str) -> None:
     """List the held locks that start with PREFIX in sorted order, with their owners, tokens and time left."""
     _print_items(_read_all(folder, "locks", prefix), form)

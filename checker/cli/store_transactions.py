@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 
 from checker.cli.cluster import folder
-from checker.cli.options import Finite
+from checker.cli.options import Finite, plain_form
 from checker.cli.quoting import quote_name
 from checker.cli.store_responses import call_store, finish
 from checker.cli.streams import Command, reports
@@ -63,7 +63,7 @@ def key_option(name: str, help_: str) -> Callable[[F], F]:
 @key_option("--delete", "Delete the key, if it exists.")
 @key_option("--get", "Print the key's value from before the transaction.")
 @expires_option
-@click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@plain_form
 def txn(
     folder: Path,
     if_: Pairs,

@@ -11,6 +11,7 @@ import click
 
 from checker.cli.arguments import HyphenArgumentsCommand
 from checker.cli.cluster import folder
+from checker.cli.options import plain_form
 from checker.cli.quoting import quote_name
 from checker.cli.store_responses import exit_if_unanswered, node_option, require_service
 from checker.cli.streams import reports
@@ -27,7 +28,7 @@ from checker.cli.streams import reports
     help="Start with the first change after this revision.",
 )
 @click.option("--count", type=click.IntRange(min=1), help="Exit after printing this many revisions.")
-@click.option("--format", "form", type=click.Choice(["text", "json"]), default="text", show_default=True)
+@plain_form
 @node_option
 def watch(
     folder: Path,
