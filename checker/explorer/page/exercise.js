@@ -11,6 +11,9 @@ const INSTRUCTIONS = {
   assumptions: "Type the numbers of the assumptions, as in 1 3, or none.",
 };
 
+// The grader's advice for these errors names a command, which the site replaces with a button.
+const NEEDS_STARTER = ["exercise/other-class", "exercise/no-method", "exercise/does-not-load"];
+
 if (exercise) show(document.getElementById("exercise"));
 
 async function show(section) {
@@ -84,6 +87,6 @@ function gradeParts({ stopped, right, said, steps, run }) {
 }
 
 function errorParts(error) {
-  const instead = error.instead?.includes("--start") ? "“Start again” restores the starter code." : error.instead;
+  const instead = NEEDS_STARTER.includes(error.code) ? "“Start again” restores the starter code." : error.instead;
   return [h("p", { class: "verdict bad" }, prose(error.what || String(error))), h("p", {}, prose(`${error.why || ""} ${instead || ""}`))];
 }
