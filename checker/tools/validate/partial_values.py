@@ -17,7 +17,7 @@ from collections.abc import Iterator
 from typing import Any, cast
 
 import attrs
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.files.strict_json import DECODER
 from checker.frontend.display.changes import ABSENT, Change, changes
@@ -162,16 +162,8 @@ def parse_partial(piece: LogValue, kind: FiniteType) -> PartialValue:
         case SetType() | BagType() if isinstance(data, dict) and set(data) == {HAS}:
             return _parse_subset(piece, kind)
         case SetType() if isinstance(data, list):
-            return Exactly(_decode_rewritten(piece, {"#set": data}, kind))
+            return Exactly(evolve(piece, data={"#set": data}).decode(kind))
     return Exactly(piece.decode(kind))
-
-
-def _decode_rewritten(piece: LogValue, data: Any, kind: FiniteType) -> Any:
-    """Decode `data`, a rewritten form of `piece`, and report errors at the location of `piece`."""
-    try:
-        return decode_recorded(data, kind, piece.name)
-    except CallError as error:
-        raise with_location(error, piece.at) from None
 
 
 def _parse_record(piece: LogValue, kind: RecordType) -> PartialValue:
@@ -285,7 +277,7 @@ def _parse_subset(piece: LogValue, kind: SetType | BagType) -> PartialValue:
     if not isinstance(piece.data[HAS], list):
         piece.decode(kind)  # raises the appropriate error
     if isinstance(kind, SetType):
-        return Members(Bag(_decode_rewritten(piece, {"#set": piece.data[HAS]}, kind)))
+        return Members(Bag(evolve(piece, data={"#set": piece.data[HAS]}).decode(kind)))
     members = Bag(piece[HAS][position].decode(kind.item) for position in range(len(piece.data[HAS])))
     return Members(_check_bounds(piece, members, kind))
 
