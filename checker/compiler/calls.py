@@ -121,7 +121,7 @@ def _dispatch(ctx: Context, node: ast.Call, scope: Scope, expected: FiniteType |
             )
     if isinstance(function, ast.Attribute) and ctx.is_model(function.value, scope):
         if function.attr == "every" and type(ctx.unit.model).every is Universe.every:
-            return _every(ctx, node, scope)
+            return _every(ctx, node)
         return call_method(ctx, function.attr, node, scope)
     if isinstance(function, ast.Attribute) and _is_super(function.value):
         if ctx.source.owner in type(ctx.unit.model).__mro__:
@@ -159,7 +159,7 @@ def _call_inherited(ctx: Context, node: ast.Call, function: ast.Attribute, scope
     )
     method = next((vars(base)[function.attr] for base in later if function.attr in vars(base)), None)
     if not isinstance(method, FunctionType):
-        raise _unsupported_call(ctx, None, node)
+        raise _unsupported_call(ctx, node)
     return call_record(ctx, record, receiver, method, node, scope)
 
 
@@ -168,7 +168,7 @@ def _strip_type_arguments(node: ast.expr) -> ast.expr:
     return node.value if isinstance(node, ast.Subscript) else node
 
 
-def _every(ctx: Context, node: ast.Call, scope: Scope) -> Expr:
+def _every(ctx: Context, node: ast.Call) -> Expr:
     """Compile `self.every(X)`, the set of all values of a type."""
     if len(node.args) != 1 or node.keywords:
         raise subset_error("subset/arguments", "`every` takes exactly one argument, a type", "`every` returns the set of all values of a type.",
@@ -209,14 +209,14 @@ def _call_static(
     is_library = str(getattr(callee, "__module__", "")).startswith("checker.lang.")
     if not is_library and (isinstance(callee, FunctionType) or plain(callee) is not None):
         return call_function(ctx, callee, node, scope)
-    raise _unsupported_call(ctx, callee, node)
+    raise _unsupported_call(ctx, node)
 
 
 def _is_hashable(value: Any) -> bool:
     return getattr(type(value), "__hash__", None) is not None and not isinstance(value, tuple | frozenset)
 
 
-def _unsupported_call(ctx: Context, callee: Any, node: ast.Call) -> Exception:
+def _unsupported_call(ctx: Context, node: ast.Call) -> Exception:
     name = ast.unparse(node.func)
     advice = _ADVICE.get(
         name, f"Write your own function, using the constructs listed in {MANUAL}/python-subset.md."

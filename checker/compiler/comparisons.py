@@ -110,9 +110,9 @@ def _compare(
                 [first, second], lambda _: build.FALSE if isinstance(op, ast.Is) else build.TRUE
             )
     if isinstance(op, ast.Eq | ast.Is):
-        return build_equality(ctx, first, second, scope, node)
+        return build_equality(ctx, first, second, node)
     if isinstance(op, ast.NotEq | ast.IsNot):
-        return build.negation(build_equality(ctx, first, second, scope, node), at)
+        return build.negation(build_equality(ctx, first, second, node), at)
     if isinstance(op, ast.Gt | ast.GtE):
         first, second = second, first
     return _build_ordering(ctx, first, second, isinstance(op, ast.Lt | ast.Gt), scope, node)
@@ -137,7 +137,7 @@ _SINGLETON_TYPES = (NoneType, BoolType, EnumType, SortType)
 """The types whose values are singletons in Python."""
 
 
-def build_equality(ctx: Context, left: Expr, right: Expr, scope: Scope, node: Any) -> Expr:
+def build_equality(ctx: Context, left: Expr, right: Expr, node: Any) -> Expr:
     """Build an equality test. If the types are disjoint, evaluate both sides and yield False."""
     at = ctx.at(node)
     left, right = _items_as_set(ctx, left), _items_as_set(ctx, right)
@@ -321,13 +321,13 @@ def _compile_membership(ctx: Context, left: ast.expr, right: ast.expr, scope: Sc
         unstarred = not any(isinstance(part, ast.Starred) for part in right.elts)
         items = [ctx.expr(part, scope, value.type) for part in right.elts] if unstarred else []
         if unstarred and build.is_simple(value) and all(build.is_simple(element) for element in items):
-            tests = [build_equality(ctx, value, element, scope, node) for element in items]
+            tests = [build_equality(ctx, value, element, node) for element in items]
             return build.disjunction(tests, ctx.at(node))
     if is_lazy(ctx, right, scope):
         iteration = compile_domain(ctx, right, scope.forbid_walrus())
         if ctx.source.static(right, scope.names) is not MISSING and value.type != iteration.item.type:
             raise type_mismatch(value.type, iteration.item.type, ctx.at(left))  # Python raises here
-        test = build_equality(ctx, value, iteration.item, scope, node)
+        test = build_equality(ctx, value, iteration.item, node)
         return Quantifier("any", iteration.qualifiers, test, type=BOOL, at=ctx.at(node))
     collection = ctx.downcast(ctx.expr(right, scope), scope)
     if flavour(collection.type) == DICT:
@@ -392,5 +392,5 @@ def _build_search(
 ) -> Expr:
     """Build `x in xs` as `any(x == item for item in xs)`, for when `x` and the items have different types."""
     item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
-    test = build_equality(ctx, value, item, scope, node)
+    test = build_equality(ctx, value, item, node)
     return Quantifier("any", (For(item.name, collection),), test, type=BOOL, at=ctx.at(node))

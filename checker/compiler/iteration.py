@@ -141,13 +141,11 @@ def _enum_members(ctx: Context, node: ast.expr, scope: Scope) -> Expr | None:
     return Literal(tuple(target), type=SeqType(type_, None), at=ctx.at(node))
 
 
-def compile_collection(
-    ctx: Context, node: ast.expr, scope: Scope, expected: FiniteType | None = None
-) -> Expr:
+def compile_collection(ctx: Context, node: ast.expr, scope: Scope) -> Expr:
     """Compile an iterable to a collection value. Lazy iterables and tuples become sequences."""
     if is_lazy(ctx, node, scope):
         return collect(ctx, compile_domain(ctx, node, scope.forbid_walrus()), SeqType, node)
-    value = as_tuple(ctx, ctx.downcast(ctx.expr(node, scope, expected), scope))
+    value = as_tuple(ctx, ctx.downcast(ctx.expr(node, scope), scope))
     return (
         collect(ctx, domain_of(ctx, value, scope, node), SeqType, node)
         if flavour(value.type) == DICT

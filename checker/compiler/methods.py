@@ -307,7 +307,7 @@ def _count(ctx: Context, owner: Expr, node: ast.Call, scope: Scope, expected: Fi
 
     def count_matches(value: Expr) -> Expr:
         item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
-        test = build_equality(ctx, item, value, scope, node)
+        test = build_equality(ctx, item, value, node)
         qualifiers = (For(item.name, sequence), Where(test))
         return Aggregate("count", qualifiers, None, type=INT, at=ctx.at(node))
 

@@ -96,12 +96,7 @@ def compile_match(ctx: Context, node: ast.Match, scope: Scope, flow: Flow) -> Ex
 
 
 def _branch(
-    ctx: Context,
-    case: ast.match_case,
-    pattern: CompiledPattern,
-    subject: Expr,
-    reference: Ref | None,
-    scope: Scope,
+    case: ast.match_case, pattern: CompiledPattern, subject: Expr, reference: Ref | None, scope: Scope
 ) -> Branch:
     """Return the branch for a case. A name that captures a mutable part of the subject becomes a reference to it."""
     names = []
@@ -145,7 +140,7 @@ def _cases(
         if case.guard is not None and pattern.test != build.FALSE:
             test = _add_guard(ctx, case.guard, pattern, remaining)
         tests.append(test)
-        arms.append(_branch(ctx, case, pattern, subject, reference, remaining.assume(test.if_true)))
+        arms.append(_branch(case, pattern, subject, reference, remaining.assume(test.if_true)))
         remaining = remaining.assume(test.if_false)
         if test.value == build.TRUE or is_contradictory(test.if_false):
             break
@@ -255,7 +250,7 @@ def _or(ctx: Context, node: ast.MatchOr, value: Expr, scope: Scope) -> CompiledP
 def _value(ctx: Context, node: ast.MatchValue, value: Expr, scope: Scope) -> CompiledPattern:
     constant = ctx.expr(node.value, scope)
     narrowed = scope.narrow(value)
-    test = build_equality(ctx, narrowed, constant, scope, node)
+    test = build_equality(ctx, narrowed, constant, node)
     type_test = narrow_options(ctx, value, scope, lambda type_: type(type_) is type(constant.type), node)
     return CompiledPattern(test, type_test.if_true)
 
@@ -265,7 +260,7 @@ def _singleton(ctx: Context, node: ast.MatchSingleton, value: Expr, scope: Scope
         type_test = narrow_options(ctx, value, scope, lambda type_: isinstance(type_, NoneType), node)
         return CompiledPattern(type_test.value, type_test.if_true, type_test.if_false)
     literal = Literal(node.value, type=BOOL, at=ctx.at(node))
-    return CompiledPattern(build_equality(ctx, scope.narrow(value), literal, scope, node))
+    return CompiledPattern(build_equality(ctx, scope.narrow(value), literal, node))
 
 
 def _class(ctx: Context, node: ast.MatchClass, value: Expr, scope: Scope) -> CompiledPattern:

@@ -75,14 +75,14 @@ def compile_constructor(
     if is_hand_written(cls, "__init__") or is_hand_written(cls, "__post_init__"):
         return _run_constructor(ctx, cls, node, scope)
     type_ = _expected_record_type(frozen_class, expected) if attrs.has(cls) and not ctx.unit.guessed else None
-    type_ = type_ or ctx.unit.records.get(frozen_class) or _expected_generic(ctx, frozen_class, expected)
+    type_ = type_ or ctx.unit.records.get(frozen_class) or _expected_generic(frozen_class, expected)
     type_ = type_ or _declared_record_type(ctx, cls, hint, node)
     # A generic state whose arguments are plain: its first values, such as an empty bag, would fix too narrow a type.
-    type_ = type_ or _expected_generic(ctx, frozen_class, ctx.unit.state if ctx.unit.plain else None)
+    type_ = type_ or _expected_generic(frozen_class, ctx.unit.state if ctx.unit.plain else None)
     # The first items of a local list suggest type arguments, but the next item may have others.
     is_hint = (
         type_ is not None
-        and type_ is _expected_generic(ctx, frozen_class, expected)
+        and type_ is _expected_generic(frozen_class, expected)
         and type_ not in all_parts(ctx.unit.state, ctx.result or NOTHING)
     )
     arguments = _bind_fields(ctx, cls, CallArguments.of(ctx, node), node)
@@ -104,7 +104,7 @@ def compile_constructor(
     return MakeRecord(tuple(values), type=ctx.unit.types.intern(type_), at=ctx.at(node))
 
 
-def _expected_generic(ctx: Context, cls: type[Any], expected: FiniteType | None) -> RecordType | None:
+def _expected_generic(cls: type[Any], expected: FiniteType | None) -> RecordType | None:
     return _expected_record_type(cls, expected) if getattr(python_class(cls), "__parameters__", ()) else None
 
 

@@ -195,7 +195,7 @@ def mentions(ctx: Context, node: ast.AST, scope: Scope) -> Iterator[tuple[Place,
     if value is not None and reference is not None:
         steps = tuple(step if isinstance(step, str) else ANY for step in reference.place.steps)
         yield Place(reference.place.cell, steps), value.type
-    elif value is not None and is_changeable and (node in ctx.borrowing or _is_constant(ctx, node, scope)):
+    elif value is not None and is_changeable and (node in ctx.borrowing or _is_constant(ctx, node)):
         yield Place(CONSTANT), value.type
     children = list(ast.iter_child_nodes(node))
     if value is not None and reference is not None and (access := _split_access(ctx, node)) is not None:
@@ -219,7 +219,7 @@ def _keys_in(node: ast.AST) -> Iterator[ast.AST]:
         node = node.func if isinstance(node, ast.Call) else node.value
 
 
-def _is_constant(ctx: Context, node: ast.AST, scope: Scope) -> bool:
+def _is_constant(ctx: Context, node: ast.AST) -> bool:
     """True for a global or an attribute of the model. The variable of a comprehension counts as one too."""
     return isinstance(node, ast.Name) or (isinstance(node, ast.Attribute) and node.value not in ctx.compiled)
 

@@ -38,12 +38,12 @@ SOFT = Line("")
 """A possible line break that prints nothing when the group stays on one line."""
 
 
-def join_docs(docs: list[Doc], separator: str = ",") -> Doc:
-    """Join documents with a separator followed by a possible line break."""
+def join_docs(docs: list[Doc]) -> Doc:
+    """Join documents with a comma followed by a possible line break."""
     parts: list[Doc] = []
     for index, doc in enumerate(docs):
         if index:
-            parts += [separator, Line()]
+            parts += [",", Line()]
         parts.append(doc)
     return tuple(parts)
 
