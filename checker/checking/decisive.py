@@ -48,7 +48,7 @@ def decisive_step(declaration: Declaration, behaviour: Sequence[Move], violated:
         if correct is None or violated not in {prop.name for prop in correct.properties}:
             return None
         if lowering_of(declaration.model) is not None:
-            return _last_foreign_change(declaration, correct, behaviour)
+            return _last_foreign_change(correct, behaviour)
         return _last_refused(declaration, correct, behaviour)
     except Exception:  # the correct protocol raises on a state of the variant, so there is nothing to compare
         return None
@@ -84,9 +84,7 @@ def _title(base: Declaration) -> str:
     return f"the {'correct' if is_library else 'base spec'} {identify(cls)}"
 
 
-def _last_foreign_change(
-    declaration: Declaration, correct: Declaration, behaviour: Sequence[Move]
-) -> Decisive | None:
+def _last_foreign_change(correct: Declaration, behaviour: Sequence[Move]) -> Decisive | None:
     view, graph = view_of(shared_fields(correct)), Graph(correct, MAX_STATES)
     allowed = {(view(state), view(move.state)) for state in graph.states() for move in graph.moves(state)}
     reached = set(map(view, graph.states()))

@@ -59,8 +59,8 @@ Freeze = Callable[[Any, "Freezing"], Any]
 class Misfit(Exception):
     """A Python value has no frozen form in a type. `fault` says where, and what was expected there."""
 
-    def __init__(self, value: Any, expected: object, path: str = "") -> None:
-        self.fault = Fault(path, value, str(expected))
+    def __init__(self, value: Any, expected: object) -> None:
+        self.fault = Fault("", value, str(expected))
 
 
 class HeldTwice(Misfit):

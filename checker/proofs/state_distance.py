@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, cast
 
-from checker.lang.types import BagType, FiniteType, MapType, RecordType, TupleType, UnionType
+from checker.lang.types import FiniteType, MapType, RecordType, TupleType, UnionType
 from checker.lang.values import Bag
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
@@ -39,7 +39,7 @@ def _differences(c: Circuit, type_: FiniteType, value: Value, baseline: Any) -> 
             yield from (lit for lit, _ in symbolic)
             yield from (TRUE for member in baseline if member not in known)
         case BagOf():
-            yield from _bag_differences(c, cast(BagType, type_), value, baseline)
+            yield from _bag_differences(c, value, baseline)
         case Seq(entries) if not baseline:
             yield from (lit for lit, _ in entries)
         case Union(options) if baseline is None:
@@ -57,7 +57,7 @@ def _components(type_: FiniteType, baseline: Any) -> list[Any]:
     return [getattr(baseline, name) for name, _ in cast(RecordType, type_).fields]
 
 
-def _bag_differences(c: Circuit, type_: BagType, value: BagOf, baseline: Bag[Any]) -> Iterator[Lit]:
+def _bag_differences(c: Circuit, value: BagOf, baseline: Bag[Any]) -> Iterator[Lit]:
     zero = integers.constant(0)
     for member, copies in value.concrete.items():
         yield -integers.equal(c, copies, integers.constant(baseline[member]))

@@ -166,7 +166,7 @@ class SymbolicModel:
         m.fail(c.any(c.both(lit, -within(c, type_, inner)) for lit, inner in entries))
         if choice.subsets:
             return self._subset(entries, type_, name)
-        options = [f"#{index} {label}" for index, label in enumerate(labels(type_, domain, len(entries)), 1)]
+        options = [f"#{index} {label}" for index, label in enumerate(labels(domain, len(entries)), 1)]
         selector, valid = one_of(c, options, name)
         pairs = list(zip(selector.cases.values(), entries, strict=True))
         in_domain = c.all(c.implies(lit, present) for lit, (present, _) in pairs)
@@ -340,7 +340,7 @@ def choice_item_type(choice: ir.Choice) -> FiniteType:
     return choice.type.item if choice.subsets and isinstance(choice.type, SetType) else choice.type
 
 
-def labels(type_: FiniteType, domain: Value, count: int) -> list[str]:
+def labels(domain: Value, count: int) -> list[str]:
     """Return a label for each item of a domain: its value if that is concrete, otherwise an empty string."""
     if isinstance(domain, SetOf) and not domain.symbolic:
         return [format_value(value) for value in domain.concrete]

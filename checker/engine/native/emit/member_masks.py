@@ -98,7 +98,7 @@ def _try_compute_mask(
     if len(selectors) > 1:
         return None
     selector = selectors[0] if selectors else None
-    selector_values = [None] if selector is None else _selector_values(body, condition, selector, name)
+    selector_values = [None] if selector is None else _selector_values(body, condition, selector)
     if selector_values is None or not _can_hoist(body, selector):
         return None
     test = condition if selector is None else _replace_selector(condition, selector)
@@ -127,7 +127,7 @@ def _find_selectors(node: Expr, name: str) -> Iterator[Expr]:
         yield node
 
 
-def _selector_values(body: Body, condition: Expr, selector: Expr, name: str) -> list[Any] | None:
+def _selector_values(body: Body, condition: Expr, selector: Expr) -> list[Any] | None:
     """List the values of a condition's run-time operand (the selector) that each need a mask.
 
     Returns None if there are too many, or if the list could be incomplete.

@@ -7,7 +7,7 @@ shares a translation unit with the generated code.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Hashable
+from collections.abc import Hashable
 from functools import cache
 from pathlib import Path
 
@@ -105,13 +105,8 @@ def to_snake_case(name: str) -> str:
 class GlobalNames:
     """Assigns each key one unique file-scope C identifier."""
 
-    def __init__(self, reserved: Collection[str] = (), *, letters: bool = False) -> None:
-        self._taken: set[str] = {
-            *KEYWORDS,
-            *RESERVED_GLOBALS,
-            *runtime_identifiers(letters=letters),
-            *reserved,
-        }
+    def __init__(self, *, letters: bool = False) -> None:
+        self._taken: set[str] = {*KEYWORDS, *RESERVED_GLOBALS, *runtime_identifiers(letters=letters)}
         self._assigned: dict[Hashable, str] = {}
 
     def name(self, key: Hashable, preferred: str) -> str:

@@ -25,10 +25,10 @@ from checker.lang.types import (
 )
 
 
-def _build_struct(name: str, members: list[str], comment: str = "") -> Definition:
+def _build_struct(name: str, members: list[str]) -> Definition:
     """Build a C struct definition with a typedef of the same name."""
     body = "".join(f"    {member};\n" for member in members)
-    return Definition(name, f"{comment}typedef struct {name} {{\n{body}}} {name};\n")
+    return Definition(name, f"typedef struct {name} {{\n{body}}} {name};\n")
 
 
 def _enum(layouts: BaseLayouts, type_: EnumType, name: str) -> Definition:

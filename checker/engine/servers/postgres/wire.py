@@ -62,9 +62,9 @@ def make_query(sql: str) -> bytes:
 BEGIN, COMMIT = make_query("BEGIN"), make_query("COMMIT")
 
 
-def make_report(fields: Mapping[str, str], kind: bytes = b"E") -> Packet:
-    """Return an error or a notice."""
-    return Packet(kind, encode("".join(f"{key}{value}\0" for key, value in fields.items())) + b"\0")
+def make_report(fields: Mapping[str, str]) -> Packet:
+    """Return an error message."""
+    return Packet(b"E", encode("".join(f"{key}{value}\0" for key, value in fields.items())) + b"\0")
 
 
 def read_sql(request: bytes) -> str:

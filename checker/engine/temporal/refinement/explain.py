@@ -97,7 +97,7 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
     if not near:
         lines.append(f"no action of {mapping.abstract.name} is a close match.")
     for miss in near:
-        lines += _describe_near_miss(mapping, miss, before, after)
+        lines += _describe_near_miss(mapping, miss, before)
     return lines
 
 
@@ -192,7 +192,7 @@ def _sample_values(kind: Any, *, all_: bool) -> list[Any]:
 # -- formatting -----------------------------------------------------------------------------------
 
 
-def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State, after: State) -> list[str]:
+def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State) -> list[str]:
     if near.empty is not None:
         names = [parameter.name for parameter in near.action.parameters]
         fixed = [(n, v) for n, v in zip(names, near.arguments, strict=True) if n != near.empty]
