@@ -352,9 +352,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
         return ctx.share_all([value, collection], lambda _: build.FALSE)
     is_direct = is_subtype(value.type, type_) and flavour(value.type) != DICT
     if not is_direct and (_is_special(value.type) or _is_special(type_)):
-        return ctx.share(
-            value, "value", lambda shared: _build_search(ctx, shared, collection, type_, scope, node)
-        )
+        return ctx.share(value, "value", lambda shared: _build_search(ctx, shared, collection, type_, node))
     check_comparable(value.type, type_, at)
     if build.mixes_bool_and_int(value.type, type_):
         _check_bool_vs_int(ctx, value, Local("item", type=type_), node)
@@ -366,7 +364,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
             return ctx.share(
                 value,
                 "value",
-                lambda reference: _build_search(ctx, reference, collection, type_, scope, node),
+                lambda reference: _build_search(ctx, reference, collection, type_, node),
             )
         return ctx.share(value, "left", lambda _: ctx.share(collection, "right", lambda _: build.FALSE))
 
@@ -387,9 +385,7 @@ def build_membership(ctx: Context, value: Expr, collection: Expr, scope: Scope, 
     return ctx.share(value, "value", test_options)
 
 
-def _build_search(
-    ctx: Context, value: Expr, collection: Expr, type_: FiniteType, scope: Scope, node: Any
-) -> Expr:
+def _build_search(ctx: Context, value: Expr, collection: Expr, type_: FiniteType, node: Any) -> Expr:
     """Build `x in xs` as `any(x == item for item in xs)`, for when `x` and the items have different types."""
     item = Local(ctx.names.fresh("item"), type=type_, at=ctx.at(node))
     test = build_equality(ctx, value, item, node)
