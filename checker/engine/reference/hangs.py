@@ -46,6 +46,10 @@ class Activity(Enum):
     """They change the state, but only in loops that they are meant to leave and never do."""
     IDLE = auto()
     """They go round endless loops without changing the state."""
+    STARVING = auto()
+    """Some go round endless loops, and the others never get past their waits."""
+    TIMED = auto()
+    """Only a deadline, or a reading of the real clock, could end their waits."""
     ENDED = auto()
     """They have ended, but a daemon never blocks."""
     UNKNOWN = auto()

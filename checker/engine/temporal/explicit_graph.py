@@ -11,17 +11,22 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial, reduce
-from operator import and_, or_
+from operator import and_, itemgetter, or_
 
 from attrs import define, field
 
 from checker.engine.search.system import State
 from checker.engine.temporal.automaton import Automaton, Edge
 from checker.engine.temporal.beyond_bounds import restrict_to_bounds
-from checker.engine.temporal.components import strongly_connected_components
+from checker.engine.temporal.components import (
+    find_shortest_path,
+    list_bottom_components,
+    strongly_connected_components,
+)
 from checker.engine.temporal.graph import Constraint, Path, Source
 from checker.engine.temporal.normal_form import Bit
 from checker.engine.temporal.steps import steps_from
+from checker.frontend.traversal import reach
 
 Node = tuple[int, int]
 """A node of the product: a state number and an automaton state."""
@@ -70,12 +75,8 @@ class ExplicitGraph:
     def bottom_components(self, marks: int, atoms: int) -> list[int]:
         """Return the first state of each component without the `atoms` that no edge with one of the `marks` leaves."""
         targets = [{target for target, label in steps if label & marks} for steps in self.steps]
-        arcs = ((number, target) for number, others in enumerate(targets) for target in (number, *others))
-        return sorted(
-            min(members)
-            for members in strongly_connected_components(arcs)
-            if all(targets[number] <= members and not self.atoms[number] & atoms for number in members)
-        )
+        components = list_bottom_components(targets)
+        return [members[0] for members in components if not any(self.atoms[n] & atoms for n in members)]
 
     def ever(self) -> tuple[int, int]:
         """Return two bit sets: the atoms that are true in some state, and those that are true in all states."""
@@ -274,43 +275,23 @@ class _Product:
 
 def _shortest_path(start: Node, outgoing: dict[Node, list[Arc]], wanted: Callable[[Arc], bool]) -> list[Arc]:
     """Return a shortest path from a node that ends with an arc satisfying `wanted`. Such a path must exist."""
-    parents: dict[Node, Arc | None] = {start: None}
-    queue = deque([start])
-    while True:
-        node = queue.popleft()
-        for arc in outgoing[node]:
-            if wanted(arc):
-                path = [arc]
-                while (before := parents[path[0][0]]) is not None:
-                    path.insert(0, before)
-                return path
-            if arc[3] not in parents:
-                parents[arc[3]] = arc
-                queue.append(arc[3])
+    path = find_shortest_path(outgoing[start], outgoing.__getitem__, itemgetter(3), wanted)
+    assert path is not None
+    return path
 
 
 def _has_accepting_run(edges: Sequence[Sequence[Edge]], start: int, sets: int) -> bool:
     """True if some run from `start` along these edges visits every acceptance set infinitely often."""
-    reach = {state: _reached(edges, state) for state in _reached(edges, start)}
-    for state, reachable in reach.items():
+    targets = [[edge.target for edge in leaving] for leaving in edges].__getitem__
+    later = {state: reach([state], targets) for state in reach([start], targets)}
+    for state, reachable in later.items():
         cycle_edges = [
             edge
             for at in reachable
-            if state in reach[at]
+            if state in later[at]
             for edge in edges[at]
-            if state in reach[edge.target]
+            if state in later[edge.target]
         ]
         if cycle_edges and reduce(or_, (edge.accepts for edge in cycle_edges)) == sets:
             return True
     return False
-
-
-def _reached(edges: Sequence[Sequence[Edge]], start: int) -> set[int]:
-    """Return the automaton states reachable from `start`, including `start` itself."""
-    reachable, stack = {start}, [start]
-    while stack:
-        for edge in edges[stack.pop()]:
-            if edge.target not in reachable:
-                reachable.add(edge.target)
-                stack.append(edge.target)
-    return reachable

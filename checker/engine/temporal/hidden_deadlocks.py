@@ -14,7 +14,8 @@ ended without a fault. tests/checking/test_hangs.py requires each way to poll to
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from operator import itemgetter
 from types import MethodType
 
 from attrs import evolve
@@ -24,6 +25,7 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import State
 from checker.engine.temporal.alphabet import Letters
+from checker.engine.temporal.components import find_shortest_path
 from checker.engine.temporal.graph import Path, Source, StateGraph
 from checker.engine.temporal.lasso import replay_lasso
 from checker.frontend.lowering.lowered import lowering_of
@@ -36,6 +38,8 @@ DAEMON_ADVICE = "If that is intended, say so with @process(daemon=True) or @fina
 WARNINGS = {
     Activity.RETRYING: f"a loop can repeat forever, with no way to end: {{}}. {DAEMON_ADVICE}",
     Activity.IDLE: f"the processes can loop forever, with no way to change the state again: {{}}. {DAEMON_ADVICE}",
+    Activity.STARVING: f"a process may wait forever, while another goes round an endless loop: {{}}. {DAEMON_ADVICE}",
+    Activity.TIMED: f"the processes wait forever unless time runs out: {{}}. {DAEMON_ADVICE}",
     Activity.FAILING: "a process waits for a time beyond the clock's horizon. It then fails, or does something "
     "that was not checked: {}. Give the `Clock` a later horizon.",
     Activity.UNKNOWN: "the processes can reach a state from which they never end, and a bound or the number of "
@@ -59,6 +63,12 @@ BUSY_DAEMON = (
     "a daemon can run forever without blocking, and @at_end properties are then not evaluated: {}. "
     "Let it wait in `until`."
 )
+
+
+def warn_of_hang(activity: Activity, whereabouts: Iterable[str]) -> Diagnostic:
+    """Return the warning for an activity in `WARNINGS`, which may or may not be a deadlock."""
+    code = WarningCode.CLOCK_HORIZON if activity is Activity.FAILING else WarningCode.HIDDEN_DEADLOCK
+    return Diagnostic(code, WARNINGS[activity].format("; ".join(whereabouts)))
 
 
 def warn_of_unchecked_hangs(names: Sequence[str], reason: str) -> Diagnostic:
@@ -105,11 +115,7 @@ def find_hidden_deadlock(graph: StateGraph, source: Source, final_atoms: int) ->
         if activity in WARNINGS:
             examples.setdefault(activity, state)
     warnings = tuple(
-        Diagnostic(
-            WarningCode.CLOCK_HORIZON if activity is Activity.FAILING else WarningCode.HIDDEN_DEADLOCK,
-            WARNINGS[activity].format("; ".join(system.processes.whereabouts(state))),
-        )
-        for activity, state in examples.items()
+        warn_of_hang(activity, system.processes.whereabouts(state)) for activity, state in examples.items()
     )
     cuts = tuple(warning for activity, warning in NO_END.items() if activity in activities)
     if cuts and not (is_endless or Activity.ENDED in activities or graph.ever()[0] & final_atoms):
@@ -189,20 +195,14 @@ def _replay_to(graph: StateGraph, source: Source, goal: int) -> tuple[Move, ...]
 
 def _find_path(graph: StateGraph, source: Source, goals: Collection[int], marks: int = -1) -> Path | None:
     """Return a shortest path from an initial state to a goal, along edges that have one of the `marks`."""
-    queue = list(graph.roots()) if goals else []
-    parents: dict[int, tuple[int, int] | None] = dict.fromkeys(queue)
-    for number in queue:
-        if number in goals:
-            break
+
+    def steps_from(number: int) -> Iterator[tuple[int, int]]:
         source.poll()
-        for target, label in graph.all_steps(number):
-            if label & marks and target not in parents:
-                parents[target] = number, label
-                queue.append(target)
-    else:
+        return (step for step in graph.all_steps(number) if step[1] & marks)
+
+    roots = [(root, 0) for root in graph.roots()] if goals else []
+    steps = find_shortest_path(roots, steps_from, itemgetter(0), lambda step: step[0] in goals)
+    if steps is None:
         return None
-    states, labels = [number], []
-    while (parent := parents[states[-1]]) is not None:
-        states.append(parent[0])
-        labels.append(parent[1])
-    return Path(tuple(reversed(states)), tuple(reversed(labels)), len(labels))
+    states, labels = zip(*steps, strict=True)
+    return Path(states, labels[1:], len(steps) - 1)
