@@ -153,6 +153,7 @@ WAITS = [
         (PollsAndMayCrash, "native"),
         (PollsAndWrites, "native"),
         (WithDaemon, "native"),
+        *((cls, "asyncio") for cls in WAITS if cls is not PollsInEndlessWorker),  # that one gets a warning
     ],
 )
 def test_every_way_to_wait_gets_the_verdict_of_until(cls, engine):
@@ -352,8 +353,10 @@ class BusyUntilAction(Model[State]):
 
 
 def test_a_violation_behind_a_busy_daemon_is_a_warning():
-    assert outcome(check(BusyUntilAction(), properties=["is_stopped"])) == [WarningCode.HIDDEN_DEADLOCK]
-    assert outcome(check(BusyUntilAction(), properties=["is_clean"])) == []
+    for engine in ("auto", "asyncio"):
+        stopped = check(BusyUntilAction(), properties=["is_stopped"], engine=engine)
+        assert outcome(stopped) == [WarningCode.HIDDEN_DEADLOCK]
+        assert outcome(check(BusyUntilAction(), properties=["is_clean"], engine=engine)) == []
 
 
 @pytest.mark.parametrize(
@@ -366,6 +369,10 @@ def test_a_violation_behind_a_busy_daemon_is_a_warning():
         (CleansByPolling, {"engine": "python"}),
         (CleansByPolling, {"properties": ["is_clean"]}),
         (CleansBeforeAction, {"engine": "native"}),
+        (CleansByPolling, {"engine": "asyncio"}),
+        (CleansBeforeAction, {"engine": "asyncio"}),
+        (CleansWhenWoken, {"engine": "asyncio"}),
+        (CleansWithFinal, {"engine": "asyncio"}),
     ],
 )
 def test_a_polling_daemon_counts_as_ended(cls, options):

@@ -8,7 +8,8 @@ that only a crash ends is a hang.
 A component needs no verdict here if it has a final state, if it has no step, which the search itself reports, or if a
 step leaves the stored states, which the result reports as a bound. Any other is a deadlock, unless a process is in a
 loop that is meant to be endless, time could end the wait, or the processes write and can never end, as a server does.
-These cases get a warning, except that endless loops which write are ordinary work.
+These cases get a warning, except that endless loops which write are ordinary work. If only daemons remain
+and they change nothing, they count as ended, even if an action could still wake them.
 
 The search must be complete. `temporal/hidden_deadlocks.py` does the same for lowered processes, with the same
 activities and warnings. Its classifier reads the lowering's graph of awaits; this one has only the recorded status of
@@ -61,22 +62,29 @@ class HangFinder:
         """Return the exploration with what the components show."""
         decided = {each.name for each in (*exploration.violations, *exploration.reached)}
         pending = [name for name in self.names if name not in decided]
-        for component in self._list_components() if pending and self._may_cycle() else ():
+        has_cycle = bool(pending) and self._has_cycle()
+        for component in self._list_components() if pending and (has_cycle or self._tables.actions) else ():
             if all(map(self._tables.find_unretrieved, component)):
                 text = f"the other tasks go on forever after an {self._tables.find_unretrieved(component[0])}. Await it."
                 self._warnings.setdefault(text, Diagnostic(WarningCode.MODEL_LIMIT, text))
             if self._tables.have_returned(component[0]):
-                exploration = self._check_end(exploration, component, pending)
+                exploration = self._check_end(exploration, component, pending, lasts=True)
             elif DEADLOCK in pending and (finding := self._check_deadlock(component)) is not None:
                 pending.remove(DEADLOCK)
                 exploration = evolve(exploration, findings=(finding,))
+        # An end need not last: the properties must also hold before the actions that remain, and in a final state.
+        has_own_finals = len(self._system.declaration.final) > 1
+        if has_cycle and set(pending) - {DEADLOCK} and (self._tables.actions or has_own_finals):
+            for component in self._list_components(only_processes=True):
+                if self._tables.have_returned(component[0]):
+                    exploration = self._check_end(exploration, component, pending, lasts=False)
         if not self._warnings:
             return exploration
         outcome = TemporalOutcome("", True, "", warnings=tuple(self._warnings.values()))
         return evolve(exploration, findings=(*exploration.findings, outcome))
 
-    def _may_cycle(self) -> bool:
-        """False if there are no actions, and the recorded steps of the processes form no cycle."""
+    def _has_cycle(self) -> bool:
+        """True if the recorded steps of the processes form a cycle."""
         graph = defaultdict(list)
         for before, after in self._tables.edges:
             graph[after].append(before)
@@ -84,16 +92,20 @@ class HangFinder:
             TopologicalSorter(graph).prepare()
         except CycleError:
             return True
-        return bool(self._tables.actions)
+        return False
 
-    def _list_components(self) -> list[list[Configuration]]:
-        """Return the bottom components without faults that have a cycle, and neither a final state nor a bound."""
+    def _list_components(self, *, only_processes: bool = False) -> list[list[Configuration]]:
+        """Return the bottom components without faults that have a cycle, and neither a final state nor a bound.
+
+        With `only_processes`, the model's actions and @final predicates are ignored.
+        """
         numbers = {state: number for number, state in enumerate(self._states)}
+        ignored = {*self._faults, *range(len(self._tables.actions) if only_processes else 0)}
         targets: list[set[int]] = []
         for state in self._states:
             steps = self._system.successors(state)
-            after = {numbers.get(after, -1) for action, _, after in steps if action not in self._faults}
-            is_final = self._system.final(state)
+            after = {numbers.get(after, -1) for action, _, after in steps if action not in ignored}
+            is_final = not only_processes and self._system.final(state)
             self._can_end |= is_final and not any(state[1])
             targets.append(set() if is_final or -1 in after else after)  # as a sink, it is dropped below
         bottoms = (members for members in list_bottom_components(targets) if targets[members[0]])
@@ -143,26 +155,33 @@ class HangFinder:
         return TemporalOutcome(DEADLOCK, False, "", self._trace(component[0]), why=why)
 
     def _check_end(
-        self, exploration: Exploration, component: Sequence[Configuration], pending: list[str]
+        self, exploration: Exploration, component: Sequence[Configuration], pending: list[str], *, lasts: bool
     ) -> Exploration:
-        """Evaluate the properties about the end where only daemons and leftover tasks remain, and poll in vain."""
+        """Evaluate the properties about the end where only daemons and leftover tasks remain, and poll in vain.
+
+        If they are busy instead, add a warning: always if that `lasts`, and else only if a property is false there.
+        """
         about_end = [name for name in pending if name != DEADLOCK]
         if about_end and self._writes(component):
-            text = BUSY_DAEMON.format("; ".join(self._tabulation.view.whereabouts(component[0])))
-            self._warnings.setdefault(BUSY_DAEMON, Diagnostic(WarningCode.HIDDEN_DEADLOCK, text))
+            if lasts or any(self._find_state(name, component) for name in about_end if name != END):
+                text = BUSY_DAEMON.format("; ".join(self._tabulation.view.whereabouts(component[0])))
+                self._warnings.setdefault(BUSY_DAEMON, Diagnostic(WarningCode.HIDDEN_DEADLOCK, text))
             return exploration
         for name in about_end:
-            holds = self._tabulation.at_end.get(name)
-            for state in component:
-                if can_count_as_end(self._tables, state) if holds is None else not holds(None, state):
-                    pending.remove(name)
-                    trace = Violation(name, self._trace(state))
-                    if holds is None:
-                        exploration = evolve(exploration, reached=(*exploration.reached, trace))
-                    else:
-                        exploration = evolve(exploration, violations=(*exploration.violations, trace))
-                    break
+            if (state := self._find_state(name, component)) is not None:
+                pending.remove(name)
+                trace = Violation(name, self._trace(state))
+                if name == END:
+                    exploration = evolve(exploration, reached=(*exploration.reached, trace))
+                else:
+                    exploration = evolve(exploration, violations=(*exploration.violations, trace))
         return exploration
+
+    def _find_state(self, name: str, component: Sequence[Configuration]) -> Configuration | None:
+        """Return the first state that violates an @at_end property, or that shows that the processes can end."""
+        if name == END:
+            return next((state for state in component if can_count_as_end(self._tables, state)), None)
+        return next((state for state in component if not self._tabulation.at_end[name](None, state)), None)
 
     def _trace(self, goal: Configuration) -> tuple[Move, ...]:
         """Return a shortest trace to a state."""
