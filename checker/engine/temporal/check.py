@@ -1,10 +1,26 @@
-"""The engines' entry point for checking temporal properties on a state graph.
+"""Checks temporal properties by searching the state graph for a fair lasso. This is the engines' entry point.
 
-`Liveness` is built before the search, because it determines the graph's labels and the sorts to exclude from
-symmetry reduction. `check_liveness` runs after the search. A claim holds if no fair lasso in the graph
-violates it; `checker.checking` then qualifies that by the bounds and budgets. A violation is reported only
-after the lasso has been replayed with the spec's own functions and confirmed, by direct evaluation, to be
-fair and to falsify the claim.
+Let a client resend a request until it is answered, on a network that may lose each copy. `eventually(answered)` is
+refuted by "send, lose, send, lose, ...": a stem, and then a loop. That behaviour is weakly fair to delivery, which is
+disabled after each loss. It is not strongly fair, so under that assumption there is no such lasso.
+
+Lassos are enough. A counterexample is a path through the product of the graph with an automaton for the negated claim.
+The product is finite, so from some point on the path takes only arcs that it takes infinitely often. A loop through
+all of those visits the same acceptance sets, and enables and takes the same steps, so it is a fair counterexample too.
+A behaviour may also stutter forever, wherever no fair step is enabled. So a claim holds if there is no fair lasso.
+
+That assumes three things:
+
+- The graph has every reachable state. If a bound or a budget has cut it, `checker.checking` qualifies the verdict, and
+  `cut_loops` warns of lassos beyond a bound. A step that was cut still counts as enabled, so a cut causes no lasso.
+- With symmetry, a cycle of orbits is as good as a cycle of states. That fails if a formula or a fairness condition tells
+  the members of a sort apart, so `Liveness` is built before the search, and keeps such sorts unreduced.
+- Some behaviour is fair. Otherwise every claim would hold, and the verdict is unknown.
+
+A violation depends on none of this: it is reported only after the lasso has been replayed with the spec's own functions,
+and direct evaluation has shown that it is fair and falsifies the claim. A pass has no such check. So in
+tests/engine/temporal, test_twin.py compares the search with an independent tableau on random models and formulas,
+test_native_twin.py does so for the search in C, and test_symmetry.py compares verdicts with and without symmetry.
 """
 
 from __future__ import annotations
