@@ -20,9 +20,8 @@ from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import Declaration
-from checker.frontend.relaxed import list_provided, marks_of_constants
+from checker.frontend.relaxed import list_provided
 from checker.lang.arithmetic import evaluate_condition
-from checker.lang.bounds import Between
 from checker.lang.errors import QuorateError
 from checker.lang.hints import Place
 from checker.lang.model import Model, constants_of
@@ -76,14 +75,12 @@ def _list_instances(declaration: Declaration) -> Iterator[tuple[str, Model[Any]]
         return  # a copy would keep a constant that is computed from the size
     with suppress(QuorateError):  # the proof reports what does not compile
         thresholds = Quantities(compile_model(declaration)).list_thresholds(constants)
-    highest = {name: mark.high for _, name, mark in marks_of_constants(type(model), Between)}
     wanted = {
         *SIZES,
         *(size for n in thresholds for size in (n, n + 1, 2 * n, 2 * n + 2) if size <= MAX_SIZE),
     }
-    place = Place("a `Provided` condition", lambda: None)
+    place, conditions = Place("a `Provided` condition", lambda: None), list_provided(type(model)).values()
     for size, name in product(sorted(wanted | {size + 1 for size in own.values()}), own):
-        conditions = [*list_provided(type(model)).values(), f"{name} <= ({highest.get(name, size)})"]
         is_meant = size > own[name] and all(
             evaluate_condition(x, constants | {name: size}, place) for x in conditions
         )

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Annotated
 
 import pytest
+from quorate import Between, Model, Shared, Size, Sort, action, always, frozen
 
 from checker.api import check_model as check
 from checker.api import prove_model as prove
@@ -99,6 +101,36 @@ def test_an_instance_that_the_author_did_not_mean_is_not_searched(tmp_path, edit
     (tmp_path / "spec.py").write_text(header + text.replace(*edit))
     model, options = find(str(tmp_path / "spec.py"))(), CheckOptions(deadlock=False)
     assert find_larger_violation(declare(model), ["one_outcome"], options, Session()) is None
+
+
+class Node(Sort): ...
+
+
+class State(Shared):
+    voters: set[Node]
+
+
+@frozen
+class Votes(Model[State]):
+    nodes: Annotated[Size[Node], Between(1, 3)] = 3
+
+    @action
+    def vote(self, s: State, node: Node) -> None:
+        s.voters.add(node)
+
+    @always
+    def each_votes_once(self, s: State) -> bool:
+        return len(s.voters) <= self.nodes
+
+    @always
+    def is_small(self, s: State) -> bool:
+        return self.nodes <= 3
+
+
+def test_a_size_at_its_upper_bound_does_not_prevent_a_proof_for_any_size():
+    result = prove(Votes(), any_size=True, deadlock=False, find_lemmas=False)
+    assert result["each_votes_once"].verdict.evidence is Evidence.PROVED_ANY
+    assert result["is_small"].verdict.evidence is Evidence.UNKNOWN  # the proof does not assume the bound
 
 
 def test_a_helper_and_its_caller_may_name_two_lists_alike():
