@@ -11,22 +11,22 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, suppress
 from copy import deepcopy
 from functools import partial
-from itertools import filterfalse, pairwise
+from itertools import filterfalse
 from typing import Any
 
-from attrs import define, evolve, field
+from attrs import define, evolve
 
 from checker.checking.larger_instances import covers, list_declared, list_free, raise_bounds
 from checker.checking.lifted_bounds import Use, clamp, classify_constants, lift
 from checker.checking.recheck import format_constants
+from checker.checking.simulated_bounds import LIMITS, Bounds
 from checker.checking.simulated_instances import Setting, drop_bounds, find_size_constant, list_settings
-from checker.checking.simulated_traces import Reporter, Unconfirmed, exceeds_types
+from checker.checking.simulated_traces import Reporter, Unconfirmed
 from checker.engine.search.budget import INTERRUPTED
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
-from checker.engine.simulation.cluster import MAX_VALUES, RAISES, Instance, Trace, Violated, list_sends
+from checker.engine.simulation.cluster import MAX_VALUES, RAISES, Instance, Violated
 from checker.engine.simulation.runs import Runs, Stalled
-from checker.engine.simulation.shortening import repeat, reproduce
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
 from checker.lang.bounds import SAMPLE_CONSTANTS
@@ -36,7 +36,6 @@ from checker.lang.goals import Goal
 from checker.lang.guesses import guesses_for
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, TooManyValues, constants_of, listing_at_most
-from checker.lang.plain import record_fields
 from checker.lang.wrappers import as_written
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.larger import Larger, Sample, WithLarger
@@ -51,10 +50,9 @@ SIMULATED = ("always", "step", "lemma")
 WEIGHTS = {3: 4, 5: 4}
 """How the budget is shared between the sizes. Any other size has the weight 1."""
 
-LIMITS = ((24, 9), (6, 4), (0, 0))
-"""How far bounds and requests are raised. The later pairs are for a spec that rejects the earlier ones."""
-
 MAX_CRASHES, MAX_SAMPLE = 9, 20
+
+Limits = Sequence[tuple[int, int]]
 
 
 def can_simulate(model: object) -> bool:
@@ -69,9 +67,10 @@ class _Subject:
 
     setting: Setting
     share: float
-    limits: Sequence[tuple[int, int]] = LIMITS
+    runs: Runs
+    limits: Limits
+    """The part of `LIMITS` that starts with those of the runs."""
     is_done: bool = False
-    runs: Runs = field(init=False)
 
 
 class Simulation:
@@ -92,24 +91,22 @@ class Simulation:
         self._free, self._meter = list_free(model, free), options.start_meter()
         self._meter.walking = True
         # Even a bound that the user has fixed must not look like the end of progress.
-        self._uses = {
+        uses = {
             name: use
             for name, use in classify_constants(model, constants_of(model)).items()
             if name in self._free or use is Use.STATE
         }
-        settings = list_settings(model, list_declared(model, free), self._uses, self._free)
-        if not can_simulate(model):
-            settings = []
-        sizes = Counter(setting.nodes for setting in settings)
-        self._subjects = [_Subject(each, WEIGHTS.get(each.nodes, 1) / sizes[each.nodes]) for each in settings]
+        self._bounds = Bounds(model, uses)
+        settings = list_settings(model, list_declared(model, free), uses, self._free)
+        self._settings = settings if can_simulate(model) else []
+        self._subjects: list[_Subject] = []
         self._has_any_crashes = "crashes" in self._free
-        self._parameters: set[str] = set()  # guards that have turned out to be part of the protocol
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
         self.with_more_crashes: Result | None = None
 
     def run(self, steps: int = STEPS) -> Result | None:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
-        self._subjects = list(filter(self._prepare, self._subjects))
+        self._start()
         while active := [each for each in self._subjects if not each.is_done]:
             is_suspect = any(each.runs.broken or each.runs.error for each in active if each.setting.is_meant)
             spent = sum(each.runs.steps for each in active)  # the others get what a dropped setting has cost
@@ -135,9 +132,8 @@ class Simulation:
     def screen_goals(self, steps: int) -> dict[str, int]:
         """Drop each goal as soon as a run misses it. Return how many endings have reached each of the others."""
         for subject in self._rotate(steps, lambda: not self._goals):
-            with suppress(
-                TooManyValues, SpecError
-            ):  # a goal may raise in a state that it was not written for
+            # A goal may raise in a state that it was not written for.
+            with suppress(TooManyValues, SpecError):
                 if isinstance(finding := self._take(subject, is_suspect=False), Stalled):
                     del self._goals[finding.progress.unmet]
         return {name: sum(each.runs.endings[name] for each in self._subjects) for name in self._goals}
@@ -150,7 +146,8 @@ class Simulation:
                 self._take(subject, is_suspect=False)
 
     def _rotate(self, steps: int, is_done: Callable[[], bool]) -> Iterator[_Subject]:
-        self._subjects = [each for each in self._subjects if not is_done() and self._prepare(each)]
+        if not is_done():
+            self._start()
         while (
             self._subjects and not is_done() and (spent := sum(x.runs.steps for x in self._subjects)) < steps
         ):
@@ -183,7 +180,7 @@ class Simulation:
 
     def has_covered(self, larger: Larger) -> bool:
         """True if there have been runs with the nodes and the faults of an instance."""
-        constants = drop_bounds(larger, self._uses)
+        constants = drop_bounds(larger, self._bounds.uses)
         return any(covers(self._model, attempt.constants, constants) for attempt in self.list_attempts())
 
     def list_goal_results(self) -> list[PropertyResult]:
@@ -201,33 +198,46 @@ class Simulation:
             for name, goal in self._goals.items()
         ]
 
-    def _prepare(self, subject: _Subject) -> bool:
-        """Lift the bounds of a setting as far as the model accepts. Return False if it accepts none."""
-        base: Any = raise_bounds(self._model, subject.setting.constants)
-        while base is not None and subject.limits:
-            uses = {name: use for name, use in self._uses.items() if name not in self._parameters}
-            constants, model = lift(base, uses, *subject.limits[0]), base
+    def _start(self) -> None:
+        """Prepare the runs of each setting that the model accepts."""
+        sizes = Counter(setting.nodes for setting in self._settings)
+        self._subjects = [
+            _Subject(setting, WEIGHTS.get(setting.nodes, 1) / sizes[setting.nodes], *prepared)
+            for setting in self._settings
+            if (prepared := self._prepare(setting, LIMITS))
+        ]
+
+    def _restart(self, subject: _Subject, limits: Limits) -> None:
+        if prepared := self._prepare(subject.setting, limits):
+            subject.runs, subject.limits = prepared
+        else:
+            subject.limits, subject.is_done = (), True
+
+    def _prepare(self, setting: Setting, limits: Limits) -> tuple[Runs, Limits] | None:
+        """Return runs with the first of the limits that the model accepts, and the limits from there on."""
+        base: Any = raise_bounds(self._model, setting.constants)
+        uses = {name: use for name, use in self._bounds.uses.items() if name not in self._bounds.parameters}
+        for index, (state, requests) in enumerate(() if base is None else limits):
+            constants, model = lift(base, uses, state, requests), base
             if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
                 for pair in clamp(base, constants).items():
                     model = raise_bounds(model, (pair,)) or model
-                instance = self._instantiate(model)
-                other = not (model.fifo or model.duplicating) and raise_bounds(
-                    model, (("duplicating", True),)
-                )
-                claimed = filter(self._is_claimed, instance.declaration.lemmas)
-                lemmas = list(claimed) if self._options.properties is None else []
-                samples = [(name, MAX_SAMPLE) for name in SAMPLE_CONSTANTS.values() if hasattr(model, name)]
-                if samples and self._goals and (richer := raise_bounds(model, tuple(samples))):
-                    instance.spare_commands = self._instantiate(richer).list_commands()
-                subject.runs = Runs(
-                    instance, self._instantiate(other) if other else instance, self._goals, lemmas
-                )
-                return True
-            subject.limits = subject.limits[1:]
-        subject.is_done = True
-        return False
+                return self._create_runs(model), limits[index:]
+        return None
+
+    def _create_runs(self, model: Any) -> Runs:
+        instance = self._instantiate(model)
+        duplicating = not (model.fifo or model.duplicating) and raise_bounds(model, (("duplicating", True),))
+        claimed = filter(self._is_claimed, instance.declaration.lemmas)
+        lemmas = list(claimed) if self._options.properties is None else []
+        samples = [(name, MAX_SAMPLE) for name in SAMPLE_CONSTANTS.values() if hasattr(model, name)]
+        if samples and self._goals and (richer := raise_bounds(model, tuple(samples))):
+            instance.spare_commands = self._instantiate(richer).list_commands()
+        return Runs(
+            instance, self._instantiate(duplicating) if duplicating else instance, self._goals, lemmas
+        )
 
     def _instantiate(self, model: Model[Any]) -> Instance:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))
@@ -247,8 +257,7 @@ class Simulation:
         try:
             finding = self._take(subject, is_suspect=is_suspect)
         except TooManyValues:
-            subject.limits = subject.limits[1:]
-            self._prepare(subject)
+            self._restart(subject, subject.limits[1:])
             return None
         return None if finding is None else self._examine(subject, finding)
 
@@ -258,10 +267,12 @@ class Simulation:
         confine = runs.instance.declaration.guard.call
         with listing_at_most(MAX_VALUES):
             finding: Violated | Stalled | None = confine(partial(runs.take, is_suspect=is_suspect), seed)
-            if isinstance(finding, Stalled) and not confine(self._is_stuck_anyway, runs.instance, finding):
+            if isinstance(finding, Stalled) and not confine(
+                self._bounds.is_stuck_anyway, runs.instance, finding
+            ):
                 runs.excuse_stall()
                 return None
-            if isinstance(finding, Violated) and confine(self._is_artefact, runs.instance, finding):
+            if isinstance(finding, Violated) and confine(self._bounds.is_artefact, runs.instance, finding):
                 return None
         return finding
 
@@ -274,61 +285,6 @@ class Simulation:
             if issubclass(x, Cluster) and getattr(x, lemma.name, 0) is function
         )
         return type_arguments(next(owners, cls), Cluster) == type_arguments(cls, Cluster)
-
-    def _vary(self, instance: Instance, constants: Mapping[str, int]) -> Instance:
-        """Return an instance with other constants, which need not be within their types."""
-        model = (
-            raise_bounds(instance.declaration.model, tuple(constants.items())) or instance.declaration.model
-        )
-        other = Instance(evolve(instance.declaration, model=model), ())
-        other.poll, other.spare_commands = self._poll, instance.spare_commands
-        return other
-
-    def _only_refuses(self, name: str, instance: Instance, trace: Trace) -> bool:
-        """True if a guard is a mere bound. With its own value, the first step that differs must just do less."""
-        other = self._vary(instance, {name: getattr(self._model, name)})
-        for before, step in pairwise(trace):
-            with suppress(Exception):
-                taken = other.apply(step.action, before.world, step.arguments) or before._replace(effects=())
-                sends, nodes = list(list_sends(taken)), taken.world.nodes
-                if step.world is None or (nodes, sends) != (step.world.nodes, list(list_sends(step))):
-                    is_held_back = step.world and any(
-                        map(_is_behind, nodes.values(), step.world.nodes.values())
-                    )
-                    return not sends and bool(nodes == before.world.nodes or is_held_back)
-        return False
-
-    def _widen(self, instance: Instance) -> dict[str, int]:
-        """Return ten times the bounds. That includes any guard that is no longer lifted."""
-        names = [
-            name for name, use in self._uses.items() if use in (Use.STATE, Use.GUARD) or name == "requests"
-        ]
-        return {
-            name: 10 * max(getattr(instance.model, name), LIMITS[0][0] * (name in self._parameters))
-            for name in names
-        }
-
-    def _is_artefact(self, instance: Instance, violation: Violated) -> bool:
-        """True if a property has failed only because the run has outgrown even the lifted bounds."""
-        if not exceeds_types(instance.declaration, violation.trace[-2:]):
-            return False
-        wider = self._vary(instance, self._widen(instance)).focus(violation.name, instance.properties)
-        with suppress(TooManyValues):
-            return reproduce(wider, violation.name, (), violation.trace) is None
-        return False
-
-    def _is_stuck_anyway(self, instance: Instance, stalled: Stalled) -> bool:
-        """False if a bound may be the cause of a stall: one that is used up, or a limit that was not meant to be raised."""
-        (progress, trace), wider = stalled, self._widen(instance)
-        given = {name: getattr(self._model, name) for name, use in self._uses.items() if use is Use.GUARD}
-        for constants in filter(None, (wider, given)):
-            other = self._vary(instance, constants)
-            try:  # a wider bound may change the shape of a state, and a lower one would not get there
-                if progress.check(other, (constants is wider and repeat(other, (), trace)) or trace) is None:
-                    return False
-            except Violated:
-                return False
-        return True
 
     def _examine(self, subject: _Subject, outcome: Violated | Stalled) -> Result | None:
         """Return a counterexample that counts. Say why any other does not, and keep it from being found again."""
@@ -347,28 +303,28 @@ class Simulation:
             )
         except Unconfirmed as reason:
             text = f"{what} in a simulated run that cannot be replayed. {reason}"
-            self._diagnostics[name], subject.is_done = (
-                Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text),
-                True,
-            )
+            self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
+            subject.is_done = True
             return None
         constants, instance = dict(finding.constants), subject.runs.instance
         guards = [
-            key for key in constants if self._uses.get(key) is Use.GUARD and isinstance(outcome, Violated)
+            key
+            for key in constants
+            if self._bounds.uses.get(key) is Use.GUARD and isinstance(outcome, Violated)
         ]
         parameters = [
             key
             for key in guards
-            if not instance.declaration.guard.call(self._only_refuses, key, instance, outcome.trace)
+            if not instance.declaration.guard.call(self._bounds.only_refuses, key, instance, outcome.trace)
         ]
         has_more_crashes = constants.get("crashes", 0) > self._get_declared(setting)["crashes"]
         if parameters or has_more_crashes:
             if not parameters and isinstance(finding.outcome, Result) and constants.keys() <= set(self._free):
                 self.with_more_crashes = finding.outcome
             self._has_any_crashes &= not has_more_crashes
-            self._parameters.update(parameters)
+            self._bounds.parameters.update(parameters)
             for each in self._subjects:
-                self._prepare(each)
+                self._restart(each, each.limits)
         elif not constants.keys() <= set(self._free):
             subject.is_done = True
         elif isinstance(finding.outcome, SpecError):
@@ -384,7 +340,9 @@ class Simulation:
 
     def _start_report(self, subject: _Subject) -> Reporter:
         declared = self._get_declared(subject.setting)
-        least = {name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._uses)}
+        least = {
+            name: min(declared[name], getattr(self._model, name)) for name in ("crashes", *self._bounds.uses)
+        }
         return Reporter(self._model, subject.runs.instance, least, self._free, self._options)
 
     def _warn_of_broken_proof(self, subject: _Subject) -> None:
@@ -402,13 +360,3 @@ class Simulation:
             )
             if dict(constants).get("crashes", 0) <= self._get_declared(subject.setting)["crashes"]:
                 self._diagnostics[broken.name] = Diagnostic(WarningCode.BROKEN_PROOF, text, name=broken.name)
-
-
-def _is_behind(node: Any, other: Any) -> bool:
-    """True if a number or a list is smaller in one state of a node than in another."""
-    names = record_fields(type(node)) or ()
-    pairs: list[tuple[Any, Any]] = [(getattr(node, name), getattr(other, name, None)) for name in names]
-    return any(
-        type(a) is type(b) and (a < b if type(a) is int else isinstance(a, list | tuple) and len(a) < len(b))
-        for a, b in pairs
-    )

@@ -7,7 +7,7 @@ Runs of a spec use Python values and no types, so nothing that they find is trus
   instance, its goals in an ending, and delta debugging.
 - `checking/lifted_bounds`, `simulated_instances`: which constants only limit a search, and which sizes and faults to
   run.
-- `checking/simulation`, `simulated_traces`: the stage and what counts as a finding; the least constants, the replay
-  and the result.
+- `checking/simulation`, `simulated_bounds`, `simulated_traces`: the stage and its budget; whether a bound has caused a
+  finding; the least constants, the replay and the result.
 - `checking/larger_bounds`: the plan of the whole recheck.
 """
