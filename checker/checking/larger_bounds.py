@@ -62,17 +62,11 @@ MULTIPLE = 4
 MIN_STATES = 200_000
 """Minimum state budget of the exhaustive searches."""
 
-CLAIMED_EFFORT = 450_000
-"""The budget for a cluster's own and declared instances on an unbounded network."""
-
-MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
-"""That for raised bounds is in proportion to the first search. The last is its limit if the spec declares instances."""
-
 STEPS_PER_STATE, MIN_STEPS = 20, 10_000
 """The simulator's budget for a small model."""
 
 MIN_PYTHON_STATES = 2_000
-"""The same for a declared instance that cannot be compiled."""
+"""Minimum state budget of an instance that cannot be compiled."""
 
 PROPORTION = 100
 """The multiple of the first search that an instance may have if it is slow, or its bounds are raised by more than one."""
@@ -209,34 +203,17 @@ class _Plan:
             return None
         from checker.checking.network_recheck import NetworkRecheck
 
-        network, proportional = (
-            NetworkRecheck(recheck),
-            max(MIN_EFFORT, EFFORT_PER_STATE * recheck.counts.distinct),
-        )
         claimed = list(dict.fromkeys(map(without_in_flight, ((), *self.declared))))
-        efforts = Allowance(CLAIMED_EFFORT if self.declared else min(CLAIMED_EFFORT, 2 * proportional))
-        total = efforts.left
-        if (violation := network.check((), total, efforts, is_claimed=True)) is not None:
+        network = NetworkRecheck(recheck, has_claims=bool(self.declared))
+        if (violation := network.check_claimed(claimed)) is not None:
             return violation
-        least = (total - efforts.left) // 2  # a larger instance cannot do with much less than the model's own
-        for larger, effort in efforts.divide(claimed[1:]):
-            if (violation := network.check(larger, effort, efforts, is_claimed=True)) is not None:
-                return violation
         if self.simulation and (result := self.simulation.with_more_crashes) and network.survives_any_crashes:
             return recheck.report_violation(result, result.larger_bounds[-1])
         raised = first_round({name: value for name, value in self.bounds.items() if name != IN_FLIGHT})
-        if (
-            self._is_finished(claimed[-1])
-            and claimed[1:]
-            and self.bounds.keys().isdisjoint(dict(claimed[-1]))
-        ):
-            raised += [(*claimed[-1], *larger) for larger in raised]
-        efforts.left = min(proportional, RAISED_EFFORT if self.declared else CLAIMED_EFFORT // 2)
-        affordable = [larger for larger in raised if larger not in claimed][: efforts.left // max(1, least)]
-        for larger, effort in efforts.divide(affordable):
-            if (violation := network.check(larger, effort, efforts, is_claimed=False)) is not None:
-                return violation
-        return None
+        last = claimed[-1]
+        if last and self._is_finished(last) and self.bounds.keys().isdisjoint(dict(last)):
+            raised += [(*last, *larger) for larger in raised]
+        return network.check_raised([larger for larger in raised if larger not in claimed])
 
     def _is_finished(self, larger: Larger) -> bool:
         """True if a search of an instance finished, on either network."""
@@ -352,7 +329,7 @@ class _Plan:
         proportional = 0 if larger in self.declared else min(PROPORTION * base, PROPORTIONAL_STATES)
         python_states = max(MULTIPLE * base, proportional, MIN_PYTHON_STATES)
         options = self.recheck.options_for(names, larger, limit or self.states.left)
-        options = evolve(options, budget=evolve(options.budget, python_states=python_states))
+        options = options.with_budget(python_states=python_states)
         is_large = self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2
         try:
             result = run_check(model, evolve(options, skips_trial=is_large))

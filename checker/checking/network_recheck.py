@@ -32,11 +32,17 @@ from checker.result.result import Result
 MAX_EFFORT = 150_000
 """The effort that one search may have."""
 
+CLAIMED_EFFORT = 450_000
+"""The budget for a cluster's own and declared instances."""
+
+MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
+"""That for raised bounds is in proportion to the first search. The last is its limit if the spec declares instances."""
+
 
 def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
     """Check one instance with the effort of a recheck. Return None if that is not possible, or the spec fails."""
     with suppress(Unsupported, CallError, SpecError):
-        return _UnboundedSearches().check(subject, options, MAX_EFFORT)
+        return _UnboundedSearches(Allowance(MAX_EFFORT)).check(subject, options, MAX_EFFORT)
     return None
 
 
@@ -44,7 +50,7 @@ def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
 class _UnboundedSearches:
     """Searches that allow any number of crashes first, because states without a crash counter are fewer."""
 
-    spent: int = 0
+    efforts: Allowance
     counts_crashes: bool = False
     """True once a search has shown that the number of crashes matters."""
 
@@ -57,12 +63,13 @@ class _UnboundedSearches:
         meter, result = options.start_meter(), None
 
         def search(names: Sequence[str] | None, *, any_crashes: bool = False) -> Result:
-            budget = evolve(options.budget, timeout_s=meter.seconds_left())
-            own = evolve(options, properties=names, budget=budget, compact_bits=None)
+            own = evolve(
+                options.with_budget(timeout_s=meter.seconds_left()), properties=names, compact_bits=None
+            )
             outcome = check_unbounded(
                 subject, evolve(own, unbounded_network=True, any_crashes=any_crashes), effort
             )
-            self.spent += outcome.effort
+            self.efforts.left -= outcome.effort
             return _restore_names(outcome.result, names or ())
 
         if crashes and not self.counts_crashes:
@@ -108,25 +115,39 @@ def _combine(uncounted: Result, counted: Result) -> Result:
 
 
 class NetworkRecheck:
-    """Adds attempts and notes to a recheck. Its first instance must be the model's own."""
+    """Adds attempts and notes to a recheck. The checks return a result only if it has a violation."""
 
-    def __init__(self, recheck: Recheck) -> None:
-        self._recheck, self._searches = recheck, _UnboundedSearches()
+    def __init__(self, recheck: Recheck, *, has_claims: bool) -> None:
+        proportional = max(MIN_EFFORT, EFFORT_PER_STATE * recheck.counts.distinct)
+        self._efforts = Allowance(CLAIMED_EFFORT if has_claims else min(CLAIMED_EFFORT, 2 * proportional))
+        self._raised_effort = min(proportional, RAISED_EFFORT if has_claims else CLAIMED_EFFORT // 2)
+        self._recheck, self._searches, self._own_effort = recheck, _UnboundedSearches(self._efforts), 0
         self._names = [prop.name for prop in recheck.properties if prop.kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
         if obstacle := self._find_obstacle():
             self._refuse((), obstacle)
 
-    def check(self, larger: Larger, effort: int, allowance: Allowance, *, is_claimed: bool) -> Result | None:
-        """Search an instance at the expense of an allowance. Return the result only if it has a violation.
+    def check_claimed(self, instances: Sequence[Larger]) -> Result | None:
+        """Search the model's own instance, which comes first, and share the rest of the budget among the others.
 
-        Raises SpecError if the spec fails on a real trace with constants that it claims.
+        Raises SpecError if the spec fails on a real trace.
         """
-        before = self._searches.spent
-        try:
-            return self._check(larger, min(effort, MAX_EFFORT), is_claimed=is_claimed)
-        finally:
-            allowance.left -= self._searches.spent - before
+        total = self._efforts.left
+        violation = self._check(instances[0], total, is_claimed=True)
+        self._own_effort = total - self._efforts.left
+        return self._check_each(instances[1:], is_claimed=True) if violation is None else violation
+
+    def check_raised(self, instances: Sequence[Larger]) -> Result | None:
+        """Search the first instances with raised bounds. None can do with much less effort than the model's own."""
+        self._efforts.left = self._raised_effort
+        affordable = self._raised_effort // max(1, self._own_effort // 2)
+        return self._check_each(instances[:affordable], is_claimed=False)
+
+    def _check_each(self, instances: Sequence[Larger], *, is_claimed: bool) -> Result | None:
+        for larger, effort in self._efforts.divide(instances):
+            if (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None:
+                return violation
+        return None
 
     @property
     def survives_any_crashes(self) -> bool:
@@ -149,7 +170,9 @@ class NetworkRecheck:
         if model is None:
             return None
         try:
-            result = self._searches.check(model, recheck.options_for(self._names, larger), effort)
+            result = self._searches.check(
+                model, recheck.options_for(self._names, larger), min(effort, MAX_EFFORT)
+            )
         except Unsupported as reason:
             self._refuse(larger, str(reason))
         except CallError as error:

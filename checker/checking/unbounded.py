@@ -76,24 +76,22 @@ def check_with_unbounded_network(
         own = check_with_unbounded_network(given, evolve(options, any_crashes=False), check_bounded)
         if own.stopped or own.refuted:
             return own
-        options = _with_time_left(options, meter)
+        options = options.with_budget(timeout_s=meter.seconds_left())
     try:
         unbounded = check_unbounded(subject, options)
     except Unsupported as reason:
         text = f"the network stays bounded: {reason}. Raise `max_in_flight` to cover more."
-        return _add_warning(check_bounded(subject, _with_time_left(options, meter)), text)
+        return _add_warning(check_bounded(subject, options.with_budget(timeout_s=meter.seconds_left())), text)
     first = unbounded.result
     assert first.cluster is not None
     if not first.cluster.bounded or first.stopped or (first.refuted and not options.keep_going):
         return first
     has_defaults = options.properties is None and options.budget.max_states is None
     is_optional = has_defaults and bool(first.properties)
-    options = evolve(
-        _with_time_left(options, meter), progress=label_progress(options.progress, "bounded network")
-    )
+    options = options.with_budget(timeout_s=meter.seconds_left())
+    options = evolve(options, progress=label_progress(options.progress, "bounded network"))
     if is_optional:
-        limit = BOUNDED_STATES if unbounded.covers_safety else SAFETY_STATES
-        options = evolve(options, budget=evolve(options.budget, max_states=limit))
+        options = options.with_budget(max_states=BOUNDED_STATES if unbounded.covers_safety else SAFETY_STATES)
     bounded = (run_check if first.refuted else check_bounded)(subject, options)
     return evolve(_merge(first, bounded, is_optional), seconds=meter.seconds)
 
@@ -335,10 +333,6 @@ def _with_a_crash(subject: Subject) -> Subject:
 def _reads_crashes(declaration: Declaration) -> bool:
     members = (member for cls in type(declaration.model).__mro__ for member in vars(cls).values())
     return "crashes" in find_reads(declaration, *filter(isfunction, members))
-
-
-def _with_time_left(options: CheckOptions, meter: Meter) -> CheckOptions:
-    return evolve(options, budget=evolve(options.budget, timeout_s=meter.seconds_left()))
 
 
 def _add_warning(result: Result, text: str) -> Result:

@@ -49,5 +49,5 @@ def search_reachable_states(
     Raises SpecError for an error in the spec, and SpecError `run/unfinished` if time ran out before there was
     any result.
     """
-    budget = evolve(options.budget, timeout_s=timeout_s)
-    return run_check(model, evolve(options, properties=names, budget=budget, stopped=stopped, advice=False))
+    options = evolve(options, properties=names, stopped=stopped, advice=False)
+    return run_check(model, options.with_budget(timeout_s=timeout_s))

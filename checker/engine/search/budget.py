@@ -25,7 +25,9 @@ class Budget:
 
     With `whole_levels`, a breadth-first search that reaches `max_states` finishes the current level. Its
     result then does not depend on the order within a level, which varies with the engine and the number of
-    workers. `python_states` is a further limit for the reference engine, which is a thousand times slower.
+    workers. Only Quorate's own follow-up searches set it, so `max_states` is then just a ceiling, and a search with
+    wider caps keeps to its own lower budget. `python_states` is a further limit for the reference engine, which is
+    a thousand times slower.
     """
 
     max_states: int | None = None

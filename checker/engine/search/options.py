@@ -9,9 +9,9 @@ import os
 from collections.abc import Callable, Sequence
 from math import inf
 from numbers import Integral, Real
-from typing import Literal, get_args
+from typing import Any, Literal, get_args
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.engine.search.budget import Budget, Meter, ProgressSink
 from checker.engine.search.storage import DiskOptions, RayOptions
@@ -101,6 +101,10 @@ class CheckOptions:
     def is_large(self) -> bool:
         """True with an option that is meant for large models, which only the native engine supports."""
         return bool(self.disk or self.ray or self.compact_bits)
+
+    def with_budget(self, **limits: Any) -> CheckOptions:
+        """Return these options with other values for some fields of the budget."""
+        return evolve(self, budget=evolve(self.budget, **limits))
 
     def start_meter(self) -> Meter:
         """Return a meter for the budget, whose clock starts now."""
