@@ -245,6 +245,7 @@ def prove(
     from checker.proofs.attempt import Plan
     from checker.proofs.beyond_induction import search_beyond_proof
     from checker.proofs.clusters.prover import prove_cluster
+    from checker.proofs.lemmas.await_names import require_known_awaits
     from checker.proofs.session import Session, memory_of
 
     _validate_proof_arguments(method, depth, seed, timeout_s, query_timeout_s)
@@ -268,8 +269,8 @@ def prove(
             properties,
             "a proof covers only safety; use `quorate check`",
         )
-
         refined = prepare_refinements(declaration, selection.refinements)
+        require_known_awaits(declaration)
         request = ProofRequest(
             declaration=refined.declaration,
             selected=(*selection.properties, *refined.added),

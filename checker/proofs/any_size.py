@@ -14,7 +14,6 @@ Only an "unsat" answer in step 2 yields the verdict `proved for any size`.
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import cached_property
@@ -34,10 +33,10 @@ from checker.lang.type_parts import all_parts
 from checker.lang.types import IntType, SetType
 from checker.lang.wrappers import as_written
 from checker.proofs.api import (
-    RECURSION_LIMIT,
     ProofRequest,
     attempt_proof,
     blank_result,
+    deep_recursion,
     never_taken,
     program_of,
     proof_of,
@@ -57,7 +56,6 @@ from checker.proofs.first_order.refinements import RefinementFormulas
 from checker.proofs.first_order.transition_formulas import FormulaModel
 from checker.proofs.first_order.uniformity import require_uniform
 from checker.proofs.larger_violations import find_larger_violation
-from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.lemmas.search import LemmaFinder
 from checker.proofs.reachable_states import search_in_session
@@ -97,43 +95,39 @@ MAX_GATES = 300_000
 ONE_SIZE = Plan("induction", None, find_lemmas=False, max_gates=MAX_GATES)
 
 
+@deep_recursion()
 def proof_for_any_size(request: ProofRequest, session: Session) -> Result:
     """Run a proof for any size within the session's budgets and return its result."""
-    limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
+    session.begin("formulas for any size")
     try:
-        session.begin("formulas for any size")
-        try:
-            with session.time_limit(None if session.timeout_s else FORMULAS_S, "building formulas"):
-                claims, free = claims_of(request, session.out_of_budget)
-        except OutOfBudget as spent:
-            return _unfinished(request, session, spent.reason)
-        if (violation := _find_early_violation(request, session, free)) is not None:
-            return result_of_violation(request, session, violation)
-        if has_own_lemmas(request.declaration) and is_capped(request.declaration.state):
-            # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
-            direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
-            if direct.is_settled:
-                return direct.result()
-        if not request.plan.infers_lemmas:
-            return _prove_with(LemmaSearch(), request, session, claims, free).result()
-        first = None
-        if has_own_lemmas(request.declaration):
-            first = _prove_with(LemmaSearch(), request, session, claims, free)
-            if first.is_settled:
-                return first.result()
-        search = _search_lemmas(request, session, free)
-        if first is not None and not search.found and not search.failures:
+        with session.time_limit(None if session.timeout_s else FORMULAS_S, "building formulas"):
+            claims, free = claims_of(request, session.out_of_budget)
+    except OutOfBudget as spent:
+        return _unfinished(request, session, spent.reason)
+    if (violation := _find_early_violation(request, session, free)) is not None:
+        return result_of_violation(request, session, violation)
+    if has_own_lemmas(request.declaration) and is_capped(request.declaration.state):
+        # Wide integers make one instance harder than all of them, so it only serves to explain a failure.
+        direct = _prove_with(LemmaSearch(), request, session, claims, free, skips_circuit=True)
+        if direct.is_settled:
+            return direct.result()
+    if not request.plan.infers_lemmas:
+        return _prove_with(LemmaSearch(), request, session, claims, free).result()
+    first = None
+    if has_own_lemmas(request.declaration):
+        first = _prove_with(LemmaSearch(), request, session, claims, free)
+        if first.is_settled:
             return first.result()
-        second = _prove_with(search, request, session, claims, free)
-        is_worse = (
-            first is not None
-            and not _has_violation(second.small)
-            and len(second.undecided) > len(first.undecided)
-        )
-        return (first if first and is_worse else second).result()  # it is worse if time ran out
-    finally:
-        sys.setrecursionlimit(limit)
+    search = _search_lemmas(request, session, free)
+    if first is not None and not search.found and not search.failures:
+        return first.result()
+    second = _prove_with(search, request, session, claims, free)
+    is_worse = (
+        first is not None
+        and not _has_violation(second.small)
+        and len(second.undecided) > len(first.undecided)
+    )
+    return (first if first and is_worse else second).result()  # it is worse if time ran out
 
 
 def has_own_lemmas(declaration: Declaration) -> bool:
@@ -232,7 +226,6 @@ def claims_of(
     declaration = request.declaration
     if request.refined is not None:
         declaration = evolve(declaration, properties=request.refined.own)
-    require_known_awaits(declaration)
     program = compile_model(declaration)
     free = with_unread(free_constants(declaration), declaration, program)
     require_uniform(declaration, program, free)

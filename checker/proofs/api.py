@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
@@ -29,7 +30,6 @@ from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
 from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
-from checker.proofs.lemmas.await_names import require_known_awaits
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
@@ -65,6 +65,17 @@ class ProofRequest:
     refined: RefinementProof | None = None
 
 
+@contextmanager
+def deep_recursion() -> Iterator[None]:
+    """Raise Python's recursion limit inside the block."""
+    limit = sys.getrecursionlimit()
+    sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
+    try:
+        yield
+    finally:
+        sys.setrecursionlimit(limit)
+
+
 def proof_of(request: ProofRequest, session: Session) -> Result:
     """Run a proof within the session's budgets and return its result."""
     return attempt_proof(request, session)[0]
@@ -76,9 +87,7 @@ def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Atte
     session.begin("compiling")
     program = program_of(request)
     caveats = check_exactness(request.declaration)
-    limit = sys.getrecursionlimit()
-    sys.setrecursionlimit(max(limit, RECURSION_LIMIT))
-    try:
+    with deep_recursion():
         prover = Prover(
             request.declaration,
             program,
@@ -91,8 +100,6 @@ def attempt_proof(request: ProofRequest, session: Session) -> tuple[Result, Atte
         attempt = prover.run()
         attempt = evolve(attempt, warnings=(*attempt.warnings, *caveats))
         second = _emit_and_recheck(request, attempt, session)
-    finally:
-        sys.setrecursionlimit(limit)
     return _result(request, attempt, session, second), attempt
 
 
@@ -153,7 +160,6 @@ def program_of(request: ProofRequest, *, checks_order: bool = True) -> Program:
     If it `checks_order`, a loop over a set is stuck unless all orders are known to agree. A proof for one size needs that.
     """
     _reject_reserved_names(request.declaration)
-    require_known_awaits(request.declaration)
     refined = request.refined
     own = request.declaration if refined is None else evolve(request.declaration, properties=refined.own)
     compiler = ModelCompiler(own)
