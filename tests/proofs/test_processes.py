@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from pathlib import Path
 from textwrap import indent
 from typing import Any
@@ -273,3 +274,12 @@ def test_found_lemmas_can_be_pasted(tmp_path: Path) -> None:
     assert result.verdict.evidence is Evidence.PROVED_ANY
     assert result.proof is not None
     assert is_inductive(spec(tmp_path, *lock, more="\n".join(lemma.source for lemma in result.proof.found)))
+
+
+def test_an_unused_value_is_replayed_while_a_loop_is_running(tmp_path: Path) -> None:
+    model = spec(tmp_path, "", 'print(f"{s.store.value:d}")')
+
+    async def in_notebook() -> Evidence:
+        return prove(model, properties=["safe"], any_size=True)["safe"].verdict.evidence
+
+    assert asyncio.run(in_notebook()) is Evidence.PROVED_ANY

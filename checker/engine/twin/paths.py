@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout
@@ -129,7 +130,8 @@ def _run_silently(function: Callable[[], T]) -> T:
     with redirect_stdout(StringIO()), redirect_stderr(StringIO()), _scheduled_locks():
         if not _is_loop_running():
             return function()
-        with ThreadPoolExecutor(1) as pool:  # as in a notebook; a thread can run only one loop
+        # As in a notebook: a thread can run only one loop. `find_unreplayed` must still see the lines that run.
+        with ThreadPoolExecutor(1, initializer=sys.settrace, initargs=(sys.gettrace(),)) as pool:
             return pool.submit(function).result()
 
 
