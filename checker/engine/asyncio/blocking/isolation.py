@@ -17,13 +17,14 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from functools import cache
+from itertools import compress
 from random import Random
 from traceback import walk_stack
 from types import BuiltinFunctionType, FrameType, FunctionType, MethodType, ModuleType
 from typing import Any
 
 from checker.frontend.confinement import sandbox
+from checker.frontend.confinement.cells import read_closure
 from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
 
 FAILURES = {
@@ -166,35 +167,41 @@ def _locate_errno() -> ctypes.c_int:
 
 
 def replace_references(replacements: Mapping[int, Any]) -> None:
-    """Put the sandbox's stand-ins, and `replacements` by id, wherever the program's code has stored the originals."""
+    """Put the sandbox's stand-ins, and `replacements` by id, wherever the program's code has stored the originals.
+
+    Any object may have gained such a reference since the last check, so each template reads the whole heap. That of a
+    test runner has millions of objects, so they are selected by class, without a step of Python for each.
+    """
 
     def replace(value: Any) -> Any:
         return replacements.get(id(value)) or sandbox.substitute(value)
 
-    def update(names: Mapping[str, Any], assign: Callable[[str, Any], object]) -> None:
-        for name, value in [pair for pair in names.items() if type(pair[1]) in _REPLACEABLE]:
-            if (new := replace(value)) is not value:
-                assign(name, new)
+    def update(names: dict[str, Any]) -> None:
+        if not _REPLACEABLE.isdisjoint(map(type, names.values())):
+            for name, value in list(names.items()):
+                if type(value) in _REPLACEABLE and (new := replace(value)) is not value:
+                    names[name] = new
 
-    has_attributes: Callable[[Any], bool] = cache(
-        lambda cls: bool(cls.__dictoffset__) and owner_of_class(cls) in _PROGRAM
-    )
     gc.unfreeze()  # or the list would lack whatever a host such as a test runner has frozen
-    for value in gc.get_objects():
-        cls = type(value)
-        if cls is FunctionType:
-            for cell in (
-                value.__closure__
-                if value.__closure__ and owner_of(value.__code__.co_filename) in _PROGRAM
-                else ()
-            ):
-                with suppress(ValueError):  # the variable is unbound
+    heap = gc.get_objects()
+    holders = set(filter(_may_hold_references, set(map(type, heap))))
+    for value in compress(heap, map(holders.__contains__, map(type, heap))):
+        if type(value) is FunctionType:
+            if value.__closure__ and owner_of(value.__code__.co_filename) in _PROGRAM:
+                for cell in filter(read_closure, value.__closure__):
                     cell.cell_contents = replace(cell.cell_contents)
-        elif issubclass(cls, ModuleType):
+        elif issubclass(type(value), ModuleType):
             if (owner := owner_of_module(value)) in _PROGRAM:
-                update(vars(value), vars(value).__setitem__)
+                update(vars(value))
             if owner is Owner.USER:
                 vars(value).setdefault("hash", sandbox.substitute(hash))
-        elif not issubclass(cls, type) and has_attributes(cls):
+        else:
             with suppress(AttributeError, TypeError):
-                update(names := object.__getattribute__(value, "__dict__"), names.__setitem__)
+                update(object.__getattribute__(value, "__dict__"))
+
+
+def _may_hold_references(cls: type[Any]) -> bool:
+    """True for functions, modules, and the program's own instances that have attributes."""
+    if cls is FunctionType or issubclass(cls, ModuleType):
+        return True
+    return not issubclass(cls, type) and bool(cls.__dictoffset__) and owner_of_class(cls) in _PROGRAM
