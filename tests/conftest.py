@@ -15,6 +15,7 @@ from checker.cli import watch
 from checker.cli.streams import GC_THRESHOLD
 from checker.frontend.owners import location_of
 from checker.library.imports import finder
+from checker.library.separation import remove_modules
 
 pytest_plugins = ["tests.suite.tiers", "tests.suite.results"]
 
@@ -113,6 +114,5 @@ def _forget_earlier_specs(tmp_path_factory: pytest.TempPathFactory) -> None:
     """Their folders would become inputs of later specs, and their modules would slow down every load."""
     finder().folders.clear()
     folder = str(tmp_path_factory.getbasetemp())
-    for name, module in list(sys.modules.items()):
-        if str(location_of(module)).startswith(folder):
-            del sys.modules[name]
+    modules = sys.modules.copy()
+    remove_modules(name for name in modules if str(location_of(modules[name])).startswith(folder))
