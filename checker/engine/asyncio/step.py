@@ -14,7 +14,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, 
 from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from random import Random
-from types import CodeType, FrameType
+from types import CodeType, FrameType, TracebackType
 from typing import Any, NoReturn, TypeVar, cast
 
 from checker.engine.asyncio.context import Context
@@ -180,23 +180,18 @@ class ProcessStep:
 
     def _require_awaited(self, caught: Iterable[warnings.WarningMessage]) -> None:
         """Report each coroutine that was dropped. It is a mistake, unless the code may have passed it on in vain."""
+        instead = "In a process, write `await` before the call. In an action or a property, use the fields."
         for warning in caught:
-            what, at = str(warning.message).partition("\n")[0], Location(warning.filename, warning.lineno)
-            if "was never awaited" not in what or owner_of(at.file) is not Owner.USER:
+            at = Location(warning.filename, warning.lineno)
+            if (error := refuse_dropped(warning.message, at, instead)) is None:
                 continue
             statement = _find_statement(source.module_tree(at.file), at.line)
             foreseen = (each.at for each in self.context.obstacles if each.code == "process/not-awaited")
             is_bare = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call)
             is_condition = isinstance(statement, ast.If | ast.While | ast.Assert)
             if is_bare or is_condition or any(each and each.line == at.line for each in foreseen):
-                why = (
-                    "Calling an `async def` only creates a coroutine, which does nothing until it is awaited."
-                )
-                instead = (
-                    "In a process, write `await` before the call. In an action or a property, use the fields."
-                )
-                raise SpecError("process/not-awaited", what, why=why, instead=instead, at=at)
-            text = f"{what}. It is dropped at {format_place(at)}; is an `await` missing?"
+                raise error
+            text = f"{error.problem.what}. It is dropped at {format_place(at)}; is an `await` missing?"
             self.context.warn(text, at, WarningCode.SUSPICIOUS_CODE)
 
     def execute(self, function: Callable[[], T], *, is_traced: bool = True) -> T:
@@ -222,15 +217,8 @@ class ProcessStep:
             and "Reading" in str(argument[1])
         ):
             self._use_readings(frozenset(self._read_sites))  # a C function has demanded a real number
-        is_spec = event == "exception" and owner_of(frame.f_code.co_filename) in (Owner.USER, Owner.LIBRARY)
-        if is_spec and argument[2] is not None:
-            inner = argument[2].tb_next  # the hooks on attributes do not count
-            if inner is None or (
-                inner.tb_next is None
-                and inner.tb_frame.f_code.co_name in ("get", "put")
-                and owner_of(inner.tb_frame.f_code.co_filename) is Owner.QUORATE
-            ):
-                self.notice_exception(frame, argument[1])
+        if event == "exception" and is_raised_by_spec(frame, argument[2]):
+            self.notice_exception(frame, argument[1])
         return self.trace_exception
 
     def notice_exception(self, frame: FrameType, error: BaseException) -> None:
@@ -446,6 +434,26 @@ class ProcessStep:
         self.abort(
             refuse(f"{caller} calls a service", why, "Let a process make the call.", "process/service")
         )
+
+
+def is_raised_by_spec(frame: FrameType, traceback: TracebackType | None) -> bool:
+    """True if an exception starts in a frame of the spec, or in Quorate's hook for an attribute that this frame uses."""
+    if traceback is None or owner_of(frame.f_code.co_filename) not in (Owner.USER, Owner.LIBRARY):
+        return False
+    if (inner := traceback.tb_next) is None:
+        return True
+    code = inner.tb_frame.f_code
+    is_hook = code.co_name in ("get", "put") and owner_of(code.co_filename) is Owner.QUORATE
+    return is_hook and inner.tb_next is None
+
+
+def refuse_dropped(warning: Warning | str, at: Location, instead: str) -> SpecError | None:
+    """Return the error for Python's warning that the user's code has dropped a coroutine; None for any other."""
+    what = str(warning).partition("\n")[0]
+    if "was never awaited" not in what or owner_of(at.file) is not Owner.USER:
+        return None
+    why = "Calling an `async def` only creates a coroutine, which does nothing until it is awaited."
+    return SpecError("process/not-awaited", what, why=why, instead=instead, at=at)
 
 
 def refuse_name(frame: FrameType, error: BaseException) -> SpecError | None:

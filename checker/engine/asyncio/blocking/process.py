@@ -16,7 +16,13 @@ from checker.engine.asyncio.blocking.messages import Channel, Kind, Message, Rem
 from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.shared_state import RealState, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable, freeze, thaw
-from checker.engine.asyncio.step import describe_assertion, describe_mistake, refuse_name
+from checker.engine.asyncio.step import (
+    describe_assertion,
+    describe_mistake,
+    is_raised_by_spec,
+    refuse_dropped,
+    refuse_name,
+)
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement.barrier import paused
 from checker.frontend.display.show import show
@@ -102,7 +108,7 @@ class Process(Guest):
         self.state.begin(_RemoteView(self, stale))  # type: ignore[arg-type]
         scheduler.set(self)  # type: ignore[arg-type]
         warnings.simplefilter("always", RuntimeWarning)
-        self._dropped: list[tuple[str, Location]] = []
+        self._dropped: SpecError | None = None
         warnings.showwarning = self._note_warning
         self._coverage = coverage or CodeTracer({})
         self._unrun = frozenset(self._coverage.unrun)
@@ -136,18 +142,16 @@ class Process(Guest):
         """Inspect what the user's own line raises. A framework would turn even a false `assert` into a reply."""
         if event == "opcode":
             self._coverage(frame, event, argument)
-        elif event == "exception" and argument[2] is not None and self._is_spec(frame.f_code.co_filename):
-            inner, error = argument[2].tb_next, argument[1]
-            if inner is None or (inner.tb_next is None and inner.tb_frame.f_code.co_name in ("get", "put")):
-                at = Location(frame.f_code.co_filename, frame.f_lineno)
-                with paused():
-                    refusal, line = refuse_name(frame, error), describe_assertion(frame, error)
-                if refusal is not None:
-                    self.abort(refusal)
-                if line:
-                    self.ask(Kind.FAIL, (line, at))
-                if text := describe_mistake(frame, error):
-                    self.report(f"this {text}")
+        elif event == "exception" and is_raised_by_spec(frame, argument[2]):
+            error = argument[1]
+            with paused():
+                refusal, line = refuse_name(frame, error), describe_assertion(frame, error)
+            if refusal is not None:
+                self.abort(refusal)
+            if line:
+                self.ask(Kind.FAIL, (line, Location(frame.f_code.co_filename, frame.f_lineno)))
+            if text := describe_mistake(frame, error):
+                self.report(f"this {text}")
         return self._trace
 
     # -- steps --
@@ -204,14 +208,12 @@ class Process(Guest):
     def _note_warning(
         self, message: Warning | str, category: Any, filename: str, lineno: int, *_: Any, **__: Any
     ) -> None:
-        if "was never awaited" in str(message) and owner_of(filename) is Owner.USER:
-            self._dropped.append((str(message).partition("\n")[0], Location(filename, lineno)))
+        instead = "In a plain `def`, call it with `asyncio.run(...)`."
+        self._dropped = self._dropped or refuse_dropped(message, Location(filename, lineno), instead)
 
     def _report_hidden_state(self) -> None:
-        for what, at in self._dropped:
-            why = "Calling an `async def` only creates a coroutine, which does nothing until it is awaited."
-            instead = "In a plain `def`, call it with `asyncio.run(...)`."
-            self.abort(SpecError("process/not-awaited", what, why=why, instead=instead, at=at))
+        if self._dropped is not None:
+            self.abort(self._dropped)
         before, self._globals = self._globals, dict(_read_globals(self._watched.values()))
         for name in [
             name for name, contents in self._globals.items() if before.get(name, contents) != contents
