@@ -112,8 +112,7 @@ class Process(Guest):
         warnings.showwarning = self._note_warning
         self._coverage = coverage or CodeTracer({})
         self._unrun = frozenset(self._coverage.unrun)
-        if self._unrun:
-            self._open.enter_context(self._coverage.installed())
+        sys._getframe().f_trace_opcodes = bool(self._unrun)  # for Python 3.12, as in `CodeTracer.installed`
         self._aliased = frozenset[Path]()
         self._is_spec = functools.cache(lambda file: owner_of(file) in (Owner.USER, Owner.LIBRARY))
         sys.settrace(self._trace_call)
