@@ -14,6 +14,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Any, Generic, Protocol, TypeVar
 
+from checker.lang.errors import QuorateError
+
 T = TypeVar("T")
 
 TIMEOUT_S = 20.0
@@ -105,28 +107,34 @@ S = TypeVar("S", bound=_Server)
 
 
 class OnDemand(Generic[S]):
-    """The one server of a type that this process has. It starts on first use, and a fork does not inherit it."""
+    """The one server of a type that this process has. It starts on first use, and a fork does not inherit it.
 
-    def __init__(self, start: Callable[[], S]) -> None:
+    `explain` turns an OSError of the server into an error for the user. A driver would take it for an injected fault.
+    """
+
+    def __init__(self, start: Callable[[], S], explain: Callable[[OSError], QuorateError]) -> None:
         self.running: S | None = None
-        self._start, self._lock = start, threading.RLock()
+        self._start, self._explain, self._lock = start, explain, threading.RLock()
         self._inherited: list[S] = []
         atexit.register(self.stop)
         if hasattr(os, "register_at_fork"):
             os.register_at_fork(after_in_child=self._forget)
 
     @contextmanager
-    def use(self, keeps: type[BaseException]) -> Iterator[S]:
-        """Give one thread at a time the server. Any exception but `keeps` stops it, since a reply may be in flight."""
-        with self._lock:
-            self.running = self.running or self._start()
-            try:
-                yield self.running
-            except keeps:
-                raise
-            except BaseException:
-                self.stop()
-                raise
+    def use(self) -> Iterator[S]:
+        """Give one thread at a time the server. Any exception but a QuorateError stops it, since a reply may be in flight."""
+        try:
+            with self._lock:
+                self.running = self.running or self._start()
+                try:
+                    yield self.running
+                except QuorateError:
+                    raise
+                except BaseException:
+                    self.stop()
+                    raise
+        except OSError as error:
+            raise self._explain(error) from None
 
     def stop(self) -> None:
         """End the server, if it runs."""

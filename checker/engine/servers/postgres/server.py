@@ -5,15 +5,13 @@ from __future__ import annotations
 import glob
 import os
 import shutil
-from collections.abc import Iterator
-from contextlib import contextmanager
 from itertools import count
 from typing import Any
 
 from checker.engine.servers.postgres.wire import Backend
 from checker.frontend.confinement.import_time import EPOCH
 from checker.installation.private_server import OnDemand, PrivateServer
-from checker.lang.errors import CallError, QuorateError, SpecError
+from checker.lang.errors import CallError, SpecError
 
 NOTICES = CLOCK, START, RANDOM = "QR001", "QR002", "QR003"
 """The codes of the notices by which the replaced functions show that they have run."""
@@ -153,18 +151,10 @@ class Server:
         self._process.stop()
 
 
-_server = OnDemand(Server)
-stop_server = _server.stop
+def _explain(error: OSError) -> SpecError:
+    instead = "Check that the statement ends, and that it leaves the server alone."
+    return SpecError("postgres/no-reply", f"the private PostgreSQL has failed: {error}", instead=instead)
 
 
-@contextmanager
-def use_server() -> Iterator[Server]:
-    """Give one thread at a time this process's server, which starts on first use."""
-    try:
-        with _server.use(keeps=QuorateError) as server:
-            yield server
-    except OSError as error:  # a driver must not take it for an injected fault
-        instead = "Check that the statement ends, and that it leaves the server alone."
-        raise SpecError(
-            "postgres/no-reply", f"the private PostgreSQL has failed: {error}", instead=instead
-        ) from None
+_server = OnDemand(Server, _explain)
+use_server, stop_server = _server.use, _server.stop

@@ -8,14 +8,13 @@ from __future__ import annotations
 import os
 import shutil
 import socket
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import groupby, zip_longest
 
 from checker.engine.servers.redis.values import Command, Error, Reply, Text, to_bytes, to_text
 from checker.installation.private_server import TIMEOUT_S, OnDemand, PrivateServer
-from checker.lang.errors import CallError, InternalError, QuorateError, SpecError
+from checker.lang.errors import CallError, InternalError, SpecError
 
 _INSTALL = (
     "Install Redis 7.0 or later: `apt install redis-server`, `brew install redis` or "
@@ -187,19 +186,10 @@ class Server:
         self._process.stop()
 
 
-_server = OnDemand(Server)
-stop_server = _server.stop
+def _explain(error: OSError) -> SpecError:
+    instead = "Check that every loop in a Lua script ends."
+    return SpecError("redis/no-reply", f"the private `redis-server` did not reply: {error}", instead=instead)
 
 
-@contextmanager
-def use_server() -> Iterator[Server]:
-    """Give one thread at a time this process's server, which starts on first use."""
-    try:
-        with _server.use(keeps=QuorateError) as server:
-            yield server
-    except OSError as error:  # the client would take it for an injected fault, and retry
-        raise SpecError(
-            "redis/no-reply",
-            f"the private `redis-server` did not reply: {error}",
-            instead="Check that every loop in a Lua script ends.",
-        ) from None
+_server = OnDemand(Server, _explain)
+use_server, stop_server = _server.use, _server.stop
