@@ -7,16 +7,17 @@ Every task's coroutine is wrapped in a driver, which parks it at each await wher
 from __future__ import annotations
 
 import asyncio
-import gc
 import inspect
 from collections.abc import Callable, Coroutine, Generator, Iterator
 from contextlib import suppress
-from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
+from itertools import takewhile
+from types import FrameType
 from types import coroutine as coroutine_from_generator
 from typing import Any
 
 from attrs import define, field
 
+from checker.engine.asyncio.stacks import list_frames
 from checker.frontend.lowering.lowered import WaitKind
 
 MAX_CLEANUP_AWAITS = 50
@@ -65,18 +66,8 @@ class Thread:
 
 
 def _frames(awaited: Any) -> Iterator[FrameType]:
-    while awaited is not None:
-        if isinstance(awaited, CoroutineType):
-            frame, awaited = awaited.cr_frame, awaited.cr_await
-        elif isinstance(awaited, AsyncGeneratorType):
-            frame, awaited = awaited.ag_frame, awaited.ag_await
-        elif isinstance(awaited, GeneratorType):
-            return
-        else:  # the result of `asend` or `athrow` has no attribute for its generator
-            parts = gc.get_referents(awaited)
-            frame, awaited = None, next((p for p in parts if isinstance(p, AsyncGeneratorType)), None)
-        if frame is not None:
-            yield frame
+    """Yield the frames of a coroutine down to the generator of an `__await__`, which is no part of the process."""
+    return takewhile(lambda frame: not frame.f_code.co_flags & inspect.CO_GENERATOR, list_frames(awaited))
 
 
 class ControlledLoop(asyncio.SelectorEventLoop):
