@@ -39,7 +39,7 @@ from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
-from checker.lang.wrappers import as_written, mark_adapted
+from checker.lang.wrappers import as_written, mark_adapted, with_methods
 
 T = TypeVar("T")
 Function = Callable[..., Any]
@@ -350,7 +350,7 @@ class Adapter:
         hooks = {
             name: thawing(hook) for name in ("lanes", "lane_state") if callable(hook := getattr(model, name))
         }
-        return _with_methods(model, {**hooks, "lane_event": lane_event, THAW_STEP: thaw_step})
+        return with_methods(model, {**hooks, "lane_event": lane_event, THAW_STEP: thaw_step})
 
     def _adapted(self, wrapper: Function, function: Function, kinds: Sequence[FiniteType]) -> Function:
         return mark_adapted(wraps(function)(wrapper), function, lambda frozen: self._thaw_all(kinds, frozen))
@@ -547,7 +547,7 @@ class Adapter:
 
         self._handlers = {name: getattr(model, name) for name in HANDLERS}
         handlers = {name: isolate(name, handler) for name, handler in self._handlers.items()}
-        return _with_methods(model, {**handlers, "boot": boot})
+        return with_methods(model, {**handlers, "boot": boot})
 
     def _accept_result(self, handler: str, me: Any, result: Any) -> Any:
         """Return a handler's result. A step's effects take the order of the call's first run, if that makes no difference.
@@ -629,10 +629,3 @@ def _has_changed(kind: FiniteType, value: Any, frozen: Any) -> bool:
         return value is not frozen and bool(freeze(kind, value) != frozen)
     except Misfit:
         return True
-
-
-def _with_methods(model: Model[Any], methods: dict[str, Function]) -> Model[Any]:
-    """Return a copy of a model in which `methods` hide those of its class."""
-    result = copy.copy(model)
-    vars(result).update(methods)
-    return result

@@ -9,7 +9,6 @@ Whatever fails here is run again on Python values, which widens a guess or repor
 
 from __future__ import annotations
 
-import copy
 import sys
 from collections.abc import Callable, Sequence
 from functools import cache, partial, wraps
@@ -25,7 +24,7 @@ from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
 from checker.lang.types import NOTHING, FiniteType, RecordType
 from checker.lang.values import order
 from checker.lang.world import Asking
-from checker.lang.wrappers import as_written, mark_like
+from checker.lang.wrappers import as_written, mark_like, with_methods
 
 Function = Callable[..., Any]
 
@@ -82,8 +81,7 @@ class FrozenCluster:
             lambda: frozenset(_freeze_exactly(asked, thaw(command, c)) for c in command.members())
         )
         methods["every"] = lambda kind: every_command() if kind is C else model.every(kind)
-        self._frozen = copy.copy(model)
-        vars(self._frozen).update(methods)
+        self._frozen = with_methods(model, methods)
 
     @staticmethod
     def applies_to(model: Any, commands: Sequence[Parameter]) -> bool:

@@ -6,13 +6,16 @@ is rejected; it is never silently ignored.
 
 from __future__ import annotations
 
+import copy
 import functools
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from types import FunctionType
-from typing import Any
+from typing import Any, TypeVar
 
 from checker.lang import source
 from checker.lang.errors import SpecError
+
+T = TypeVar("T")
 
 _CACHE: type[Any] = type(functools.lru_cache(lambda: None))
 
@@ -65,6 +68,13 @@ def call_as_written(function: Any, arguments: Sequence[Any]) -> tuple[Any, tuple
         return function, tuple(arguments)
     _, written, thaw = getattr(function, _ADAPTED)
     return written, (arguments[0], *thaw(arguments[1:]))
+
+
+def with_methods(instance: T, methods: Mapping[str, Callable[..., Any]]) -> T:
+    """Return a copy of a model or protocol in which `methods` hide those of its class."""
+    result = copy.copy(instance)
+    vars(result).update(methods)
+    return result
 
 
 def method_of(value: Any) -> FunctionType:

@@ -41,7 +41,7 @@ from checker.lang.hints import memoize
 from checker.lang.model import ROLE, Universe
 from checker.lang.resolve import Resolver
 from checker.lang.shared import default_of
-from checker.lang.wrappers import as_written, mark_adapted, strip_wrappers
+from checker.lang.wrappers import as_written, mark_adapted, strip_wrappers, with_methods
 
 T = TypeVar("T")
 Function = Callable[..., Any]
@@ -244,12 +244,12 @@ def confine_methods(protocol: T) -> T:
         guard.compare(method, lambda: guard.call(method, *copies), result)
         return result
 
-    confined = copy.copy(protocol)
-    for name in (*_list_entry_points(cls), *_DRAWING):  # these may call a handler
-        if type(inspect.getattr_static(cls, name, None)) is FunctionType and not name.startswith("_"):
-            method = getattr(protocol, name)
-            vars(confined)[name] = wraps(method)(partial(call, method))
-    return confined
+    methods = {
+        name: getattr(protocol, name)
+        for name in (*_list_entry_points(cls), *_DRAWING)  # these may call a handler
+        if type(inspect.getattr_static(cls, name, None)) is FunctionType and not name.startswith("_")
+    }
+    return with_methods(protocol, {name: wraps(each)(partial(call, each)) for name, each in methods.items()})
 
 
 def read_default(cls: type[Any], name: str) -> Any:
