@@ -41,7 +41,7 @@ from checker.frontend.declared import (
 from checker.frontend.definitions import definition
 from checker.frontend.frozen_cluster import FrozenCluster
 from checker.frontend.lowering.lowered import lowering_of
-from checker.frontend.marks import Marked, marked_methods, owner_of
+from checker.frontend.marks import Marked, marked_methods, owner_of, roles_in
 from checker.frontend.network_lemmas import proof_fields_in
 from checker.frontend.owners import is_spec_code
 from checker.frontend.parameters import Signature, parameters_of
@@ -83,7 +83,7 @@ def trying_to_lower() -> Iterator[None]:
 
 def has_processes(model: Model[Any]) -> bool:
     """True if a model has a process."""
-    return any(role.kind == "process" for _, role in marked_methods(type(model), Errors()).values())
+    return any(role.kind == "process" for role in roles_in(type(model)).values())
 
 
 def declare_lowered(model: object) -> Declaration:

@@ -477,7 +477,7 @@ def test_a_probe_reads_the_class_once(forget_guesses: Any, monkeypatch: pytest.M
         original = getattr(module, name)
         monkeypatch.setattr(module, name, lambda *given, call=original: calls.append(call) or call(*given))
     declare(Everything())
-    assert len(calls) == 3  # the first is the search for processes
+    assert len(calls) == 2
 
 
 def test_a_state_out_of_bounds_is_no_news_the_second_time() -> None:

@@ -17,7 +17,7 @@ from checker.frontend.bytecode import names_in
 from checker.frontend.inference.expressions import infer
 from checker.frontend.lint.functions import LintTarget, make_target
 from checker.frontend.lowering.reachable import Reachable
-from checker.frontend.marks import marked_methods
+from checker.frontend.marks import roles_in
 from checker.frontend.owners import Owner, owner_of
 from checker.frontend.per_class import once_per_class
 from checker.frontend.processes import is_blocking
@@ -38,7 +38,7 @@ _SUBSCRIPTS = {ast.Load: "__getitem__", ast.Store: "__setitem__", ast.Del: "__de
 @once_per_class
 def find_blocking_calls(cls: type[Any]) -> tuple[Location, Location] | None:
     """Return two blocking calls that may fall into one step of a model's process, or None."""
-    roles = {getattr(cls, name): role.kind for name, (_, role) in marked_methods(cls).items()}
+    roles = {getattr(cls, name): role.kind for name, role in roles_in(cls).items()}
     processes, initial = ([each for each in roles if roles[each] == kind] for kind in ("process", "initial"))
     processes = [each for each in processes if not is_blocking(each)]
     classes = Reachable([*type_arguments(cls, Model).values(), *initial]).classes if processes else {}
