@@ -14,7 +14,7 @@ import linecache
 import sys
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from functools import lru_cache
-from types import CodeType, FunctionType, TracebackType
+from types import CodeType, FrameType, FunctionType, TracebackType
 from typing import Any, TypeVar, cast
 
 from checker.lang.errors import Location
@@ -167,6 +167,23 @@ def statements(body: Iterable[ast.AST]) -> Iterator[ast.stmt]:
             yield node
         for part in _BODIES:
             yield from statements(getattr(node, part, ()))
+
+
+def find_statement(file: str, line: int) -> ast.stmt | None:
+    """Return the innermost statement that contains a line; None if there is none, or no source."""
+    tree = module_tree(file)
+    return _statements_by_line(tree).get(line) if tree else None
+
+
+def is_at_statement(frame: FrameType, cls: type[ast.stmt]) -> bool:
+    """True if a frame is running a statement of some class, such as `ast.Assert`."""
+    return isinstance(find_statement(frame.f_code.co_filename, frame.f_lineno), cls)
+
+
+@lru_cache(maxsize=64)
+def _statements_by_line(tree: ast.Module) -> dict[int, ast.stmt]:
+    nodes = statements(tree.body)  # an inner statement comes later, and replaces the outer one
+    return {line: node for node in nodes for line in range(node.lineno, (node.end_lineno or 0) + 1)}
 
 
 @lru_cache(maxsize=8192)

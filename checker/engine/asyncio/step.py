@@ -185,7 +185,7 @@ class ProcessStep:
             at = Location(warning.filename, warning.lineno)
             if (error := refuse_dropped(warning.message, at, instead)) is None:
                 continue
-            statement = _find_statement(source.module_tree(at.file), at.line)
+            statement = source.find_statement(at.file, at.line)
             foreseen = (each.at for each in self.context.obstacles if each.code == "process/not-awaited")
             is_bare = isinstance(statement, ast.Expr) and isinstance(statement.value, ast.Call)
             is_condition = isinstance(statement, ast.If | ast.While | ast.Assert)
@@ -459,14 +459,14 @@ def refuse_dropped(warning: Warning | str, at: Location, instead: str) -> SpecEr
 def refuse_name(frame: FrameType, error: BaseException) -> SpecError | None:
     """Return the error for a misspelt name, which a handler could swallow."""
     is_expected = "NameError" in frame.f_code.co_names  # the function raises or handles it
-    if type(error) is not NameError or is_expected or is_statement(frame.f_code, frame.f_lineno, ast.Raise):
+    if type(error) is not NameError or is_expected or source.is_at_statement(frame, ast.Raise):
         return None
     return refuse(str(error), "", "Check the spelling, and the imports.", "process/name")
 
 
 def describe_assertion(frame: FrameType, error: BaseException) -> str:
     """Return the `assert` that has raised an exception, if one has."""
-    if type(error) is not AssertionError or not is_statement(frame.f_code, frame.f_lineno, ast.Assert):
+    if type(error) is not AssertionError or not source.is_at_statement(frame, ast.Assert):
         return ""
     line = linecache.getline(frame.f_code.co_filename, frame.f_lineno).strip()
     message = str(error).partition("\n")[0]  # pytest adds its own explanation
@@ -481,18 +481,6 @@ def describe_mistake(frame: FrameType, error: BaseException) -> str:
         f"raises {type(error).__name__}, which looks like a mistake: {error}. If a handler swallows it, the code "
         "after that line is not checked."
     )
-
-
-@lru_cache(maxsize=4096)
-def _find_statement(tree: ast.Module | None, line: int) -> ast.stmt | None:
-    nodes = source.statements(tree.body) if tree else ()
-    enclosing = [node for node in nodes if node.lineno <= line <= (node.end_lineno or 0)]
-    return max(enclosing, key=lambda node: (node.lineno, node.col_offset), default=None)
-
-
-def is_statement(code: CodeType, line: int, kind: type[ast.stmt]) -> bool:
-    """True if the innermost statement at a line has some type."""
-    return isinstance(_find_statement(source.module_tree(code.co_filename), line), kind)
 
 
 @lru_cache(maxsize=4096)

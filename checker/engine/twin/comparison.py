@@ -11,7 +11,6 @@ import asyncio
 import sys
 from collections.abc import Collection, Sequence
 from contextlib import nullcontext
-from functools import lru_cache
 from types import FrameType
 from typing import Any
 
@@ -317,7 +316,9 @@ class Twin:
         """Return the error for a difference, with its cause if that is known."""
         for error in self.real.loop.errors:
             place = source.at_raise(error, is_spec_file)
-            if place and not isinstance(_statement(place.file, place.line), ast.Raise | ast.Assert):
+            if place and not isinstance(
+                source.find_statement(place.file, place.line), ast.Raise | ast.Assert
+            ):
                 self._at = place
                 return self._spec_error(
                     "process/raised",
@@ -382,22 +383,10 @@ def _read(frame: FrameType, name: str) -> Any:
     return getattr(value, attribute, _UNSET) if attribute else value
 
 
-def _statement(file: str, line: int) -> ast.stmt | None:
-    """Return the innermost statement that contains a line."""
-    tree = source.module_tree(file)
-    return _statements_by_line(tree).get(line) if tree else None
-
-
-@lru_cache(maxsize=64)
-def _statements_by_line(tree: ast.Module) -> dict[int, ast.stmt]:
-    nodes = source.statements(tree.body)
-    return {line: node for node in nodes for line in range(node.lineno, (node.end_lineno or 0) + 1)}
-
-
 def _statement_line(file: str, line: int) -> int:
     """Return the first line of a statement. Versions of Python attribute an await to different lines within it."""
-    return getattr(_statement(file, line), "lineno", line)
+    return getattr(source.find_statement(file, line), "lineno", line)
 
 
 def _is_assertion(frame: FrameType) -> bool:
-    return isinstance(_statement(frame.f_code.co_filename, frame.f_lineno), ast.Assert)
+    return source.is_at_statement(frame, ast.Assert)
