@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import gc
+import sys
 from collections.abc import Iterable, Iterator
 from itertools import groupby
 from types import AsyncGeneratorType, CoroutineType, FrameType, GeneratorType
@@ -83,6 +84,14 @@ def list_frames(awaited: Any) -> Iterator[FrameType]:
             )
         if frame is not None:
             yield frame
+
+
+def find_caller() -> FrameType:
+    """Return the innermost running frame that is not Quorate's."""
+    frame = sys._getframe(1)
+    while frame.f_back is not None and owner_of(frame.f_code.co_filename) is Owner.QUORATE:
+        frame = frame.f_back
+    return frame
 
 
 def list_callers(frame: FrameType | None) -> list[FrameType]:

@@ -21,6 +21,7 @@ from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.readings import Reading, Site, require_number
 from checker.engine.asyncio.shared_state import RealState, Time, Value, View
 from checker.engine.asyncio.snapshots import Path
+from checker.engine.asyncio.stacks import find_caller
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.barrier import Abort, find_user_frame, locate, refuse
@@ -300,9 +301,7 @@ class ProcessStep:
 
     def read_clock(self, name: str, *, is_wall: bool) -> float:
         """Read the clock. Time passes with every reading, and the first of a step may follow a pause or be a tie."""
-        frame = sys._getframe(1)
-        while frame.f_back is not None and owner_of(frame.f_code.co_filename) is Owner.QUORATE:
-            frame = frame.f_back
+        frame = find_caller()
         site, is_users = (frame.f_code, frame.f_lineno), owner_of(frame.f_code.co_filename) is Owner.USER
         if site not in self.context.facts.clock_sites:
             if is_users and "type" in frame.f_code.co_names:  # the one use that a `Reading` cannot notice

@@ -11,6 +11,7 @@ import inspect
 from collections.abc import Callable, Coroutine, Generator, Iterator
 from contextlib import suppress
 from itertools import takewhile
+from traceback import walk_stack
 from types import FrameType
 from types import coroutine as coroutine_from_generator
 from typing import Any
@@ -98,10 +99,9 @@ class ControlledLoop(asyncio.SelectorEventLoop):
 
     def create_task(self, coro: Any, **options: Any) -> asyncio.Task[Any]:
         """Start a task of the running thread's `gather`, or the task in which its `wait_for` runs an awaitable."""
-        callers = (frame.f_code for frame in _callers())
-        if next(filter({asyncio.gather.__code__, asyncio.wait_for.__code__}.__contains__, callers), None) is (
-            asyncio.wait_for.__code__
-        ):
+        callers = (frame.f_code for frame, _ in walk_stack(inspect.currentframe()))
+        starters = (code for code in callers if code in (asyncio.gather.__code__, asyncio.wait_for.__code__))
+        if next(starters, None) is asyncio.wait_for.__code__:
             return self.start(self._current, coro)
         self._current.children.append(child := Thread(self._current))
         return self.start(child, coro)
@@ -211,10 +211,3 @@ def _outcome(
     except BaseException as error:
         return error
     return None
-
-
-def _callers() -> Iterator[FrameType]:
-    frame = inspect.currentframe()
-    while frame is not None:
-        yield frame
-        frame = frame.f_back

@@ -16,6 +16,7 @@ from checker.engine.asyncio.blocking.messages import Channel, Kind, Message, Rem
 from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.shared_state import RealState, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable, freeze, thaw
+from checker.engine.asyncio.stacks import find_caller
 from checker.engine.asyncio.step import (
     describe_assertion,
     describe_mistake,
@@ -314,7 +315,7 @@ class Process(Guest):
 
     def arrange(self, members: list[T]) -> list[T]:
         """Iterate over a set of the state in one of two orders."""
-        if len(members) < 2 or is_plumbing(_find_caller()):
+        if len(members) < 2 or is_plumbing(find_caller()):
             return members
         return self.pick("the order of a set", (members, members[::-1]), is_sample=len(members) > 2)
 
@@ -340,7 +341,7 @@ class Process(Guest):
 
     def read_clock(self, name: str, *, is_wall: bool) -> float:
         """Read the clock of all processes. A driver, and a package that only measures durations, get a private one."""
-        frame = _find_caller()
+        frame = find_caller()
         is_statistic = f"{frame.f_globals.get('__name__')}.".startswith(_STATISTICS)
         if owner_of(frame.f_code.co_filename) is Owner.USER or (is_wall and not is_statistic):
             seconds: float = self.ask(Kind.HOST, ("tick", (name, is_wall)))
@@ -358,13 +359,6 @@ _STATISTICS = (
     "sqlalchemy.pool.",
 )
 """Modules that read the wall clock only for the age of a connection or the duration of a query."""
-
-
-def _find_caller() -> Any:
-    frame = sys._getframe(1)
-    while frame.f_back is not None and owner_of(frame.f_code.co_filename) is Owner.QUORATE:
-        frame = frame.f_back
-    return frame
 
 
 @functools.cache
