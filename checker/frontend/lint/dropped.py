@@ -65,15 +65,7 @@ def check_statement(node: ast.Expr, names: Scope) -> Iterator[Finding]:
         None,
     )
     if call is not None:
-        why = "Values never change in place: this creates a new value, which is then discarded."
-        yield Finding(
-            value,
-            "dropped",
-            f"the result of {quote_source(value)} is dropped",
-            why,
-            _suggest_fix(value, call),
-            Severity.ERROR,
-        )
+        yield _dropped_result_finding(value, call)
     elif isinstance(value, ast.Compare) and isinstance(value.ops[0], ast.Eq):
         left, right = ast.unparse(value.left), ast.unparse(value.comparators[0])
         instead = f"Write {left} = {right}."
@@ -91,15 +83,7 @@ def check_statement(node: ast.Expr, names: Scope) -> Iterator[Finding]:
             Severity.ERROR,
         )
     elif isinstance(value, ast.Compare | ast.BinOp | ast.BoolOp | ast.UnaryOp):
-        why = "Values never change in place: this creates a new value, which is then discarded."
-        yield Finding(
-            value,
-            "dropped",
-            f"the result of {quote_source(value)} is dropped",
-            why,
-            _suggest_fix(value, value),
-            Severity.ERROR,
-        )
+        yield _dropped_result_finding(value, value)
     else:
         is_uncalled = infer(value, names) is Uncalled
         instead = (
@@ -112,6 +96,12 @@ def check_statement(node: ast.Expr, names: Scope) -> Iterator[Finding]:
             "Its value is never used.",
             instead,
         )
+
+
+def _dropped_result_finding(value: ast.expr, call: ast.expr) -> Finding:
+    what = f"the result of {quote_source(value)} is dropped"
+    why = "Values never change in place: this creates a new value, which is then discarded."
+    return Finding(value, "dropped", what, why, _suggest_fix(value, call), Severity.ERROR)
 
 
 def _suggest_fix(value: ast.expr, call: ast.expr) -> str:

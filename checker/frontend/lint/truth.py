@@ -24,38 +24,19 @@ def check_condition(node: ast.expr, names: Scope, *, operand: bool = False) -> I
     if not always_true(hint):
         return
     classes = {class_of(option) for option in options(hint) or ()}
+    what = f"{quote_source(node)} is always true"
     if classes == {Uncalled}:
         why = "It is a function that is not called, and Python treats a function as true."
-        yield Finding(
-            node,
-            "condition",
-            f"{quote_source(node)} is always true",
-            why,
-            f"Write {ast.unparse(node)}(...).",
-            Severity.ERROR,
-        )
+        yield Finding(node, "condition", what, why, f"Write {ast.unparse(node)}(...).", Severity.ERROR)
     elif isinstance(node, ast.GeneratorExp):
         why = "Python treats a generator as true, whatever it would yield."
-        yield Finding(
-            node,
-            "condition",
-            f"{quote_source(node)} is always true",
-            why,
-            "Write all(...) or any(...) around it.",
-            Severity.ERROR,
-        )
+        yield Finding(node, "condition", what, why, "Write all(...) or any(...) around it.", Severity.ERROR)
     elif operand and isinstance(names.static(node), Enum):
         yield _constant_operand_finding(node, true=True)
     else:
         type_names = " or ".join(f"`{cls.__name__}`" for cls in classes if cls is not Lazy) or "a generator"
         why = f"Python treats every value of {type_names} as true."
-        yield Finding(
-            node,
-            "constant-condition",
-            f"{quote_source(node)} is always true",
-            why,
-            "Write an explicit comparison.",
-        )
+        yield Finding(node, "constant-condition", what, why, "Write an explicit comparison.")
 
 
 def _constant_operand_finding(node: ast.expr, true: bool) -> Finding:
