@@ -18,7 +18,7 @@ from pathlib import Path
 from typing import Any
 
 import click
-from attrs import frozen
+from attrs import evolve, frozen
 from click.core import ParameterSource
 
 from checker.files.toml import read_toml
@@ -76,14 +76,7 @@ def locate_constant_errors(constants: Sequence[str]) -> Iterator[None]:
         notes = (
             () if wrong is not None else tuple(f"{constant} is set at {constant.at}" for constant in written)
         )
-        raise CallError(
-            problem.code,
-            problem.what,
-            why=problem.why,
-            instead=problem.instead,
-            at=at,
-            notes=(*problem.notes, *notes),
-        ) from error
+        raise CallError.from_problem(evolve(problem, at=at, notes=(*problem.notes, *notes))) from error
 
 
 def requests(ctx: click.Context, given: Mapping[str, Any]) -> list[tuple[str, Mapping[str, Any]]]:

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from difflib import get_close_matches
 from enum import StrEnum
 from pathlib import Path
+from typing import Self
 
 from attrs import evolve, frozen
 
@@ -85,6 +86,12 @@ class QuorateError(Exception):
     ) -> None:
         self.problem = Problem(code, what, why, instead, at, tuple(notes))
         super().__init__(self._plain())
+
+    @classmethod
+    def from_problem(cls, problem: Problem) -> Self:
+        """Return the error that reports a problem."""
+        code, what, notes = problem.code, problem.what, problem.notes
+        return cls(code, what, why=problem.why, instead=problem.instead, at=problem.at, notes=notes)
 
     def __reduce__(self) -> tuple[object, ...]:
         """An error may come from a worker process. The state stays behind, since its class may not be importable."""

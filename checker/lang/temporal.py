@@ -23,7 +23,7 @@ import types
 from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Concatenate, Generic, Literal, NoReturn, TypeAlias, TypeVar, overload
 
-from attrs import field, frozen
+from attrs import evolve, field, frozen
 
 from checker.lang import source
 from checker.lang.closures import capture
@@ -384,9 +384,6 @@ def conjuncts(formula: Formula[S]) -> Iterable[Formula[S]]:
 
 def located(error: SpecError, function: Callable[..., Any]) -> SpecError:
     """Return `error` with the location of the method that built the formula, unless it already has a location."""
-    problem = error.problem
-    if problem.at is not None:
+    if error.problem.at is not None:
         return error
-    at = source.at_function(function)
-    notes = problem.notes
-    return SpecError(problem.code, problem.what, why=problem.why, instead=problem.instead, at=at, notes=notes)
+    return SpecError.from_problem(evolve(error.problem, at=source.at_function(function)))

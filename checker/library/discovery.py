@@ -26,7 +26,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, cast
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import role_of
@@ -356,7 +356,7 @@ def _import_error(error: BaseException, file: Path) -> SpecError:
     """Convert an exception from importing a spec to a SpecError with a location."""
     at = source.at_raise(error, lambda name: Path(name).parent == file.parent)
     if isinstance(error, SpecError):
-        return error if error.problem.at else _with_location(error, at)
+        return error if error.problem.at else SpecError.from_problem(evolve(error.problem, at=at))
     if isinstance(error, SyntaxError) and error.filename and error.lineno:
         return _syntax_error(error)
     message = re.sub(r" \([^()]*\)$", "", str(error)) if isinstance(error, ImportError) else str(error)
@@ -367,14 +367,6 @@ def _import_error(error: BaseException, file: Path) -> SpecError:
         instead=import_advice(error)
         or "Fix the line shown here; importing a spec only defines classes and functions.",
         at=at,
-    )
-
-
-def _with_location(error: SpecError, at: Location | None) -> SpecError:
-    """Return a copy of a SpecError with the location `at`."""
-    problem = error.problem
-    return SpecError(
-        problem.code, problem.what, why=problem.why, instead=problem.instead, at=at, notes=problem.notes
     )
 
 

@@ -159,13 +159,9 @@ class Context:
 
     def reject_mistake(self, failure: str, at: Location | None) -> None:
         """Raise the lowering's own error if it has foreseen an uncaught exception, since that is a mistake in the spec."""
-        for problem in (
-            self.obstacles
-            if at and failure.startswith(("uncaught AttributeError", "uncaught TypeError"))
-            else ()
-        ):
-            is_here = at and problem.at and (problem.at.file, problem.at.line) == (at.file, at.line)
+        if at is None or not failure.startswith(("uncaught AttributeError", "uncaught TypeError")):
+            return
+        for problem in self.obstacles:
+            is_here = problem.at and (problem.at.file, problem.at.line) == (at.file, at.line)
             if is_here and problem.code in ("process/name", "process/arguments", "process/await"):
-                raise SpecError(
-                    problem.code, problem.what, why=problem.why, instead=problem.instead, at=problem.at
-                )
+                raise SpecError.from_problem(problem)

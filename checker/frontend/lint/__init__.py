@@ -30,11 +30,7 @@ def diagnose(declaration: Declaration) -> tuple[Problem, ...]:
 def lint(declaration: Declaration) -> tuple[str, ...]:
     """Return each warning about a model's functions as one line. Raises SpecError with all errors."""
     problems = diagnose(declaration)
-    Errors(
-        SpecError(problem.code, problem.what, why=problem.why, instead=problem.instead, at=problem.at)
-        for problem in problems
-        if problem.severity is Severity.ERROR
-    ).raise_all()
+    Errors(SpecError.from_problem(each) for each in problems if each.severity is Severity.ERROR).raise_all()
     return tuple(dict.fromkeys(map(format_warning, problems)))
 
 

@@ -112,15 +112,7 @@ def poll_while_reading(lines: Iterable[Line], poll: Callable[[], None]) -> Itera
 
 def with_location(error: QuorateError, at: Location) -> CallError:
     """Return a copy of an error with the location `at`, unless the error already has one."""
-    problem = evolve(error.problem, at=error.problem.at or at)
-    return CallError(
-        problem.code,
-        problem.what,
-        why=problem.why,
-        instead=problem.instead,
-        at=problem.at,
-        notes=problem.notes,
-    )
+    return CallError.from_problem(evolve(error.problem, at=error.problem.at or at))
 
 
 MAX_QUOTED_LINE = 2000
