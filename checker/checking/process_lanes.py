@@ -40,9 +40,9 @@ Path = tuple[Any, ...]
 ACTIONS = Lane("actions")
 
 _BARE = re.compile(
-    r"starts|runs on|resumes after .*?(?=, (choosing|in task|giving up)|; in the same turn|$)|resumes"
+    r"resumes after .*?(?=, (choosing|in task|giving up)|; in the same turn|$)|(starts|runs on|resumes)(?![\w.\[])"
 )
-"""The beginning of a label that does not say what a process does."""
+"""The beginning of a label that does not say what a process does. A service may have a name such as `resumes`."""
 
 
 def add_process_lanes(

@@ -67,7 +67,7 @@ def _add_events(step: Step, events: Sequence[TaskEvent]) -> Step:
         return evolve(step, story=story)
     label = (
         step.event.label
-        if re.match(r"starts|runs on|resumes(?! after)", step.event.label)
+        if re.match(r"(starts|runs on|resumes(?! after))(?![\w.\[])", step.event.label)
         else step.summary[1]
     )
     label = re.sub(r"; in the same turn, resumes(?! after)", "", label)

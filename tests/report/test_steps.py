@@ -213,6 +213,26 @@ def test_each_process_has_a_column_and_each_change_its_statement() -> None:
     ]
 
 
+class Hiring(Shared):
+    resumes: Store
+
+
+@frozen
+class Hires(Model[Hiring]):
+    @process
+    async def recruiter(self, s: Hiring) -> None:
+        await s.resumes.put(True)
+
+    @always
+    def is_open(self, s: Hiring) -> bool:
+        return not s.resumes.locked
+
+
+@pytest.mark.parametrize("engine", ["python", "tables"])
+def test_the_name_of_a_service_is_not_taken_for_a_word_of_the_label(engine: str) -> None:
+    assert re.match(r"[\d-]+  put\(True\) ", report(Hires(), engine=engine)[1])
+
+
 def test_coroutines_that_are_run_have_the_same_rows() -> None:
     def rows(engine: str) -> list[str]:
         return sorted(text[1:] for text in report(Lock(), engine=engine))
