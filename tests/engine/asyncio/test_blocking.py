@@ -76,6 +76,20 @@ def test_sleeps_choices_ids_and_clocks(body, condition, holds, tmp_path):
     assert (result.holds, violated(result)) == (holds, [] if holds else ["goal"])
 
 
+@pytest.mark.parametrize(
+    ("top", "call"),
+    [
+        ("from time import sleep", "sleep"),
+        ("pause = (lambda sleep: lambda seconds: sleep(seconds))(time.sleep)", "pause"),
+        ("class Timer: ...\nTIMERS = [Timer()]\nTIMERS[0].sleep = time.sleep", "TIMERS[0].sleep"),
+    ],
+    ids=["global", "closure", "attribute"],
+)
+def test_a_function_that_was_stored_on_import_is_replaced(top, call, tmp_path):
+    body = f"n = s.n\n{call}(0.001)\ns.n = n + 1"
+    assert violated(run_blocking(tmp_path, body, top, nodes=2, members=at_end("s.n == 2"))) == ["goal"]
+
+
 def test_an_exception_names_its_line(tmp_path):
     result = run_blocking(tmp_path, "if s.db.add() == 2:\n    {}['missing']", nodes=2)
     assert violated(result) == ["no_process_fails"]
