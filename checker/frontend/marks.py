@@ -115,10 +115,7 @@ def _validate_method(cls: type[Any], name: str, value: Any, role: Role) -> Calla
         setattr(owner_of(cls, name), name, function)
     parameters = list(signature(function).parameters.values())
     if not parameters or not _can_be_self(cls, function, parameters[0]):
-        formatted = (
-            f"{parameter.name}: {str(parameter.annotation).strip(chr(39))}" for parameter in parameters
-        )
-        header = ", ".join(["self", *formatted])
+        header = ", ".join(["self", *map(_format_parameter, parameters)])
         raise SpecError(
             "model/no-self",
             f"`{name}` is marked @{role.kind}, and does not take self",
@@ -140,6 +137,13 @@ def _validate_method(cls: type[Any], name: str, value: Any, role: Role) -> Calla
             at=source.at_function(function) or source.at_class(cls),
         )
     return function
+
+
+def _format_parameter(parameter: inspect.Parameter) -> str:
+    if (hint := parameter.annotation) is inspect.Parameter.empty:
+        return parameter.name
+    text = hint.__name__ if isinstance(hint, type) else str(hint).strip("'")
+    return f"{parameter.name}: {text}"
 
 
 def _can_be_self(cls: type[Any], function: Callable[..., Any], first: inspect.Parameter) -> bool:

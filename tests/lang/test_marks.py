@@ -7,6 +7,9 @@ from pathlib import Path
 import pytest
 
 from checker.api import check_model as check
+from checker.frontend.marks import marked_methods
+from checker.lang import action
+from checker.lang.errors import SpecError
 from checker.library.constants import instantiate
 from checker.library.discovery import find
 from tests.lang.slips import COUNTER, counter, declared, mistake
@@ -55,6 +58,14 @@ JUMP = "def jumps(self, s: State) -> State | None:\n    return State(9) if s.x =
 def test_a_mark_without_effect_is_refused(tmp_path: Path, body: str, code: str, at: str) -> None:
     """The message points at the method, or at the mark."""
     assert mistake(tmp_path, counter(body)) == (code, at)
+
+
+def test_the_advice_for_a_missing_self_can_be_pasted() -> None:
+    def low(s, n): ...
+
+    low.__annotations__["s"] = int
+    with pytest.raises(SpecError, match=r"Write def low\(self, s: int, n\)\."):
+        marked_methods(type("Made", (), {"low": action(low)}))
 
 
 @pytest.mark.parametrize("order", ["@{0}\n@{1}", "@{1}\n@{0}"])
