@@ -122,7 +122,7 @@ class Walker:
         self.depth = depth
         self.tests: list[Reason] = []
         self.loops: dict[str, Any] = {}
-        self.source = source.module_text(function.__code__.co_filename)
+        self.file = function.__code__.co_filename
 
     # -- statements --
 
@@ -344,8 +344,8 @@ class Walker:
 
     def text(self, node: ast.expr) -> str:
         """Return the source code of an expression on a single line."""
-        segment = ast.get_source_segment(self.source, node)
-        if segment is None or "#" in segment:
+        segment = source.node_text(self.file, node)
+        if not segment or "#" in segment:
             return ast.unparse(node)
         return " ".join(segment.split()).replace("( ", "(").replace(" )", ")")
 
