@@ -5,9 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from checker.checking.larger_instances import bounds_among, covers, list_declared
-from checker.lang.bounds import SizeOf
-from checker.lang.hints import field_hints
+from checker.checking.larger_instances import bounds_among, covers, list_declared, list_sizes
 from checker.lang.model import Model
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Evidence, Result
@@ -31,7 +29,10 @@ def warn_of_unproved_claims(model: Model[Any], result: Result) -> Iterator[Diagn
             name
             for name, value in fixed
             if not covers(model, (), ((name, value),))
-            and (Evidence.PROVED_ANY in verdicts or not _is_size_or_bound(model, name))
+            and (
+                Evidence.PROVED_ANY in verdicts
+                or not (name in list_sizes(model) or bounds_among(model, [name]))
+            )
         ]
         if uncovered:
             kept = " ".join(f"{name}={getattr(model, name)}" for name in uncovered)
@@ -40,8 +41,3 @@ def warn_of_unproved_claims(model: Model[Any], result: Result) -> Iterator[Diagn
                 f"the proof keeps {kept}, but @tolerates claims more. To cover that claim, add `{options}`."
             )
             yield Diagnostic(WarningCode.CLAIM_NOT_PROVED, text)
-
-
-def _is_size_or_bound(model: Model[Any], name: str) -> bool:
-    marks = getattr(field_hints(type(model))[name], "__metadata__", ())
-    return any(isinstance(mark, SizeOf) for mark in marks) or bool(bounds_among(model, [name]))

@@ -126,7 +126,7 @@ def explain_deadlock(declaration: Declaration, state: Any) -> list[str]:
             continue
         arguments = tuple(next(iter(p.type.members()), None) for p in action.parameters)
         first, *details = explain_disabled(declaration, action, state, arguments)
-        step = f"  {'for instance ' * bool(arguments)}{_format_call(action, arguments)}: "
+        step = f"  {'for instance ' * bool(arguments)}{format_call(action, arguments)}: "
         is_ours = isinstance(declaration.model, Cluster) and action.name in vars(Cluster)
         lines.append(abridged(step + first, "" if is_ours else step + getattr(first, "short", first)))
         lines += [abridged(f"    {line}") for line in details]
@@ -277,12 +277,13 @@ def _format_step(declaration: Declaration, move: Move) -> str:
     except (Exception, OutOfBudget):  # the code that draws the trace reports errors in the model's hints
         event = None
     if event is None:
-        return _format_call(action, move.arguments)
+        return format_call(action, move.arguments)
     at, label, sender = event
     where = "" if at is None else f"{show(at)}: " if sender in (None, at) else f"{show(sender)}→{show(at)} "
     return f"{where}{label}"
 
 
-def _format_call(action: Action, arguments: tuple[Any, ...]) -> str:
+def format_call(action: Action, arguments: tuple[Any, ...]) -> str:
+    """Format a step as a call of its action."""
     names = [parameter.name for parameter in action.parameters]
     return call(action.name, zip(names, arguments, strict=True))

@@ -15,7 +15,7 @@ from attrs import frozen
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import Arguments, State
 from checker.engine.temporal.refinement.mapping import Mapping
-from checker.engine.why.explain import explain_disabled
+from checker.engine.why.explain import explain_disabled, format_call
 from checker.engine.why.walker import call_without_guards
 from checker.frontend.declared import Action
 from checker.frontend.display.changes import ABSENT, Change, changes
@@ -85,7 +85,7 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
     before, after = mapping.image(behaviour[-2].state), mapping.image(move.state)
     assert move.action is not None
     action = mapping.declaration.actions[move.action]
-    text = _format_call(action, move.arguments)
+    text = format_call(action, move.arguments)
     if mapping.declaration.tabulation is not None:  # the arguments are texts
         text = ReferenceSystem(mapping.declaration).describe(move.action, move.arguments)
     step = f"step {len(behaviour) - 1}, {text}"
@@ -206,11 +206,11 @@ def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State) -> lis
         ):
             lines += [f"  and {guards[0]}", *[f"    {line}" for line in guards[1:]]]
     elif near.enabled:
-        lines = [f"nearest is {_format_call(near.action, near.arguments)}, which leads to a different state:"]
+        lines = [f"nearest is {format_call(near.action, near.arguments)}, which leads to a different state:"]
         return [*lines, *[f"  {line}" for line in _format_changes(changes(before, near.result))]]
     else:
         guard = explain_disabled(mapping.abstract, near.action, before, near.arguments)
-        lines = [f"nearest is {_format_call(near.action, near.arguments)}: {guard[0]}"]
+        lines = [f"nearest is {format_call(near.action, near.arguments)}: {guard[0]}"]
         lines += [f"  {line}" for line in guard[1:]]
     if near.distance:
         lines.append("  and it would lead to a different state:")
@@ -229,8 +229,3 @@ def _format_change(change: Change) -> str:
         gained = change.before is ABSENT
         return f"{change.path} {'gains' if gained else 'loses'} {show(change.after if gained else change.before)}"
     return f"{change.path}: {show(change.before)} → {show(change.after)}"
-
-
-def _format_call(action: Action, arguments: Arguments) -> str:
-    names = [parameter.name for parameter in action.parameters]
-    return call(action.name, zip(names, arguments, strict=True))
