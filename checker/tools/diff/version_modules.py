@@ -19,7 +19,7 @@ import runpy
 import sys
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, chdir, contextmanager, nullcontext, suppress
-from functools import partial
+from functools import lru_cache, partial
 from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
@@ -235,9 +235,15 @@ def _find_version(cls: type[Any]) -> VersionModules | None:
 
 def list_functions(cls: type[Any]) -> list[FunctionType]:
     """Return every function of the user's that the version of a model has loaded, except those of models and tests."""
-    version = _find_version(cls)
-    modules = (sys.modules.get(cls.__module__), *(version.modules.values() if version else ()))
-    namespaces = {id(vars(each)): vars(each) for each in modules if owner_of_module(each) is Owner.USER}
+    version, spec = _find_version(cls), sys.modules.get(cls.__module__)
+    modules = (spec, *(version.modules.values() if version else ()))
+    functions = _find_functions(tuple(each for each in modules if owner_of_module(each) is Owner.USER))
+    return [each for each in functions if not _is_test(each, spec)]
+
+
+@lru_cache(maxsize=2)  # one entry for each version, because this scans the whole heap
+def _find_functions(modules: tuple[ModuleType, ...]) -> list[FunctionType]:
+    namespaces = {id(vars(each)): vars(each) for each in modules}
     values = (value for names in namespaces.values() for value in names.values())
     classes = [each for each in values if issubclass(type(each), type) and owner_of_class(each) is Owner.USER]
     gc.collect()  # a class that its twin has replaced
@@ -245,8 +251,15 @@ def list_functions(cls: type[Any]) -> list[FunctionType]:
         each for each in gc.get_objects() if type(each) is FunctionType and id(each.__globals__) in namespaces
     ]
     functions += [function for each in classes for _, function in functions_in(each)]
-    skipped = ("test", *(f"{each.__name__}." for each in classes if issubclass(each, Model)))
-    return [each for each in functions if not each.__qualname__.startswith(skipped)]
+    models = tuple(f"{each.__name__}." for each in classes if issubclass(each, Model))
+    return [each for each in functions if not each.__qualname__.startswith(models)]
+
+
+def _is_test(function: FunctionType, spec: ModuleType | None) -> bool:
+    """True for a `test_*` in the spec or in a file of tests. Anywhere else, it may be a view."""
+    file = Path(function.__code__.co_filename)
+    has_tests = str(file) == location_of(spec) or file.match("test_*.py") or file.match("*_test.py")
+    return has_tests and function.__qualname__.startswith("test_")
 
 
 def _enter_guest(cls: type[Any]) -> None:

@@ -1,11 +1,15 @@
 """`diff` compares blocking code that only a framework calls, and never takes two such versions for the same."""
 
+import gc
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
 
+from checker.library.dependencies import Dependencies
+from checker.library.discovery import load_file
+from checker.tools.diff.version_modules import VersionModules, list_functions, running
 from tests.tools.diff.test_since import commit, diff, repository  # noqa: F401 - a fixture
 
 ROUTER = """
@@ -96,3 +100,22 @@ def test_each_version_configures_its_own_django():
         [sys.executable, "-m", "quorate", "diff", "HEAD"], capture_output=True, text=True, check=False
     )
     assert (done.returncode, "counts_all" in done.stdout) == (1, True), done.stdout + done.stderr
+
+
+def test_only_tests_are_left_out_of_the_functions_that_a_framework_may_call(monkeypatch):
+    functions = "def testimonials(db): ...\ndef test_connection(db): ...\n"
+    spec = f"import test_views\n{SPEC}{functions}"
+    for name, source in {"router": ROUTER, "views": functions, "test_views": functions, "spec": spec}.items():
+        Path(f"{name}.py").write_text(source)
+    modules = VersionModules(None, {})
+    with modules.loading():
+        cls = load_file(Path("spec.py")).Counter
+    with running([modules], Dependencies()):
+        listed = list_functions(cls)
+        monkeypatch.setattr(gc, "get_objects", None)  # the heap is scanned only once
+        assert list_functions(cls) == listed
+    tests = [each for each in listed if each.__name__.startswith("test")]
+    assert {(Path(each.__code__.co_filename).stem, each.__name__) for each in tests} == {
+        ("views", "test_connection"),
+        *((module, "testimonials") for module in ("views", "test_views", "spec")),
+    }
