@@ -13,7 +13,7 @@ from checker.report.as_json import dump
 from checker.report.difference_data import difference_data
 from checker.report.findings import WIDTH, Finding, Level, Report, place
 from checker.report.verdict_line import fit_verdict_line
-from checker.result.difference import LOSSES, ComparedProperty, Difference, Safety, format_limits
+from checker.result.difference import LOSSES, ComparedProperty, Difference, Safety, find_raised, format_limits
 
 
 @frozen
@@ -85,10 +85,7 @@ class DifferenceReport(Report):
 def _summarise_difference(diff: Difference) -> list[str]:
     """Return ever shorter wordings of one comparison: its regressions, what is uncertain, or why it is safe."""
     if diff.lost:
-        own = dict(diff.old_constants)
-        raised = format_limits(
-            tuple(pair for pair in diff.constants if isinstance(pair[1], int) and own.get(pair[0]) != pair[1])
-        )
+        raised = format_limits(tuple(find_raised(diff.constants, dict(diff.old_constants)).items()))
         names = ", ".join(prop.name for prop in diff.lost), counted(len(diff.lost), "property")
         return [
             f"the change breaks {text}{tail}"

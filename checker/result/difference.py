@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from enum import Enum
 from typing import Any, Literal
 
@@ -97,6 +97,14 @@ Limits = tuple[tuple[str, int], ...]
 def format_limits(limits: Limits) -> str:
     """Format limits as `timeouts=2 clock.horizon=4`."""
     return " ".join(f"{name}={value}" for name, value in limits)
+
+
+def find_raised(constants: Iterable[tuple[str, Any]], own: Mapping[str, Any]) -> dict[str, int]:
+    """Return the numbers and flags among a result's constants that differ from a model's `own`.
+
+    A search raises no others. Those are frozen in a result, so a string or a list would seem to have changed.
+    """
+    return {name: value for name, value in constants if isinstance(value, int) and value != own.get(name)}
 
 
 @frozen

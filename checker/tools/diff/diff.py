@@ -12,7 +12,7 @@ from __future__ import annotations
 import ast
 import re
 import time
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from typing import Any
 
@@ -58,6 +58,7 @@ from checker.result.difference import (
     Obstacle,
     Unrun,
     classify_outcome,
+    find_raised,
     with_confirmation,
     with_old_definition,
 )
@@ -212,16 +213,8 @@ class _Comparison:
         """Instantiate the old version with the new version's search bounds. Values in `raised` take precedence."""
         return with_bounds(self.original.model, self.new_model, self.free, raised)
 
-    def _thaw(self, constants: Iterable[tuple[str, Any]]) -> dict[str, Any]:
-        """Return a result's constants as a model takes them. Only those that no search has raised can be frozen."""
-        own, frozen = (
-            constants_of(self.new_model),
-            {each.name: each.value for each in self.declared[1].constants},
-        )
-        return {
-            name: own[name] if name in own and frozen.get(name) == value else value
-            for name, value in constants
-        }
+    def _find_raised(self, result: Result | Difference) -> dict[str, int]:
+        return find_raised(result.constants, constants_of(self.new_model))
 
     def knew_all_classes(self) -> bool:
         """False if a search has found a further class in an inferred field. Properties may call its methods."""
@@ -490,7 +483,7 @@ class _Comparison:
         """Add the first step that only the new version takes, and the first that only the old one takes."""
         if self.searching.is_over():
             return attrs.evolve(diff, behaviours="not all behaviours were compared: the run was stopped")
-        steps = self.shared = self._start_shared_steps(self._thaw(diff.constants) if diff.lost else {})
+        steps = self.shared = self._start_shared_steps(self._find_raised(diff) if diff.lost else {})
         is_large = diff.first is None or _count_states(diff.first) > shared_steps.MAX_STATES
         if self.request.max_states or is_large or diff.lost or diff.gained or diff.unconfirmed:
             steps.limit(self.request.max_states or shared_steps.DETAIL_STATES)
@@ -609,7 +602,7 @@ class _Comparison:
         """Decide each property in both versions, given the new version's first search. Also return the old one's."""
         searching, results = self.searching, {prop.name: prop for prop in new.properties}
         old_budget = budget = max(MAX_STATES, 2 * _count_states(new))
-        is_larger = self._thaw(new.constants) != constants_of(self.new_model)
+        is_larger = bool(self._find_raised(new))
         if new.violated:
             searched = 0 if new.states is None else new.states.distinct
             searching.python_states = max(VIOLATED_PYTHON_STATES, 2 * searched)
@@ -800,15 +793,12 @@ class _Comparison:
         if (name := next(filter(results.__contains__, list_goals(self.new.cls)), None)) is not None:
             goal = list_goals(self.old.cls).get(name)
             return {} if goal is None else {name: self.searching.check_goal(self.old_model, name, goal)}
+        raised = self._find_raised(new)
         if not _is_from_deep_search(new):
-            return self._check_old_to_same_depth(results, self._thaw(new.constants))
-        old = (
-            self._check_old_unbounded(results, self._thaw(new.constants))
-            if new.larger_bounds[-1].unbounded
-            else {}
-        )
+            return self._check_old_to_same_depth(results, raised)
+        old = self._check_old_unbounded(results, raised) if new.larger_bounds[-1].unbounded else {}
         unsettled = {name: prop for name, prop in results.items() if name not in old}
-        old |= self._check_old_to_same_depth(unsettled, self._thaw(new.constants), MAX_STATES)
+        old |= self._check_old_to_same_depth(unsettled, raised, MAX_STATES)
         failing = {name for name, prop in results.items() if prop.verdict.evidence is Evidence.VIOLATED}
         for name, prop in old.items():
             if name in failing and classify_outcome(prop, results[name]) == "violated":
@@ -878,7 +868,7 @@ class _Comparison:
         ]
         if not undecided:
             return {}
-        model = attrs.evolve(self.new_model, **self._thaw(first.constants))  # type: ignore[misc]
+        model = attrs.evolve(self.new_model, **self._find_raised(first))  # type: ignore[misc]
         result = self.searching.check_each(model, undecided, max_states=states, witnesses=False)
         return {prop.name: prop for prop in result.properties if prop.name not in decided}
 

@@ -27,7 +27,7 @@ from checker.lang.errors import QuorateError, SpecError
 from checker.lang.goals import list_applicable_goals
 from checker.lang.model import Model, constants_of
 from checker.result.diagnostics import NoteCode
-from checker.result.difference import ComparedProperty, classify_outcome
+from checker.result.difference import ComparedProperty, classify_outcome, find_raised
 from checker.result.larger import Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.fault_model import format_limit
@@ -208,12 +208,8 @@ class LargerSystems:
 
     def _blame(self, old: Model[Any], result: Result, names: list[str], attempt: WithLarger) -> WithLarger:
         """Record the violations that the old version does not have. Remove the others from `names`."""
-        own = constants_of(self._new)  # a sample has raised the bounds as far as its trace needs
-        raised = {
-            name: value
-            for name, value in result.constants
-            if isinstance(value, int) and value != own.get(name)
-        }
+        # A sample has raised the bounds as far as its trace needs.
+        raised = find_raised(result.constants, constants_of(self._new))
         old = evolve(old, **{name: value for name, value in raised.items() if name in constants_of(old)})  # type: ignore[misc]
         shared = []
         for prop in (prop for prop in result.violated if prop.kind != "sometimes" or not result.refuted):

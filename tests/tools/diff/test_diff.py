@@ -16,6 +16,7 @@ from checker.result.difference import Difference, Safety
 from checker.tools.diff import diff
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
+from tests.tools.diff.comparing import compare_classes
 
 TICKETS = '''
 """Tickets are handed out, and each is served once."""
@@ -270,3 +271,42 @@ def test_a_model_without_nodes_cannot_be_rolled_out(tmp_path: Path) -> None:
         group, ["diff", str(tmp_path / "old.py"), str(tmp_path / "old.py"), "--rolling"]
     )
     assert (done.exit_code, "call/nothing-to-roll" in done.stderr) == (2, True)
+
+
+FLAGGED = """
+from quorate import Shared, tolerates
+
+class State(Shared):
+    sent: list[str]
+
+@tolerates(retries=True)
+@frozen
+class Old(Model[State]):
+    retries: bool = False
+    text: str = "hello"
+    peers: tuple[str, ...] = ("a", "b")
+
+    def limit(self) -> int:
+        return 1 + ALLOWED * self.retries
+
+    @action
+    def send(self, s: State) -> None:
+        s.sent = [self.text, *self.peers][: self.limit()]
+
+    @always
+    def once(self, s: State) -> bool:
+        return len(s.sent) <= 1
+
+@frozen
+class New(Old):
+    def limit(self) -> int:
+        return 1 + 2 * self.retries
+"""
+
+
+@pytest.mark.parametrize(("allowed", "outcome"), [("0", "lost"), ("1", "violated in both")])
+def test_the_old_version_gets_a_raised_flag_and_keeps_its_strings(tmp_path, allowed, outcome) -> None:
+    found = compare_classes(tmp_path, FLAGGED.replace("ALLOWED", allowed), "Old", "New")
+    assert outcomes(found)["once"] == outcome
+    verdict = DifferenceReport((found,)).text().splitlines()[-1]
+    assert verdict.endswith("breaks once (retries=True)") == (outcome == "lost")
