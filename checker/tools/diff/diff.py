@@ -117,9 +117,6 @@ DETAIL_S = 20.0
 This is a last resort for states that are very slow to expand. The exit code does not depend on it.
 """
 
-PHASE_STATES, PHASE_FACTOR = 2_000_000, 20
-"""State limit of all other searches after the first, and the multiple of that one's states to which it rises."""
-
 UNREDUCED_FACTOR = 10
 """Factor on the state limit when an old property is checked on the new steps.
 
@@ -398,7 +395,7 @@ class _Comparison:
     def _search_new(self, same: bool) -> Result:
         """Check the new version as `quorate check` does, announce the result, and set the budget of later searches."""
         searching = self.searching
-        searching.max_states = searching.python_states = searching.detail_until = None
+        searching.first_states = searching.python_states = searching.detail_until = None
         with searching.phase("new version"):
             new = searching.check(
                 self.new_model,
@@ -408,7 +405,7 @@ class _Comparison:
         if self.request.on_first_result is not None and not searching.has_announced:
             searching.has_announced = bool(new.violated)
             self.request.on_first_result(new)
-        searching.max_states = max(PHASE_STATES, PHASE_FACTOR * _count_states(new))
+        searching.first_states = _count_states(new)
         return new
 
     def _with_lost_work(self, diff: Difference, old: Result, new: Result) -> Difference:

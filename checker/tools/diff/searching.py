@@ -42,6 +42,9 @@ SIMULATED_STEPS = 10_000
 
 RUN = "the processes were run as they are"
 
+PHASE_STATES, PHASE_FACTOR = 2_000_000, 20
+"""State limit of a later search that sets none, and the multiple of the first search's states to which it rises."""
+
 BLOCKING_STATES = 300
 """The least budget of a later search with blocking processes, whose states cost milliseconds each."""
 
@@ -83,15 +86,13 @@ class Searching:
     began: float = field(factory=time.monotonic)
     most: int = 0
     """The state count of the largest search so far, as an estimate for the next one."""
-    first_states: int = 0
-    """The state count of the first search."""
     engine: str = ""
     """The engine that the last search used."""
 
     label: str = ""
     """The name of the current phase, for the progress line."""
-    max_states: int | None = None
-    """The state budget of a search that sets none."""
+    first_states: int | None = None
+    """The state count of the new version's first search, which has no budget and determines those of the others."""
     python_states: int | None = None
     """A lower budget for versions that cannot be compiled, once the searches can only add detail."""
     detail_until: float | None = None
@@ -169,12 +170,13 @@ class Searching:
         """
         large = self.most > TRIAL_STATES or self.engine == "native"
         options |= {"engine": "asyncio"} if self._runs(model) else {}
-        usual, python_states = max_states or self.max_states, python_states or self.python_states
-        if self.max_states is not None and isinstance(model, Model) and has_blocking_process(type(model)):
-            usual = min(usual or self.max_states, max(BLOCKING_STATES, 2 * self.first_states))
-        max_states = usual
-        if self.max_states is not None and self.request.max_states is not None:
-            max_states, python_states = self.request.max_states, None
+        usual, python_states = max_states, python_states or self.python_states
+        if self.first_states is not None:
+            usual = usual or max(PHASE_STATES, PHASE_FACTOR * self.first_states)
+            if isinstance(model, Model) and has_blocking_process(type(model)):
+                usual = min(usual, max(BLOCKING_STATES, 2 * self.first_states))
+            max_states = self.request.max_states or usual
+            python_states = None if self.request.max_states else python_states
         seconds = self.left()
         if self.detail_until is not None and self.request.max_states is None:
             seconds = min(seconds or inf, max(0.01, self.detail_until - time.monotonic()))
@@ -197,7 +199,6 @@ class Searching:
         self.is_starved |= result.stop_reason is StopReason.STATE_LIMIT and (max_states or 0) < (usual or 0)
         if result.states is not None:
             self.most = max(self.most, result.states.distinct)
-            self.first_states = self.first_states or self.most
         if isinstance(model, Model) and any(prop.trace for prop in result.violated):
             self.failures.setdefault(type(model), result)
         return result
@@ -264,14 +265,14 @@ class Searching:
         """Check the safety properties among `names` on an unbounded network; None if that is not possible."""
         from checker.checking.network_recheck import try_unbounded
 
-        options = CheckOptions(
-            properties=names,
-            budget=Budget(timeout_s=self.left()),
-            symmetry=symmetry,
-            progress=self.progress(),
-            stopped=self.request.stopped,
+        return None if self.is_over() else try_unbounded(model, self._build_options(names, symmetry=symmetry))
+
+    def _build_options(self, names: Sequence[str], **options: Any) -> CheckOptions:
+        """Return the options of a search that chooses its own effort, within the remaining time."""
+        budget, stopped = Budget(timeout_s=self.left()), self.request.stopped
+        return CheckOptions(
+            properties=names, budget=budget, progress=self.progress(), stopped=stopped, **options
         )
-        return None if self.is_over() else try_unbounded(model, options)
 
     def simulation(
         self,
@@ -281,13 +282,7 @@ class Searching:
         fixed: Collection[str] = (),
     ) -> Simulation:
         """Prepare the simulator for invariants and goals, which need not be the cluster's own. It keeps the `fixed` constants."""
-        options = CheckOptions(
-            properties=(),
-            budget=Budget(timeout_s=self.left()),
-            progress=self.progress(),
-            stopped=self.request.stopped,
-        )
-        return Simulation(model, names, goals, options, constants_of(model).keys() - fixed)
+        return Simulation(model, names, goals, self._build_options(()), constants_of(model).keys() - fixed)
 
     @with_watchdog
     def sample(
@@ -325,14 +320,8 @@ class Searching:
         safety = [name for name in names if name not in temporal]
         if not safety or like.states is None or self.is_over():
             return None
-        options = CheckOptions(
-            properties=safety,
-            budget=Budget(timeout_s=self.left()),
-            engine=engine,
-            workers=None if engine == "python" else self.request.workers,
-            progress=self.progress(),
-            stopped=self.request.stopped,
-        )
+        workers = None if engine == "python" else self.request.workers
+        options = self._build_options(safety, engine=engine, workers=workers)
         result, attempt = walk_widely(model, (), options, like.states)
         if attempt.sample and attempt.sample.abandoned and result.engine != "python":
             return self.walk(model, names, like, "python")  # generated code gives up where the spec may raise
