@@ -5,9 +5,7 @@ The graph is always complete: a model that is too large gets no graph rather tha
 
 from __future__ import annotations
 
-from typing import Any
-
-from checker.engine.reference.system import ReferenceSystem
+from checker.engine.reference.projection import Graph
 from checker.engine.reference.watchdog import with_watchdog
 from checker.engine.search.deadlocks import is_deadlock
 from checker.engine.search.search import DEADLOCK
@@ -27,32 +25,25 @@ def state_graph(
 
     States outside the boundary are included, without outgoing edges.
     """
-    system = ReferenceSystem(declaration)
+    graph = Graph(declaration, max_states)
+    system = graph.system
     invariants = system.predicates([prop.name for prop in declaration.properties if prop.kind == "always"])
-    depths: dict[Any, int] = dict.fromkeys(system.initial(), 0)
-    edges: list[GraphEdge] = []
-    numbers = {state: number for number, state in enumerate(depths)}
     nodes: list[StateNode] = []
-    beyond = 0
-    for state in (queue := list(depths)):
-        if len(queue) > max_states:
+    for state in graph.states():
+        if len(graph.depths) > max_states:
             return None
         violated = [predicate.name for predicate in invariants if not predicate.holds(state)]
-        inside = system.inside(state)
-        if inside and is_deadlock(system, state):
+        if system.inside(state) and is_deadlock(system, state):
             violated.append(DEADLOCK)
-        nodes.append(StateNode(state, depths[state], tuple(violated)))
-        for index, arguments, after in system.successors(state) if inside else ():
-            if system.fault(after, state) is not None:
-                beyond += 1
-                continue
-            if after not in numbers:
-                numbers[after], depths[after] = len(queue), depths[state] + 1
-                queue.append(after)
-            action = declaration.actions[index]
+        nodes.append(StateNode(state, graph.depths[state], tuple(violated)))
+    numbers = {state: number for number, state in enumerate(graph.depths)}
+    edges: list[GraphEdge] = []
+    for state, number in numbers.items():
+        for move in graph.moves(state):
+            assert move.action is not None
+            action, label = declaration.actions[move.action], system.describe(move.action, move.arguments)
             named = tuple(
-                (p.name, value, p.type) for p, value in zip(action.parameters, arguments, strict=True)
+                (p.name, value, p.type) for p, value in zip(action.parameters, move.arguments, strict=True)
             )
-            label = system.describe(index, arguments)
-            edges.append(GraphEdge(numbers[state], numbers[after], action.name, named, label))
-    return StateGraph(identify(type(declaration.model)), tuple(nodes), tuple(edges), beyond)
+            edges.append(GraphEdge(number, numbers[move.state], action.name, named, label))
+    return StateGraph(identify(type(declaration.model)), tuple(nodes), tuple(edges), graph.beyond)

@@ -8,7 +8,7 @@ model in any of several states.
 from __future__ import annotations
 
 from collections import Counter, deque
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
 from enum import Enum
 from functools import cache
 from typing import Any
@@ -24,7 +24,6 @@ from checker.lang.values import Bag, Map, Sort, number_of
 from checker.result.exploration import Move
 
 View = Callable[[State], Any]
-States = frozenset[State]
 
 
 class TooLarge(Exception):
@@ -63,7 +62,11 @@ class Graph:
 
     def __init__(self, declaration: Declaration, limit: int, stopped: Callable[[], bool] = bool) -> None:
         self.declaration, self.limit, self._stopped = declaration, limit, stopped
-        self._system = ReferenceSystem(declaration)
+        self.system = ReferenceSystem(declaration)
+        self.depths: dict[State, int] = {}
+        """The states that `states` has found so far, in order, each with its distance from an initial state."""
+        self.beyond = 0
+        """The number of steps that were left out because they exceed the state's type."""
         self._moves: dict[State | None, list[Move]] = {}
 
     @property
@@ -76,28 +79,35 @@ class Graph:
         if self._stopped() or (state not in self._moves and len(self._moves) > self.limit):
             raise TooLarge
         if state not in self._moves:
-            system = self._system
-            if state is None:
-                self._moves[state] = [Move(first, None, ()) for first in system.initial()]
-            else:
-                steps = system.successors(state) if system.inside(state) else ()
-                self._moves[state] = [
-                    Move(after, action, arguments)
-                    for action, arguments, after in steps
-                    if system.fault(after, state) is None
-                ]
+            self._moves[state] = list(self._expand(state))
         return self._moves[state]
+
+    def _expand(self, state: State | None) -> Iterator[Move]:
+        if state is None:
+            yield from map(Move, self.system.initial())
+        elif self.system.inside(state):
+            for action, arguments, after in self.system.successors(state):
+                if self.system.fault(after, state) is None:
+                    yield Move(after, action, arguments)
+                else:
+                    self.beyond += 1
 
     def complete(self) -> Graph:
         """Compute all steps now, and return the graph. Raises TooLarge."""
-        self.states()
+        list(self.states())
         return self
 
-    def states(self) -> States:
-        """Return all reachable states. Raises TooLarge."""
-        return self.follow([None], lambda _: None, None)
+    def states(self) -> Iterator[State]:
+        """Yield the reachable states breadth first, each before it is expanded. Raises TooLarge."""
+        self.depths = depths = {move.state: 0 for move in self.moves(None)}
+        for state in (queue := list(depths)):
+            yield state
+            for move in self.moves(state):
+                if move.state not in depths:
+                    depths[move.state] = depths[state] + 1
+                    queue.append(move.state)
 
-    def follow(self, states: Iterable[State | None], view: View, wanted: Any) -> States:
+    def follow(self, states: Iterable[State | None], view: View, wanted: Any) -> frozenset[State]:
         """Return the states with the view `wanted` that are reached from `states` through no other view."""
         reached: set[State] = set()
         pending = list(states)

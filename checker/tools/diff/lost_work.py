@@ -78,13 +78,8 @@ def find_lost_effects(before: Graph, after: Graph, fields: Collection[str]) -> l
         }
     is_active = False
     try:
-        states = list(dict.fromkeys(move.state for move in after.moves(None)))
-        seen = set(states)
-        for state in states:
+        for state in after.states():
             for move in after.moves(state):
-                if move.state not in seen:
-                    seen.add(move.state)
-                    states.append(move.state)
                 effects = _list_effects(new, state, move)
                 idle -= effects
                 is_active |= bool(effects)
