@@ -5,13 +5,13 @@ Invariant: the steps are reported as identical only if every state was examined.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from checker.engine.declare import declare_tabulated
 from checker.engine.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.engine.search.system import State
-from checker.frontend.display.changes import ABSENT, changes
+from checker.frontend.display.changes import ABSENT, Change, changes
 from checker.frontend.display.show import show
 from checker.frontend.reader import declare_lowered
 from checker.lang.errors import QuorateError, counted
@@ -79,9 +79,9 @@ def _shared_difference(own: Graph, mutant: Model[Any], stopped: Callable[[], boo
 def _difference(original: Graph, mutant: Graph) -> str:
     own, changed = (dict.fromkeys(move.state for move in graph.moves(None)) for graph in (original, mutant))
     if added := [state for state in changed if state not in own]:
-        return f"only the mutant can start with {_describe_initial(next(iter(own)), added[0])}"
+        return f"only the mutant can start with {_describe_initial(own, added[0])}"
     lost = [state for state in own if state not in changed]
-    lacks = f"the mutant cannot start with {_describe_initial(next(iter(changed)), lost[0])}" if lost else ""
+    lacks = f"the mutant cannot start with {_describe_initial(changed, lost[0])}" if lost else ""
     for state in original.states():
         if len(original.depths) > MAX_STATES:
             return ""
@@ -93,9 +93,13 @@ def _difference(original: Graph, mutant: Graph) -> str:
     return lacks or SAME
 
 
-def _describe_initial(reference: State, state: State) -> str:
-    """Describe the first difference between two initial states."""
-    change = changes(reference, state)[0]
+def _describe_initial(others: Iterable[State], state: State) -> str:
+    """Describe how an initial state differs from the nearest of the `others`. Any other differs in harmless ways too."""
+    nearest = min((changes(other, state) for other in others), key=len)
+    return " and ".join(map(_describe_value, nearest))
+
+
+def _describe_value(change: Change) -> str:
     if not change.member:
         return f"{change.path} = {show(change.after)}"
     lacks = change.after is ABSENT

@@ -70,6 +70,30 @@ def test_another_beginning_is_no_equal_step() -> None:
     assert describe_difference(BegunLate(), Begun()) == "the mutant cannot start with now = 3"
 
 
+@frozen
+class Flagged:
+    flag: bool
+    now: Annotated[int, Between(0, 5)]
+
+
+@frozen
+class AnyFlag(Model[Flagged]):
+    most: int = 1
+
+    @initial
+    def begins(self, flag: bool, now: Annotated[int, Between(0, 5)]) -> Flagged | None:
+        return Flagged(flag=flag, now=now) if now <= self.most * flag else None
+
+    @action
+    def stays(self, s: Flagged) -> Flagged:
+        return s
+
+
+def test_an_added_initial_state_is_described_by_the_field_that_is_new() -> None:
+    assert describe_difference(AnyFlag(1), AnyFlag(2)) == "only the mutant can start with now = 2"
+    assert describe_difference(AnyFlag(2), AnyFlag(1)) == "the mutant cannot start with now = 2"
+
+
 def test_nothing_is_said_of_states_that_were_not_looked_at() -> None:
     """A search that was stopped has not seen that all steps are the same."""
     mutant, *_ = [one for one in mutants_of(TURNS.CarefulTurns) if one.text == "len(room.inside) > 2"]
