@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import Any
 
 import attrs
@@ -11,6 +12,9 @@ from checker.frontend.display.show import show
 from checker.lang.plain import ABSENT as NO_ENTRY
 from checker.lang.plain import python_class
 from checker.lang.values import Bag, Map, order
+
+MAX_CHANGES = 6
+"""Maximum number of changes that an explanation lists for one step."""
 
 
 @frozen
@@ -67,6 +71,21 @@ def changes(before: Any, after: Any, path: str = "", *, bookkeeping: bool = True
             )
         return differences
     return [Change(path, before, after)]
+
+
+def describe_changes(differences: Sequence[Change]) -> list[str]:
+    """Put the first few changes into words, one on each line: `seats: 1 → 0`, or `holders gains c2`."""
+    lines = [_describe(change) for change in differences[:MAX_CHANGES]]
+    more = len(differences) - MAX_CHANGES
+    return [*lines, f"and {more} more"] if more > 0 else lines
+
+
+def _describe(change: Change) -> str:
+    if not change.member:
+        return f"{change.path}: {show(change.before)} → {show(change.after)}"
+    if change.before is ABSENT:
+        return f"{change.path} gains {show(change.after)}"
+    return f"{change.path} loses {show(change.before)}"
 
 
 def is_within(path: str, outer: str) -> bool:

@@ -5,7 +5,7 @@ This explains a verdict and decides none, so a small budget is enough.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
@@ -15,12 +15,9 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.budget import Budget, Meter, ProgressSink, label_progress
 from checker.engine.why.explain import explain_disabled
 from checker.frontend.declared import Declaration
-from checker.frontend.display.changes import ABSENT, Change, changes
-from checker.frontend.display.process_view import ProcessView
-from checker.frontend.display.show import show
+from checker.frontend.display.changes import changes, describe_changes
 from checker.lang.errors import SpecError
 from checker.result.difference import OneSided
-from checker.result.exploration import Move
 from checker.result.trace import Step, Trace
 from checker.tools.diff.counterparts import field_names_in, pair_classes, translate
 from checker.tools.diff.written import is_plain, state_type
@@ -30,15 +27,6 @@ MAX_STATES = 3_000
 
 DETAIL_STATES = 500
 """The same if the search could not finish anyway, or a property is lost or gained."""
-
-MAX_CHANGES = 6
-"""Maximum number of changes listed for one step."""
-
-
-def list_shared_changes(declaration: Declaration, behaviour: Sequence[Move]) -> list[str]:
-    """Format what the last step of a behaviour changes in the shared state."""
-    view = ProcessView(declaration)
-    return list_changes(*(view.visible(move.state) for move in behaviour[-2:]))
 
 
 class SharedSteps:
@@ -113,7 +101,7 @@ class SharedSteps:
             return OneSided(trace, (f"{title} cannot start in this state",))
         before, step = trace.steps[-2:]
         why = [f"after the same changes to the shared state, {title} cannot make this one:"]
-        why += list_changes(before.visible, step.visible)
+        why += _list_changes(before.visible, step.visible)
         with suppress(Exception):  # the other version may have no such state, or fail in it
             if self._is_frozen:
                 values = before.state, tuple(value for _, value in step.arguments)
@@ -139,19 +127,8 @@ def _same_action(
         return [f"in {title}, {action.name} is {guard}", *(f"  {line}" for line in details)]
     if after == before:
         return [f"in {title}, {action.name} changes nothing here"]
-    return [f"in {title}, {action.name} does this instead:", *list_changes(before, after)]
+    return [f"in {title}, {action.name} does this instead:", *_list_changes(before, after)]
 
 
-def list_changes(before: Any, after: Any) -> list[str]:
-    """Format the first few differences between two states, indented."""
-    lines = [f"  {_format(change)}" for change in changes(before, after)]
-    omitted = len(lines) - MAX_CHANGES
-    return [*lines[:MAX_CHANGES], f"  and {omitted} more"] if omitted > 0 else lines
-
-
-def _format(change: Change) -> str:
-    if not change.member:
-        return f"{change.path}: {show(change.before)} → {show(change.after)}"
-    if change.before is ABSENT:
-        return f"{change.path} gains {show(change.after)}"
-    return f"{change.path} loses {show(change.before)}"
+def _list_changes(before: Any, after: Any) -> list[str]:
+    return [f"  {line}" for line in describe_changes(changes(before, after))]

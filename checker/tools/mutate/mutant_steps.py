@@ -11,13 +11,12 @@ from typing import Any
 from checker.engine.declare import declare_tabulated
 from checker.engine.reference.projection import Graph, TooLarge, shared_fields, unmatched_behaviour, view_of
 from checker.engine.search.system import State
-from checker.frontend.display.changes import ABSENT, Change, changes
+from checker.frontend.display.changes import ABSENT, Change, changes, describe_changes
 from checker.frontend.display.show import show
 from checker.frontend.reader import declare_lowered
 from checker.lang.errors import QuorateError, counted
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import Model
-from checker.tools.diff.shared_steps import list_shared_changes
 
 MAX_STATES = 3_000
 """Maximum number of states of the original to examine."""
@@ -71,9 +70,10 @@ def _shared_difference(own: Graph, mutant: Model[Any], stopped: Callable[[], boo
         return "it changes the shared state in the same ways: the change is harmless, or matters only with other constants"
     if len(moves) == 1:
         return "the mutant starts in other states"
-    effect = list_shared_changes((changed if added else own).declaration, moves)
+    visible = (changed if added else own).system.processes.visible
+    effect = describe_changes(changes(*(visible(move.state) for move in moves[-2:])))
     start = "only the mutant does this" if added else "the mutant only removes steps; the first is"
-    return f"{start} after {counted(len(moves) - 2, 'step')}: {', '.join(map(str.strip, effect))}"
+    return f"{start} after {counted(len(moves) - 2, 'step')}: {', '.join(effect)}"
 
 
 def _difference(original: Graph, mutant: Graph) -> str:

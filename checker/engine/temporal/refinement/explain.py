@@ -18,8 +18,8 @@ from checker.engine.temporal.refinement.mapping import Mapping
 from checker.engine.why.explain import explain_disabled, format_call
 from checker.engine.why.walker import call_without_guards
 from checker.frontend.declared import Action
-from checker.frontend.display.changes import ABSENT, Change, changes
-from checker.frontend.display.show import call, show
+from checker.frontend.display.changes import changes, describe_changes
+from checker.frontend.display.show import call
 from checker.result.exploration import Move
 from checker.result.proof import TO_INDUCTION
 from checker.result.trace import Counterpart, Step, Trace
@@ -29,9 +29,6 @@ MAX_TRIED = 2_000
 
 MAX_SHOWN = 2
 """Maximum number of near misses shown."""
-
-MAX_CHANGES = 6
-"""Maximum number of field changes listed for one abstract step."""
 
 
 def abstract_trace(mapping: Mapping, behaviour: Sequence[Move], kind: str) -> Trace:
@@ -92,7 +89,7 @@ def explain_refinement(mapping: Mapping, behaviour: Sequence[Move]) -> list[str]
     lines = [
         f"no step of {mapping.abstract.name} matches the change that {step}, makes to the abstract state:"
     ]
-    lines += [f"  {line}" for line in _format_changes(changes(before, after))]
+    lines += [f"  {line}" for line in describe_changes(changes(before, after))]
     near = _nearest(mapping, before, after)
     if not near:
         lines.append(f"no action of {mapping.abstract.name} is a close match.")
@@ -108,7 +105,7 @@ def _explain_initial_state(mapping: Mapping, state: State) -> list[str]:
     nearest = min((changes(start, image) for start in starts), key=len, default=None)
     if nearest:
         lines.append("it differs from the nearest initial state in:")
-        lines += [f"  {line}" for line in _format_changes(nearest)]
+        lines += [f"  {line}" for line in describe_changes(nearest)]
     return lines
 
 
@@ -207,25 +204,12 @@ def _describe_near_miss(mapping: Mapping, near: _NearMiss, before: State) -> lis
             lines += [f"  and {guards[0]}", *[f"    {line}" for line in guards[1:]]]
     elif near.enabled:
         lines = [f"nearest is {format_call(near.action, near.arguments)}, which leads to a different state:"]
-        return [*lines, *[f"  {line}" for line in _format_changes(changes(before, near.result))]]
+        return [*lines, *[f"  {line}" for line in describe_changes(changes(before, near.result))]]
     else:
         guard = explain_disabled(mapping.abstract, near.action, before, near.arguments)
         lines = [f"nearest is {format_call(near.action, near.arguments)}: {guard[0]}"]
         lines += [f"  {line}" for line in guard[1:]]
     if near.distance:
         lines.append("  and it would lead to a different state:")
-        lines += [f"    {line}" for line in _format_changes(changes(before, near.result))]
+        lines += [f"    {line}" for line in describe_changes(changes(before, near.result))]
     return lines
-
-
-def _format_changes(differences: Sequence[Change]) -> list[str]:
-    lines = [_format_change(change) for change in differences[:MAX_CHANGES]]
-    more = len(differences) - MAX_CHANGES
-    return [*lines, f"and {more} more"] if more > 0 else lines
-
-
-def _format_change(change: Change) -> str:
-    if change.member:
-        gained = change.before is ABSENT
-        return f"{change.path} {'gains' if gained else 'loses'} {show(change.after if gained else change.before)}"
-    return f"{change.path}: {show(change.before)} → {show(change.after)}"
