@@ -141,7 +141,7 @@ def decisions() -> list[object]:
     original, _ = survival.check_reference(Careless, {}, None, limits)
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(survival, "check_with_recheck", lambda *_, **__: limited)
-        fate = survival.check_mutant(Careless, mutants_of(Careless)[0], [original], None, limits).fate
+        fate = survival.check_mutant(Careless, mutants_of(Careless)[0], original, None, limits).fate
     return [
         [str(prop.verdict) for result in (passed, limited) for prop in result.properties],
         [exit_code(result, strict=True) for result in (passed, limited)],

@@ -9,9 +9,8 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
-import attrs
 from attrs import evolve, field, frozen
 
 from checker.checking.selection import select
@@ -26,6 +25,7 @@ from checker.frontend.per_class import once_per_class
 from checker.frontend.probe import ending_probes_when
 from checker.lang.errors import CallError, SpecError
 from checker.lang.former_names import declared_name
+from checker.lang.model import constants_of
 from checker.library.constants import instantiate
 from checker.library.discovery import find, is_path
 from checker.library.imports import ROOT
@@ -107,9 +107,20 @@ class _Task:
     together: tuple[int, ...]
     """The numbers of the mutants that share one compiled library."""
     texts: tuple[str, ...]
-    sizes: tuple[ReferenceRun, ...]
-    properties: tuple[str, ...]
+    reference: ReferenceRun
+    """If it is the requested instance, `texts` replace its constants, which may not be picklable either."""
+    properties: tuple[str, ...] | None
     budget: MutationLimits
+
+    def load(self) -> tuple[type[Any], Mutant, ReferenceRun]:
+        """Return the model, the mutant and the reference with its constants."""
+        cls, reference = _loaded(self.spec), self.reference
+        if reference.is_requested:
+            reference = evolve(reference, constants=_constants(cls, self.texts))
+        return cls, every_mutant(cls)[self.number - 1], reference
+
+
+_Run = Callable[[_Task, Callable[[], bool]], T]
 
 
 def mutate(
@@ -141,45 +152,38 @@ def mutate(
     together = tuple(select_joinable(cls, mutants, constants, should_stop))
     family = _joined(request.spec, together) if together else cls
     with_guesses(family(**constants), save_guesses(cls(**constants)))
-    sizes = [check_original(family, request, stopped)]
-    tried: list[MutantResult] = []
-    for attempt in _results(request, numbers, together, sizes, should_stop, _run):
-        tried += with_reasons([attempt], accepted)
+    original = check_original(family, request, stopped)
+    tried: dict[int, MutantResult] = {}
+
+    def run_each(run: _Run[T], selected: Sequence[int], reference: ReferenceRun) -> Iterator[tuple[T, int]]:
+        return zip(_results(request, selected, together, reference, should_stop, run), selected, strict=False)
+
+    def list_survivors() -> list[int]:
+        return [number for number, result in tried.items() if result.survives]
+
+    for result, number in run_each(_run, numbers, original):
+        (tried[number],) = with_reasons([result], accepted)
         if progress is not None:
-            progress(tried[-1], len(tried), len(numbers))
+            progress(tried[number], len(tried), len(numbers))
     # An accepted mutant is simulated too, so that a reason which no longer holds becomes stale.
-    unkilled = [index for index, attempt in enumerate(tried) if attempt.fate in SURVIVES]
+    unkilled = [number for number, result in tried.items() if result.fate in SURVIVES]
     if unkilled and not should_stop() and _passes_simulation(cls(**constants), request, stopped):
-        kills = _results(request, [numbers[at] for at in unkilled], together, sizes, should_stop, _simulate)
-        for index, kill in zip(unkilled, kills, strict=False):
-            tried[index] = kill or tried[index]
-    survivors = [index for index, attempt in enumerate(tried) if attempt.survives]
-    larger_instance = (
-        check_larger_instance(family, request, sizes, stopped) if survivors and not should_stop() else None
-    )
-    if larger_instance is not None:
-        sizes = [*sizes, larger_instance]
-        again = _results(
-            request, [numbers[at] for at in survivors], together, [larger_instance], should_stop, _run
-        )
-        for index, attempt in zip(survivors, list(again), strict=False):
-            tried[index] = attempt if attempt.fate == "noticed" else tried[index]
-    survivors = [index for index, attempt in enumerate(tried) if attempt.survives]
-    steps = _results(
-        request, [numbers[at] for at in survivors], together, sizes, should_stop, _describe_survivor
-    )
-    for index, nearest in zip(survivors, list(steps), strict=False):
-        notes = filter(None, (tried[index].note, nearest))
-        tried[index] = evolve(tried[index], note="; ".join(notes))
+        tried |= {number: kill for kill, number in run_each(_simulate, unkilled, original) if kill}
+    is_open = list_survivors() and not should_stop()
+    if larger := check_larger_instance(family, request, original, stopped) if is_open else None:
+        results = run_each(_run, list_survivors(), larger)
+        tried |= {number: result for result, number in results if result.fate == "noticed"}
+    for step, number in run_each(_describe_survivor, list_survivors(), original):
+        tried[number] = evolve(tried[number], note="; ".join(filter(None, (tried[number].note, step))))
     finished = len(tried) == len(numbers) and not should_stop()
     is_full_run = finished and request.since is None and request.operators is None and not request.properties
     return Mutation(
         spec=request.spec,
         about="steps",
-        sizes=tuple(tuple(size.constants.items()) for size in sizes),
-        tried=tuple(tried),
+        sizes=tuple(tuple(each.constants.items()) for each in (original, larger) if each),
+        tried=tuple(tried.values()),
         total=len(numbers),
-        stale=tuple(find_stale(tried, accepted)) if is_full_run else (),
+        stale=tuple(find_stale([*tried.values()], accepted)) if is_full_run else (),
         stopped=None
         if finished
         else ("the time limit was reached" if request.budget.is_over else "interrupted"),
@@ -282,29 +286,23 @@ def check_original(
 def check_larger_instance(
     cls: type[Any],
     request: MutationRequest,
-    sizes: Sequence[ReferenceRun],
+    requested: ReferenceRun,
     stopped: Callable[[], bool] | None = None,
 ) -> ReferenceRun | None:
     """Check the unmutated model on the largest affordable library instance, if that is larger than the default.
 
     Mutants that survive the default instance are retried on this one.
     """
-    requested = next(instance for instance in sizes if instance.is_requested)
     candidates = [
         instance
         for instance in _list_instances(request, requested.constants)
         if requested.states < (instance.distinct or 0) <= LARGE_STATES
     ]
-    return _check_instance(cls, candidates[-1], request, stopped) if candidates else None
-
-
-def _check_instance(
-    cls: type[Any], instance: Expected, request: MutationRequest, stopped: Callable[[], bool] | None
-) -> ReferenceRun | None:
-    other, result = check_reference(
-        cls, instance.constants, request.properties or None, request.budget, stopped
-    )
-    return evolve(other, is_requested=False) if result.stopped is None and not result.refuted else None
+    if not candidates:
+        return None
+    properties = request.properties or None
+    larger, result = check_reference(cls, candidates[-1].constants, properties, request.budget, stopped)
+    return evolve(larger, is_requested=False) if result.stopped is None and not result.refuted else None
 
 
 def _list_instances(request: MutationRequest, given: Constants) -> list[Expected]:
@@ -316,22 +314,14 @@ def _list_instances(request: MutationRequest, given: Constants) -> list[Expected
         for instance in instances()
         if instance.spec == request.spec
         and instance.verdict != "violated"
-        and not _is_usual(instance.constants, given)
+        and any(given.get(name) != value for name, value in instance.constants.items())
     }
     return sorted(by_constants.values(), key=lambda instance: instance.distinct or 0)
 
 
-def _is_usual(constants: Constants, given: Constants) -> bool:
-    return all(given.get(name) == value for name, value in constants.items())
-
-
 def _constants(cls: type[Any], texts: Sequence[str]) -> dict[str, Any]:
-    model = instantiate(cls, texts)
-    return {
-        field.name: getattr(model, field.name)
-        for field in attrs.fields(cast(Any, cls))
-        if field.name != RUNNING_MUTANT
-    }
+    constants = constants_of(instantiate(cls, texts))
+    return {name: value for name, value in constants.items() if name != RUNNING_MUTANT}
 
 
 def _drop_skipped(accepted: Sequence[Accepted], skipped: Iterable[Mutant]) -> list[Accepted]:
@@ -369,14 +359,22 @@ def _results(
     request: MutationRequest,
     numbers: Sequence[int],
     together: tuple[int, ...],
-    sizes: Sequence[ReferenceRun],
+    reference: ReferenceRun,
     stopped: Callable[[], bool],
-    run: Callable[[_Task, Callable[[], bool]], T],
+    run: _Run[T],
 ) -> Iterator[T]:
     """Yield the result of `run` for each of the numbered mutants, in order."""
-    wire = tuple(evolve(size, constants={}) if size.is_requested else size for size in sizes)
+    sent = evolve(reference, constants={}) if reference.is_requested else reference
     tasks = [
-        _Task(request.spec, number, together, request.constants, wire, request.properties, request.budget)
+        _Task(
+            request.spec,
+            number,
+            together,
+            request.constants,
+            sent,
+            request.properties or None,
+            request.budget,
+        )
         for number in numbers
     ]
     at_once = request.at_once or os.cpu_count() or 1
@@ -390,38 +388,28 @@ def _results(
 
 
 def _run(task: _Task, stopped: Callable[[], bool]) -> MutantResult:
-    cls = _loaded(task.spec)
+    cls, mutant, reference = task.load()
     among = (_joined(task.spec, task.together), task.number) if task.number in task.together else None
-    own = _constants(cls, task.texts)
-    sizes = [evolve(size, constants=own) if size.is_requested else size for size in task.sizes]
-    mutant = every_mutant(cls)[task.number - 1]
     with ending_probes_when(stopped):
-        return check_mutant(cls, mutant, sizes, task.properties or None, task.budget, stopped, among)
+        return check_mutant(cls, mutant, reference, task.properties, task.budget, stopped, among)
 
 
 def _simulate(task: _Task, stopped: Callable[[], bool]) -> MutantResult | None:
-    cls = _loaded(task.spec)
-    size = evolve(task.sizes[0], constants=_constants(cls, task.texts))
-    return simulate_mutant(
-        cls, every_mutant(cls)[task.number - 1], size, task.properties or None, task.budget, stopped
-    )
+    return simulate_mutant(*task.load(), task.properties, task.budget, stopped)
 
 
 def _describe_survivor(task: _Task, stopped: Callable[[], bool]) -> str:
     """Describe the nearest step that distinguishes a mutant from the original."""
-    cls = _loaded(task.spec)
-    constants = _constants(cls, task.texts)
-    original, mutant = cls(**constants), every_mutant(cls)[task.number - 1]
-    size = next(size for size in task.sizes if size.is_requested)
-    if not size.is_run and not declare(with_guesses(original, size.guesses)).adapter:
-        return describe_difference(original, mutated(cls, [mutant])(**constants), stopped)
-    if (
-        size.states > MAX_STATES
-        or (own := _original_graph(task.spec, task.texts, stopped, is_run=size.is_run)) is None
-    ):
+    cls, mutant, reference = task.load()
+    constants, guesses = reference.constants, reference.guesses
+    if not reference.is_run and not declare(with_guesses(cls(**constants), guesses)).adapter:
+        return describe_difference(cls(**constants), mutated(cls, [mutant])(**constants), stopped)
+    if reference.states > MAX_STATES:
+        return ""
+    if (own := _original_graph(task.spec, task.texts, stopped, is_run=reference.is_run)) is None:
         return ""
     with applied(cls, mutant) as changed:
-        return describe_shared_difference(own, with_guesses(changed(**constants), size.guesses), stopped)
+        return describe_shared_difference(own, with_guesses(changed(**constants), guesses), stopped)
 
 
 @lru_cache(maxsize=1)  # every survivor is compared with it

@@ -66,10 +66,6 @@ class MutationLimits:
         """
         return None if self.deadline is None else max(0.01, self.deadline - time.time())
 
-    def on(self, engine: Engine) -> MutationLimits:
-        """Return these limits with `engine`, unless the user has chosen an engine."""
-        return evolve(self, engine=engine) if self.engine == "auto" else self
-
     @property
     def is_over(self) -> bool:
         """True if the deadline has passed."""
@@ -125,127 +121,116 @@ def check_reference(
 def check_mutant(
     cls: type[Any],
     mutant: Mutant,
-    sizes: Sequence[ReferenceRun],
+    reference: ReferenceRun,
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
     among: tuple[type[Any], int] | None = None,
 ) -> MutantResult:
-    """Check a mutant on each instance in turn until it is killed, and return the outcome.
+    """Check a mutant on the instance of `reference`, and return the outcome.
 
     `among` is a model that combines many mutants, with this mutant's number in it. Large instances use that
     model, because it is compiled only once.
     """
-    try:
-        with applied(cls, mutant) as mutant_cls:
-            return _check_applied(cls, mutant_cls, mutant, sizes, properties, budget, stopped, among)
-    except _NotLowered as obstacle:  # the original is restored by now
-        return _check_unlowered(cls, mutant, obstacle, properties, budget, stopped)
+    if budget.is_over or (stopped is not None and stopped()):
+        return tried(mutant, "undecided", note="there was no time left")
+    constants = reference.constants
+    with applied(cls, mutant) as mutant_cls:
+        model = with_guesses(mutant_cls(**constants), reference.guesses)
+        try:
+            (declare_tabulated if reference.is_run else declare_lowered)(model)
+        except SpecError as error:
+            obstacle = error.problem.what
+        else:
+            outcome = _search_mutant(model, mutant, reference, properties, budget, stopped, among)
+            # A mutation in place changes the original too.
+            is_comparable = reference.is_requested and not mutant.in_place
+            if outcome.fate == "same states" and is_comparable and is_same_program(cls(**constants), model):
+                return tried(mutant, "same program")
+            return outcome
+    if not mutant.in_place:
+        return tried(mutant, "undecided", note=f"internal error in the generated mutant: {obstacle}")
+    killed = _run_unlowered(cls, mutant, reference, properties, evolve(budget, engine="asyncio"), stopped)
+    return killed or tried(mutant, "undecided", note=f"the mutant cannot be compiled: {obstacle}")
 
 
-class _NotLowered(Exception):
-    """A mutant of a process cannot be lowered at this size."""
-
-    def __init__(self, size: ReferenceRun, what: str) -> None:
-        self.size, self.what = size, what
-
-
-def _check_applied(
-    cls: type[Any],
-    mutant_cls: type[Any],
+def _search_mutant(
+    model: Model[Any],
     mutant: Mutant,
-    sizes: Sequence[ReferenceRun],
+    reference: ReferenceRun,
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None,
     among: tuple[type[Any], int] | None,
 ) -> MutantResult:
-    fate: Fate = "same states"
-    notes: list[str] = []
-    requested = (size.constants for size in sizes if size.is_requested)
-    wanted = None if mutant.in_place else next(requested, None)  # in place, the original is mutated too
-    for number, size in enumerate(sizes):
-        if budget.is_over or (stopped is not None and stopped()):
-            return tried(mutant, "undecided", note="there was no time left")
-        model = with_guesses(mutant_cls(**size.constants), size.guesses)
-        try:
-            (declare_tabulated if size.is_run else declare_lowered)(model)
-        except SpecError as error:
-            if not mutant.in_place:
-                return tried(
-                    mutant, "undecided", note=f"internal error in the generated mutant: {error.problem.what}"
-                )
-            raise _NotLowered(size, error.problem.what) from error
-        try:
-            limits, is_compiled = budget, False
-            if size.is_run:
-                limits = evolve(budget, engine="asyncio")
-            elif among is not None and size.is_native:
-                selected = among[0](**size.constants, **{RUNNING_MUTANT: among[1]})
-                model, is_compiled = with_guesses(selected, size.guesses), True
-            elif size.distinct <= SMALL_STATES:
-                limits = budget.on("python")
-            result = _check(model, properties, limits, size.distinct, stopped, skips_trial=is_compiled)
-        except SpecError as error:
-            is_our_limit = size.is_run and error.problem.code not in KILLING_ERRORS
-            if error.problem.code == "run/unfinished" or is_our_limit:
-                return tried(mutant, "undecided", note=error.problem.what)
-            return tried(mutant, "noticed", (f"error {error.problem.code}",), note=error.problem.what)
-        except InternalError as error:
-            return tried(mutant, "undecided", note=f"internal error: {error}")
-        killers = [name for name in _failing(result) if name not in size.failing]
-        if killers:
-            return tried(
-                mutant,
-                "noticed",
-                killers,
-                note="" if size.is_requested else _format_constants(size.constants),
-            )
-        exceeded = _exceeded_bounds(result) - size.bounds
-        caps = exceeded & {bound.bound for bound in result.bounds_reached if bound.guessed}
-        if size.is_run and caps:
-            return tried(mutant, "undecided", note=f"the search was cut off at `{min(caps)}`")
-        if exceeded and result.stopped is None and _distinct(result) <= size.distinct:
-            return tried(mutant, "noticed", (f"the type of {sorted(exceeded)[0]}",))
-        if result.stopped is not None and result.stop_reason is not StopReason.STATE_LIMIT:
-            return tried(mutant, "undecided", note=result.stopped)
-        if result.stopped is not None:
-            notes.append(f"{result.stopped}, where the original has {size.distinct:,}")
-        if _distinct(result) != size.distinct:
-            fate = "other states"
-        elif wanted is not None and number == 0 and is_same_program(cls(**wanted), mutant_cls(**wanted)):
-            return tried(mutant, "same program")
-    return tried(mutant, fate, note="; ".join(notes))
+    try:
+        is_compiled = False
+        if reference.is_run:
+            budget = evolve(budget, engine="asyncio")
+        elif among is not None and reference.is_native:
+            selected = among[0](**reference.constants, **{RUNNING_MUTANT: among[1]})
+            model, is_compiled = with_guesses(selected, reference.guesses), True
+        elif reference.distinct <= SMALL_STATES and budget.engine == "auto":
+            budget = evolve(budget, engine="python")
+        result = _check(model, properties, budget, reference.distinct, stopped, skips_trial=is_compiled)
+    except SpecError as error:
+        is_our_limit = reference.is_run and error.problem.code not in KILLING_ERRORS
+        if error.problem.code == "run/unfinished" or is_our_limit:
+            return tried(mutant, "undecided", note=error.problem.what)
+        return _killed_by(error, mutant)
+    except InternalError as error:
+        return tried(mutant, "undecided", note=f"internal error: {error}")
+    if killers := [name for name in _failing(result) if name not in reference.failing]:
+        note = "" if reference.is_requested else _format_constants(reference.constants)
+        return tried(mutant, "noticed", killers, note)
+    exceeded = _exceeded_bounds(result) - reference.bounds
+    caps = exceeded & {bound.bound for bound in result.bounds_reached if bound.guessed}
+    if reference.is_run and caps:
+        return tried(mutant, "undecided", note=f"the search was cut off at `{min(caps)}`")
+    if exceeded and result.stopped is None and _distinct(result) <= reference.distinct:
+        return tried(mutant, "noticed", (f"the type of {min(exceeded)}",))
+    if result.stopped is not None and result.stop_reason is not StopReason.STATE_LIMIT:
+        return tried(mutant, "undecided", note=result.stopped)
+    note = (
+        "" if result.stopped is None else f"{result.stopped}, where the original has {reference.distinct:,}"
+    )
+    return tried(
+        mutant, "same states" if _distinct(result) == reference.distinct else "other states", note=note
+    )
 
 
-def _check_unlowered(
+def _run_unlowered(
     cls: type[Any],
     mutant: Mutant,
-    obstacle: _NotLowered,
+    reference: ReferenceRun,
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None,
-) -> MutantResult:
-    """Run the coroutines of a mutant that cannot be lowered. Only a counterexample or an exception kills it.
+) -> MutantResult | None:
+    """Return the result of a mutant that cannot be lowered, if a counterexample or an exception kills it.
 
-    Running them can have more behaviours than the lowering, so the original must pass in the same way.
+    Running the coroutines can have more behaviours than the lowering, so the original must pass in the same way.
     """
-    size, limits = obstacle.size, evolve(budget, engine="asyncio")
-    killers, note = [], ""
+    killed = None
     try:
         with applied(cls, mutant) as mutant_cls:
-            killers = [
-                *_check(mutant_cls(**size.constants), properties, limits, size.distinct, stopped).refuted
-            ]
+            result = _check(
+                mutant_cls(**reference.constants), properties, budget, reference.distinct, stopped
+            )
+        killed = tried(mutant, "noticed", result.refuted) if result.refuted else None
     except QuorateError as error:
         if isinstance(error, SpecError) and error.problem.code == "action/raises":
-            killers, note = [f"error {error.problem.code}"], error.problem.what
-    if killers:
+            killed = _killed_by(error, mutant)
+    if killed is not None:
         with suppress(QuorateError):
-            original = _check(cls(**size.constants), properties, limits, None, stopped)
+            original = _check(cls(**reference.constants), properties, budget, None, stopped)
             if original.stopped is None and not original.refuted:
-                return tried(mutant, "noticed", killers, note=note)
-    return tried(mutant, "undecided", note=f"the mutant cannot be compiled: {obstacle.what}")
+                return killed
+    return None
+
+
+def _killed_by(error: SpecError, mutant: Mutant) -> MutantResult:
+    return tried(mutant, "noticed", (f"error {error.problem.code}",), error.problem.what)
 
 
 def simulate(
@@ -269,7 +254,7 @@ def simulate(
 def simulate_mutant(
     cls: type[Any],
     mutant: Mutant,
-    size: ReferenceRun,
+    reference: ReferenceRun,
     properties: Sequence[str] | None,
     budget: MutationLimits,
     stopped: Callable[[], bool] | None = None,
@@ -277,16 +262,10 @@ def simulate_mutant(
     """Return the result of a mutant of a cluster, if the simulator kills it."""
     try:
         with applied(cls, mutant) as mutant_cls:
-            result = simulate(
-                with_guesses(mutant_cls(**size.constants), size.guesses), properties, budget, stopped
-            )
+            model = with_guesses(mutant_cls(**reference.constants), reference.guesses)
+            result = simulate(model, properties, budget, stopped)
     except SpecError as error:
-        killers = (f"error {error.problem.code}",)
-        return (
-            None
-            if error.problem.code == "run/unfinished"
-            else tried(mutant, "noticed", killers, error.problem.what)
-        )
+        return None if error.problem.code == "run/unfinished" else _killed_by(error, mutant)
     if result is None:
         return None
     note = f"in a simulated run {_format_constants(dict(result.larger_bounds[-1].constants))}"

@@ -50,24 +50,18 @@ def check_vacuity(
     cls = find(request.spec)
     request = evolve(request, properties=declared_names(cls, request.properties))
     accepted = accepted_for(request, cls, "properties")
-    sizes = [check_original(cls, request, stopped)]
-    usual_sizes = len(sizes)
+    original = check_original(cls, request, stopped)
     parts = [
         part for part in parts_of(cls) if not request.properties or part.method.name in request.properties
     ]
     elsewhere = {} if request.inherited else find_other_owners(cls, parts, parts_of)
     parts = [part for part in parts if part not in elsewhere]
-    needed: dict[Mutant, str] = {}
-    stop_reason: str | None = None
-    waiting = list(sizes)
-    while waiting and stop_reason is None and len(needed) < len(parts):
-        rest = [part for part in parts if part not in needed]
-        newly_needed, stop_reason = _needed(cls, rest, waiting.pop(0), request, stopped)
+    needed, stop_reason = _needed(cls, parts, original, request, stopped) if parts else ({}, None)
+    rest = [part for part in parts if part not in needed]
+    is_open = rest and stop_reason is None
+    if larger := check_larger_instance(cls, request, original, stopped) if is_open else None:
+        newly_needed, stop_reason = _needed(cls, rest, larger, request, stopped)
         needed |= newly_needed
-        if not waiting and len(sizes) == usual_sizes and len(needed) < len(parts):
-            larger_instance = check_larger_instance(cls, request, sizes, stopped)
-            sizes += [] if larger_instance is None else [larger_instance]
-            waiting += [] if larger_instance is None else [larger_instance]
     outcomes = [
         tried(part, "noticed", (declared_name(cls, part.method.name),), needed[part])
         if part in needed
@@ -81,7 +75,7 @@ def check_vacuity(
     return Mutation(
         spec=request.spec,
         about="properties",
-        sizes=tuple(tuple(size.constants.items()) for size in sizes),
+        sizes=tuple(tuple(each.constants.items()) for each in (original, larger) if each),
         tried=tuple(outcomes),
         total=len(parts),
         stale=tuple(find_stale(outcomes, accepted)) if stop_reason is None and not request.properties else (),
@@ -151,7 +145,7 @@ def _remove(part: ast.expr, value: bool) -> Change:
 def _needed(
     cls: type[Any],
     parts: list[Mutant],
-    size: ReferenceRun,
+    reference: ReferenceRun,
     request: MutationRequest,
     stopped: Callable[[], bool] | None,
 ) -> tuple[dict[Mutant, str], str | None]:
@@ -166,7 +160,7 @@ def _needed(
     for batch in batches:
         try:
             result = check_model(
-                model(**size.constants),
+                model(**reference.constants),
                 properties=batch,
                 keep_going=True,
                 timeout_s=request.budget.left_s,

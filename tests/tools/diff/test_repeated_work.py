@@ -133,4 +133,4 @@ def test_the_time_limit_kills_no_mutant(file: Path, monkeypatch: pytest.MonkeyPa
     reference = check_reference(module.New, {}, None, limits)[0]
     overdue = Mock(side_effect=unfinished("time ran out", None))
     monkeypatch.setattr(survival, "check_with_recheck", overdue)
-    assert check_mutant(module.New, mutants_of(module.New)[0], [reference], None, limits).fate == "undecided"
+    assert check_mutant(module.New, mutants_of(module.New)[0], reference, None, limits).fate == "undecided"

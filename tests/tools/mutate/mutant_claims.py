@@ -90,7 +90,7 @@ def find_survivors(baseline: Path, entries: list[Accepted]) -> list[str]:
         str(entry)
         for entry in entries
         if any(
-            check_mutant(cls, mutant, [reference], None, limits).fate != "noticed"
+            check_mutant(cls, mutant, reference, None, limits).fate != "noticed"
             for mutant in find_mutants(cls, entry)
         )
     ]

@@ -47,14 +47,14 @@ def test_all_mutants_of_the_model_are_joined() -> None:
 def test_joined_mutants_share_a_compilation_and_keep_their_fates(monkeypatch: pytest.MonkeyPatch) -> None:
     reference = check_reference(TICKETS, {}, None, LIMITS)[0]
     numbers = numbers_of("s.queue.join(s.issued)", "s.served < s.issued", "s.served += 1")
-    alone = [check_mutant(TICKETS, MUTANTS[number], [reference], None, LIMITS) for number in numbers]
+    alone = [check_mutant(TICKETS, MUTANTS[number], reference, None, LIMITS) for number in numbers]
     schema = build_schema(TICKETS, {number: MUTANTS[number] for number in numbers})
     compilations, probes = (
         spy(monkeypatch, compiled_model, "native_model"),
         spy(monkeypatch, reader, "probe"),
     )
-    sizes = [evolve(reference, is_native=True)]
-    joined = [check_mutant(TICKETS, MUTANTS[n], sizes, None, LIMITS, among=(schema, n)) for n in numbers]
+    native = evolve(reference, is_native=True)
+    joined = [check_mutant(TICKETS, MUTANTS[n], native, None, LIMITS, among=(schema, n)) for n in numbers]
     assert joined == alone
     assert len({result.by for result in joined}) > 2
     assert (compilations.call_count, probes.call_count) == (1, 0)
@@ -63,7 +63,7 @@ def test_joined_mutants_share_a_compilation_and_keep_their_fates(monkeypatch: py
 def test_a_mutant_may_outgrow_the_guesses_of_the_original() -> None:
     reference = check_reference(TICKETS, {}, None, LIMITS)[0]
     (mutant,) = [each for each in MUTANTS.values() if each.instead == "s.issued <= 3"]
-    assert check_mutant(TICKETS, mutant, [reference], None, LIMITS).fate == "other states"
+    assert check_mutant(TICKETS, mutant, reference, None, LIMITS).fate == "other states"
 
 
 def test_an_obstacle_to_the_native_engine_kills_no_mutant(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -73,7 +73,7 @@ def test_an_obstacle_to_the_native_engine_kills_no_mutant(monkeypatch: pytest.Mo
         native_search, "compiled", Mock(side_effect=SpecError("native/too-large", "too large"))
     )
     among = build_schema(TICKETS, {number: MUTANTS[number]}), number
-    assert check_mutant(TICKETS, MUTANTS[number], [reference], None, LIMITS, among=among).survives
+    assert check_mutant(TICKETS, MUTANTS[number], reference, None, LIMITS, among=among).survives
 
 
 def test_the_original_is_explored_once_for_all_survivors(monkeypatch: pytest.MonkeyPatch) -> None:

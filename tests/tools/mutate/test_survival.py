@@ -26,7 +26,7 @@ def fate_of(cls: type, text: str, instead: str, times: int = 3) -> MutantResult:
     """What becomes of the mutant that has one text in the place of another."""
     (mutant,) = [one for one in mutants_of(cls) if (one.text, one.instead) == (text, instead)]
     original, _ = check_reference(cls, {}, None, MutationLimits())
-    return check_mutant(cls, mutant, [original], None, MutationLimits(times=times))
+    return check_mutant(cls, mutant, original, None, MutationLimits(times=times))
 
 
 def test_a_mutant_is_noticed_by_a_property_or_an_exception() -> None:
@@ -56,7 +56,7 @@ def test_time_that_is_over_decides_nothing() -> None:
     """No mutant survives because nobody looked."""
     (first, *_) = mutants_of(TURNS.Turns)
     original, _ = check_reference(TURNS.Turns, {}, None, MutationLimits())
-    found = check_mutant(TURNS.Turns, first, [original], None, MutationLimits(deadline=1.0))
+    found = check_mutant(TURNS.Turns, first, original, None, MutationLimits(deadline=1.0))
     assert found.fate == "undecided"
     assert Mutation("turns", "steps", (), (found,), 1).exit_code == 3
 
