@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 from collections import defaultdict
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from copy import deepcopy
 from typing import Annotated, Any
 
@@ -102,7 +103,10 @@ def select_joinable(
     constants: Mapping[str, Any],
     stopped: Callable[[], bool] = bool,
 ) -> dict[int, Mutant]:
-    """Return the mutants that can be compiled together. Each of the others needs its own library."""
+    """Return the mutants that can be compiled together. Each of the others needs its own library.
+
+    If the original has been declared, each attempt starts from its guesses.
+    """
     if list_processes(cls):  # coroutines are mutated in place
         return {}
     candidates = {
@@ -111,9 +115,14 @@ def select_joinable(
         # A function that is mutated in place has no model from which to read the running mutant.
         if not mutant.in_place and not _narrows_type(mutant.text)
     }
+    saved = save_guesses(cls(**constants))
 
     def compiles(some: Mapping[int, Mutant]) -> bool:
-        return not stopped() and _compiles(cls, constants, some)
+        with suppress(QuorateError):
+            if not stopped():
+                compile_model(declare_lowered(with_guesses(build_schema(cls, some)(**constants), saved)))
+                return True
+        return False
 
     return _compilable(candidates, compiles) if compiles({}) else {}
 
@@ -136,12 +145,3 @@ def _compilable(
     subsets = [_compilable({number: mutants[number] for number in half}, compiles) for half in halves]
     together = subsets[0] | subsets[1]
     return together if compiles(together) else max(subsets, key=len)
-
-
-def _compiles(cls: type[Any], constants: Mapping[str, Any], mutants: Mapping[int, Mutant]) -> bool:
-    try:
-        saved = save_guesses(declare_lowered(cls(**constants)).model)
-        compile_model(declare_lowered(with_guesses(build_schema(cls, mutants)(**constants), saved)))
-    except QuorateError:
-        return False
-    return True
