@@ -191,13 +191,8 @@ def derived(
     codes = _codes_of(compile(tree, file, "exec", dont_inherit=True))
     namespace: dict[str, Any] = {"__module__": module.__name__, "__qualname__": name, "__doc__": base.__doc__}
     for draft in drafts:
-        type_values = _type_parameters(base, draft.like)
-        function = _function(
-            codes[draft.node.name], draft, f"{name}.{draft.node.name}", module.__name__, type_values
-        )
-        if type_values or extended_types(base):
-            with suppress(SpecError):  # a helper may use a name that only type checkers know
-                set_annotations(function, _inherited_hints(base, draft.like))
+        function = _function(codes[draft.node.name], draft, base)
+        function.__qualname__, function.__module__ = f"{name}.{draft.node.name}", module.__name__
         namespace[draft.node.name] = function if draft.around is None else draft.around(function)
     extra = constants or {}
     namespace |= annotated_namespace({constant: kind for constant, (kind, _) in extra.items()})
@@ -210,16 +205,20 @@ def derived(
     return cls
 
 
-def _inherited_hints(cls: type[Any], function: Any) -> dict[str, Any]:
-    """Return a method's annotations as `cls` widens them. A copy in a subclass would keep the narrow ones.
+def _copy_hints(cls: type[Any], function: Any, *, is_generic: bool) -> dict[str, Any]:
+    """Return the annotations for a copy of a method: resolved, since strings would lose their scope, and as `cls`
+    widens them, since a copy in a subclass would keep the narrow ones.
 
     An extended record stays as written, because it may still stand for the base record.
     """
-    written = function_hints(function)
-    return {
-        name: written[name] if is_larger_record(written[name], hint) else hint
-        for name, hint in method_hints(cls, function).items()
-    }
+    if is_generic or extended_types(cls):
+        with suppress(SpecError):  # a helper may use a name that only type checkers know
+            written = function_hints(function)
+            return {
+                name: written[name] if is_larger_record(written[name], hint) else hint
+                for name, hint in method_hints(cls, function).items()
+            }
+    return {**own_annotations(function), **readable_hints(function)}
 
 
 def _type_parameters(cls: type[Any], function: Any) -> dict[str, Any]:
@@ -255,25 +254,21 @@ class _NameMangler(ast.NodeTransformer):
         return self.generic_visit(node)
 
 
-def _function(
-    code: CodeType, draft: Draft, title: str, module: str, extra_names: Mapping[str, Any]
-) -> FunctionType:
+def _function(code: CodeType, draft: Draft, base: type[Any]) -> FunctionType:
     """Create the function for a draft from its compiled code.
 
-    It sees the globals and closure variables of the original function, plus `extra_names`.
+    It sees the globals and closure variables of the original function, and the type arguments of `base`.
     """
-    like = draft.like
+    like, type_values = draft.like, _type_parameters(base, draft.like)
     seen = zip(like.__code__.co_freevars, like.__closure__ or (), strict=True)
     enclosed = {name: cell.cell_contents for name, cell in seen if name != "__class__" and cell != CellType()}
-    more = {**type_parameters_in_scope(like), **enclosed, **extra_names}
+    more = {**type_parameters_in_scope(like), **enclosed, **type_values}
     around = {**like.__globals__, **more} if more else like.__globals__  # the copy has no enclosing scope
     function = FunctionType(
         code, around, code.co_name, like.__defaults__, tuple(CellType() for _ in code.co_freevars)
     )
-    function.__kwdefaults__ = like.__kwdefaults__
-    # Strings would lose their scope.
-    set_annotations(function, {**own_annotations(like), **readable_hints(like)})
-    function.__doc__, function.__qualname__, function.__module__ = like.__doc__, title, module
+    function.__kwdefaults__, function.__doc__ = like.__kwdefaults__, like.__doc__
+    set_annotations(function, _copy_hints(base, like, is_generic=bool(type_values)))
     if draft.marked and (role := draft.role or getattr(like, ROLE, None)):
         setattr(function, ROLE, role)
     return function
