@@ -31,13 +31,12 @@ RESERVED = {*KEYWORDS, *(name for owner in (builtins, list, set, dict, str, int)
 
 def find_renames(old: ModuleType, new: ModuleType, others: Iterable[ModuleType]) -> dict[str, str]:
     """Return the new name of each that the change renames. The `others` are the modules that the old version imports."""
-    names = [_list_words(module) for module in (old, new)]
+    trees = [_parse_without_docstrings(module) for module in (old, new)]
+    names = [re.findall(r"\w+", ast.unparse(tree)) for tree in trees]
     gone, fresh = {*_list_own_names(old)} - {*names[1]}, {*_list_own_names(new)} - {*names[0]}
     if not (gone and fresh):
         return {}
-    tree = ast.parse(source.module_text(str(old.__file__)))
-    docs = {id(node.value) for node in source.nodes_in(tree, ast.Expr)}
-    strings = (str(node.value) for node in source.nodes_in(tree, ast.Constant) if id(node) not in docs)
+    strings = (str(node.value) for node in source.nodes_in(trees[0], ast.Constant))
     texts = (
         source.module_text(getattr(module, "__file__", None) or "") for module in others if module is not old
     )
@@ -64,12 +63,11 @@ def apply_renames(text: str, renames: dict[str, str]) -> str:
     return re.sub(r"\w+", lambda word: renames.get(word[0], word[0]), text)
 
 
-def _list_words(module: ModuleType) -> list[str]:
-    """Return the words of a file, without its comments and docstrings."""
+def _parse_without_docstrings(module: ModuleType) -> ast.Module:
     tree = ast.parse(source.module_text(str(module.__file__)))
     for node in source.nodes_in(tree, ast.Expr):
         node.value = ast.Constant(0) if isinstance(node.value, ast.Constant) else node.value
-    return re.findall(r"\w+", ast.unparse(tree))
+    return tree
 
 
 def _list_foreign_names(module: ModuleType) -> Iterator[str]:
