@@ -29,6 +29,9 @@ from checker.tools.diff.rewriting import Draft, derived, draft_branch, renamed
 OLD_NODES = "old_nodes"
 """The name of the constant that holds the nodes running the old version."""
 
+BOOT_AS = "_boot_as"
+"""The generated method through which nodes with roles or an order boot."""
+
 
 def mixed(old: type[Any], new: type[Any], same: SameCode) -> type[Any]:
     """Build a model in which the nodes in `old_nodes` run the old version and the others the new one."""
@@ -42,8 +45,7 @@ def mixed_by(
 ) -> type[Any]:
     """Build a model in which a node runs the old version if the expression `test` is true for it."""
     versions = Versions(old, new, same)
-    # Nodes with roles or an order boot through `_boot_as`.
-    names = [name for name in (*HANDLERS, "_boot_as") if hasattr(new, name)]
+    names = [name for name in (*HANDLERS, BOOT_AS) if hasattr(new, name)]
     drafts = [versions.draft_dispatcher(name, test) for name in names if versions.differs(name)]
     all_constants = {**constants, **extra_constants(old, new)}
     return derived(new, f"{new.__name__}WithOldNodes", [*drafts, *versions.draft_renamed()], all_constants)

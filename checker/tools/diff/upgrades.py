@@ -34,7 +34,7 @@ from checker.lang.node_system import with_parts
 from checker.lang.plain import is_mutable_record
 from checker.lang.protocol import HANDLERS, NodeProtocol, S
 from checker.lang.records import extend, frozen
-from checker.tools.diff.mixtures import Versions, extra_constants
+from checker.tools.diff.mixtures import BOOT_AS, Versions, extra_constants
 from checker.tools.diff.rewriting import Draft, derived, with_environment
 
 RUNS_OLD = "runs_old_version"
@@ -179,7 +179,7 @@ class _Upgrading(Versions):
 
     def draft_boot(self) -> Iterator[Draft]:
         """Draft the methods that boot a node, which starts on the old version."""
-        for name in ("boot", "_boot_as"):  # the second is for nodes with roles or an order
+        for name in ("boot", BOOT_AS):
             if (boot := find_method(self.old, name)) is not None:
                 given = ", ".join(list(signature(boot.function).parameters)[1:])
                 text = f"def {name}(self, {given}):\n    return self.{self.name_of(self.old, boot)}({given})"
