@@ -272,7 +272,7 @@ def _format_one_sided_steps(diff: Difference, width: int) -> Iterator[Line]:
         yield line()
         title = f"after {counted(diff.only_new.steps, 'step')} the same event has another effect in the new version:"
         yield from wrapped(title, width, 0, "bold")
-        yield from _format_one_sided(diff.only_new, width)
+        yield from _format_one_sided(diff.only_new, diff, width)
         return
     for name, side in (("new", diff.only_new), ("old", diff.only_old)):
         if side is not None:
@@ -280,20 +280,31 @@ def _format_one_sided_steps(diff: Difference, width: int) -> Iterator[Line]:
             yield from wrapped(
                 f"only the {name} version does this, after {counted(side.steps, 'step')}:", width, 0, "bold"
             )
-            yield from _format_one_sided(side, width)
+            yield from _format_one_sided(side, diff, width)
 
 
 def _have_same_actions(new: OneSided, old: OneSided | None) -> bool:
     """True if both traces take the same actions, so that only one needs to be shown."""
-    actions = [
-        None if side is None else [(step.action, step.arguments) for step in side.trace.steps]
-        for side in (new, old)
-    ]
-    return new.steps > 0 and actions[0] == actions[1]
+    return new.steps > 0 and old is not None and _list_calls(new.trace) == _list_calls(old.trace)
 
 
-def _format_one_sided(side: OneSided, width: int) -> Iterator[Line]:
-    yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width)
+def _list_calls(trace: Trace) -> list[object]:
+    return [(step.action, step.arguments) for step in trace.steps]
+
+
+def _begins_counterexample(trace: Trace, diff: Difference) -> bool:
+    """True if the report's first counterexample starts in the same state, and with the same steps."""
+    shown = diff.lost[0].new.trace if diff.lost and diff.lost[0].new is not None else None
+    if shown is None or shown.steps[0].visible != trace.steps[0].visible:
+        return False
+    return _list_calls(shown)[: len(trace.steps)] == _list_calls(trace)
+
+
+def _format_one_sided(side: OneSided, diff: Difference, width: int) -> Iterator[Line]:
+    if side is diff.only_new and side.steps and _begins_counterexample(side.trace, diff):
+        yield from wrapped(f"step {side.steps} of the counterexample below", width, 4)
+    else:
+        yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width)
     for text in side.why:
         yield from wrapped(text, width, 4, hang=4)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pytest
+from attrs import evolve
 
 from checker.engine.search.budget import Progress
 from checker.report.difference import render
@@ -88,6 +89,17 @@ def test_a_violation_decides_although_the_old_version_is_not_exhausted(compare, 
     assert (diff.exit_code, outcomes(diff)["small"]) == (1, outcome)
     assert f"the old version was not searched to its end: the budget of {states} states" in render(diff)
     assert "old_stopped" in difference_data(diff)
+
+
+def test_the_steps_of_a_counterexample_are_printed_once(compare) -> None:
+    diff = compare("Good", "Bad")
+    text = render(diff)
+    assert "step 21 of the counterexample below" in text
+    assert (
+        text.count("x 10 -> 11")
+        == render(evolve(diff, only_new=None, only_old=None)).count("x 10 -> 11")
+        == 1
+    )
 
 
 def test_an_exhausted_old_version_gets_no_note(compare) -> None:
