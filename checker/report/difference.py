@@ -183,8 +183,7 @@ def _list_budget_notes(diff: Difference) -> Iterator[str]:
     if reason is not None:  # its time budget was only what the first search had left
         why = "time ran out" if reason is StopReason.TIME_LIMIT else diff.old_stopped
         yield f"the old version was not searched to its end: {why}"
-    is_cut = any(prop.new and prop.new.verdict.evidence is Evidence.BOUNDED for prop in diff.undecided)
-    if reason is StopReason.STATE_LIMIT or (is_cut and not diff.cut_short):
+    if reason is StopReason.STATE_LIMIT:
         yield "--max-states raises the budget of the searches that did not finish"
     if diff.not_native is not None and (reason is not None or diff.undecided):
         yield diff.not_native
