@@ -17,7 +17,7 @@ import inspect
 from collections.abc import Callable, Iterator
 from functools import partial
 from itertools import count, product
-from typing import Any, Literal, cast, get_origin
+from typing import Any, cast, get_origin
 
 from attrs import evolve, frozen
 
@@ -25,7 +25,7 @@ from checker.engine.declare import declare
 from checker.engine.temporal.claims import assumed_in
 from checker.engine.temporal.titles import formula_title
 from checker.frontend.constants import with_shared_constants
-from checker.frontend.declared import Action, Constant, Declaration, Fairness
+from checker.frontend.declared import Constant, Declaration, Fairness
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import records, source
@@ -34,17 +34,16 @@ from checker.lang.former_names import aliases_in, declared_name, stable_name, wi
 from checker.lang.hints import durability, function_hints, type_arguments
 from checker.lang.introspection import own_annotations, signature
 from checker.lang.model import ROLE, Model, constants_of
-from checker.lang.protocol import NodeProtocol
+from checker.lang.protocol import NodeProtocol, S
 from checker.lang.temporal import Fair, Formula, all_of, conjuncts, now
-
-Kind = Literal["constant", "fairness", "durable"]
+from checker.result.assumptions import AssumptionKind
 
 
 @frozen
 class Assumption:
     """An assumption of a model: its name, a description of what dropping it allows, and the relaxed model."""
 
-    kind: Kind
+    kind: AssumptionKind
     name: str
     without: str
     declaration: Declaration
@@ -140,17 +139,14 @@ def _fairness_of_actions(declaration: Declaration) -> Iterator[Assumption]:
     for action in declaration.actions:
         if action.fair is None:
             continue
-        actions = tuple(_unfair(other) if other is action else other for other in declaration.actions)
+        unfair = evolve(action, fair=None, per=())
+        actions = tuple(unfair if other is action else other for other in declaration.actions)
         yield Assumption(
             "fairness",
             action.name,
             f"no {action.fair} fairness of {action.name}",
             evolve(declaration, actions=actions),
         )
-
-
-def _unfair(action: Action) -> Action:
-    return evolve(action, fair=None, per=())
 
 
 def _fairness_of_methods(declaration: Declaration) -> Iterator[Assumption]:
@@ -274,26 +270,18 @@ def _describe_absence(function: Callable[..., Any]) -> str:
 
 def _durable(model: Model[Any], declaration: Declaration) -> Iterator[Assumption]:
     constants = {constant.name: constant for constant in declaration.constants}
-    node = _node_type(type(model))
+    node = type_arguments(type(model), NodeProtocol).get(S)
     if node is None or "crashes" not in constants:
         return
     crashing = _enable_crashes(model, constants)
-    for field in (name for name, durable in durability(node).items() if durable):
+    change = "" if constants["crashes"].value else " (crashes=1)"
+    for field in (name for name, durable in durability(get_origin(node) or node).items() if durable):
         yield Assumption(
             "durable",
             field,
-            f"`{field}` is lost in a crash{_with_crashes(constants)}",
+            f"`{field}` is lost in a crash{change}",
             declare(_make_volatile(crashing, field)),
         )
-
-
-def _node_type(cls: type[Model[Any]]) -> type[Any] | None:
-    """Return the class of a node's state; None if the model is not a node protocol."""
-    arguments = {
-        parameter.__name__: argument for parameter, argument in type_arguments(cls, NodeProtocol).items()
-    }
-    node = arguments.get("S")
-    return None if node is None else cast("type[Any]", get_origin(node) or node)
 
 
 def _enable_crashes(model: Model[Any], constants: dict[str, Constant]) -> Model[Any]:
@@ -302,10 +290,6 @@ def _enable_crashes(model: Model[Any], constants: dict[str, Constant]) -> Model[
     if "restarts" in constants:
         changes["restarts"] = True
     return cast("Model[Any]", evolve(cast(Any, model), **changes))
-
-
-def _with_crashes(constants: dict[str, Constant]) -> str:
-    return "" if constants["crashes"].value else " (crashes=1)"
 
 
 _serial = count(1)

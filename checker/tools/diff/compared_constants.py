@@ -28,14 +28,10 @@ def given_to_one(
     assignments: Sequence[str], old: type[Any], new: type[Any]
 ) -> tuple[tuple[str, Literal["old", "new"]], ...]:
     """Return the `-c` constants that only one version has, as (name, "old" or "new") pairs."""
-    names, old_names, new_names = (
-        dict.fromkeys(map(name_in, assignments)),
-        names_of_constants(old),
-        names_of_constants(new),
-    )
+    old_names, new_names = names_of_constants(old), names_of_constants(new)
     return tuple(
         (name, "old" if name in old_names else "new")
-        for name in names
+        for name in dict.fromkeys(map(name_in, assignments))
         if (name in old_names) != (name in new_names)
     )
 

@@ -101,9 +101,8 @@ def list_changed_parts(
         surplus = Counter(part.key for part in own) - Counter(part.key for part in other)
         return [part for part in own if part.key in surplus and part.find_instructions()]
 
-    return [part for part in subtract(before, after) if not isinstance(part.node, ast.Pass)], subtract(
-        after, before
-    )
+    removed = [part for part in subtract(before, after) if not isinstance(part.node, ast.Pass)]
+    return removed, subtract(after, before)
 
 
 def _list_parts(code: StepCode, edits: dict[str, list[Any]]) -> Iterator[Part]:

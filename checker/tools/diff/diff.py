@@ -195,7 +195,9 @@ class _Comparison:
                 reject_late_imports(declaration)
         self.matcher = PropertyMatcher(*self.declared)
         self.faults = FaultModel(self.matcher.code[0]), FaultModel(self.matcher.code[1])
-        self.matches = self._matches()  # before any search, which may fill caches in the spec's globals
+        self.matches = (
+            self._match_definitions()
+        )  # before any search, which may fill caches in the spec's globals
         is_plain = any(declaration.adapter or declaration.tabulation for declaration in self.declared)
         self.shared = SharedSteps(*self.declared, searching.is_over, request.progress) if is_plain else None
         if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
@@ -220,13 +222,6 @@ class _Comparison:
             for declaration in self.declared
         )
 
-    def difference(self) -> Difference:
-        """Run the comparison and return its result."""
-        same = self.matcher.has_same_steps() and all(pair.has_same_steps() for pair in self.larger)
-        # Decide this before any search, which may fill caches in the spec's globals.
-        self._has_same_source = same and self.matcher.has_same_source
-        return self._difference(same)
-
     @cached_property
     def larger(self) -> list[PropertyMatcher]:
         """Matchers that compare the versions at larger search bounds, and in each declared instance.
@@ -249,13 +244,17 @@ class _Comparison:
             matchers.append(PropertyMatcher(old, self.searching.declare(model)))
         return matchers
 
-    def _difference(self, same: bool) -> Difference:
+    def difference(self) -> Difference:
+        """Run the comparison and return its result."""
+        same = self.matcher.has_same_steps() and all(pair.has_same_steps() for pair in self.larger)
+        # Decide this before any search, which may fill caches in the spec's globals.
+        self._has_same_source = same and self.matcher.has_same_source
         self.methods = changed_methods(self.old.cls, self.new.cls, self.same)
         methods = list_edits(*self.matcher.code) or self.methods
-        new = self._search_new(same)
-        properties, old = self._properties(new)
+        new = self._search_new()
+        properties, old = self._compare_properties(new)
         constants = dict(new.constants)
-        found = Difference(
+        diff = Difference(
             old=_title(self.old, self.new),
             new=_title(self.new, self.old),
             constants=tuple(constants.items()),
@@ -266,7 +265,7 @@ class _Comparison:
             only_old=None,
             behaviours=None,
             properties=properties,
-            narrowed=() if same else self._narrowed(new),
+            narrowed=() if same else self._list_narrowed(new),
             weakened=(
                 *(() if same else self._list_weakened(properties)),
                 *list_dropped_claims(self.old_model, self.new_model),
@@ -281,54 +280,54 @@ class _Comparison:
             arguments=(self.old.given, self.new.given, *self.request.constants),
             old_constants=tuple(constants_of(self.original.model).items()),
         )
-        if found.still_failing and not found.lost and not self._is_unchanged(same):
+        if diff.still_failing and not diff.lost and not self._is_unchanged():
             with self.searching.phase("rechecking the other properties"):
-                found, new = self._with_larger_bounds(found, new)
+                diff, new = self._with_larger_bounds(diff, new)
         gaps = (note for note in new.notes if note.code in RECHECK_GAPS)
-        found = attrs.evolve(found, warnings=(*found.warnings, *gaps))
+        diff = attrs.evolve(diff, warnings=(*diff.warnings, *gaps))
         for larger in self._list_rechecks(new):
-            if not found.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
+            if not diff.lost and larger.outcome in ("holds", "not finished", "skipped", "sampled"):
                 with self.searching.phase("old definitions with larger bounds"):
-                    found = self._with_old_definitions_at(larger, found, new)
-        found = attrs.evolve(found, first=new, attempts=new.larger_bounds)
+                    diff = self._with_old_definitions_at(larger, diff, new)
+        diff = attrs.evolve(diff, first=new, attempts=new.larger_bounds)
         limits = FaultLimits(*self.faults, {warning.code for warning in new.warnings})
-        systems = LargerSystems(limits, _list_holding(found, new), new, self.searching)
-        if not (found.lost or self._has_same_source):
-            found = self._with_larger_systems(found, systems, new)
-        if found.lost:
-            self.regressions.append(found)
-        found = attrs.evolve(
-            found, cut_short=found.cut_short or (self.searching.is_over() and not self._is_unchanged(same))
+        systems = LargerSystems(limits, _list_holding(diff, new), new, self.searching)
+        if not (diff.lost or self._has_same_source):
+            diff = self._with_larger_systems(diff, systems, new)
+        if diff.lost:
+            self.regressions.append(diff)
+        diff = attrs.evolve(
+            diff, cut_short=diff.cut_short or (self.searching.is_over() and not self._is_unchanged())
         )
-        found = self._with_confirmed_gains(found, limits, new)
+        diff = self._with_confirmed_gains(diff, limits, new)
         if not same:  # after the properties, so that a timeout leaves the more important answer
             with self.searching.phase("comparing steps"):
                 # A wider guess cannot undo a regression, so then it need not restart the whole comparison.
-                found = (restart_if_outgrown(self._with_steps) if found.lost else self._with_steps)(found)
-        if found.still_failing and (self.original.model != self.old_model or self._has_new_claims):
+                diff = (restart_if_outgrown(self._with_steps) if diff.lost else self._with_steps)(diff)
+        if diff.still_failing and (self.original.model != self.old_model or self._has_new_claims):
             with self.searching.phase("old version with its own bounds"):
-                found = attrs.evolve(found, exposed=self._exposed(found))
+                diff = attrs.evolve(diff, exposed=self._list_exposed(diff))
         self.searching.detail_until = None  # the user has asked for what follows
         try:
             if self.request.rolling:
                 with self.searching.phase("rolling upgrade"):
-                    found = self._with_rolling_upgrade(found)
+                    diff = self._with_rolling_upgrade(diff)
             if self.request.assumptions and self.old_model != self.new_model:
                 with self.searching.phase("dropping assumptions"):
-                    found = self._with_new_assumptions(found)
+                    diff = self._with_new_assumptions(diff)
         except SpecError:
             if not self.searching.failures:  # otherwise it may follow from a violation
                 raise
-            found = attrs.evolve(found, needs_decided=not self.request.assumptions)
-        if found.exit_code == 0 and not same:
-            found = self._with_lost_work(found, old, new)
-        if found.exit_code != 1 and not same:
+            diff = attrs.evolve(diff, needs_decided=not self.request.assumptions)
+        if diff.exit_code == 0 and not same:
+            diff = self._with_lost_work(diff, old, new)
+        if diff.exit_code != 1 and not same:
             with self.searching.phase("running the changed lines"):
-                found = self._with_coverage(found, systems, limits)
+                diff = self._with_coverage(diff, systems, limits)
         return attrs.evolve(
-            found,
-            places=(*self._list_places(), *found.places),
-            cut_short=found.cut_short or self.searching.is_starved,
+            diff,
+            places=(*self._list_places(), *diff.places),
+            cut_short=diff.cut_short or self.searching.is_starved,
             not_native=self.searching.not_native,
             seconds=time.monotonic() - self.searching.began,
         )
@@ -392,7 +391,7 @@ class _Comparison:
                 raised = differing_constants(self.new_model, [model, *larger_models(model, self.free)][-1])
                 yield attrs.evolve(larger, constants=tuple(raised.items()))
 
-    def _search_new(self, same: bool) -> Result:
+    def _search_new(self) -> Result:
         """Check the new version as `quorate check` does, announce the result, and set the budget of later searches."""
         searching = self.searching
         searching.first_states = searching.python_states = searching.detail_until = None
@@ -400,7 +399,7 @@ class _Comparison:
             new = searching.check(
                 self.new_model,
                 properties=self._select_properties(1),
-                larger_bounds=False if self._is_unchanged(same) else self.free,
+                larger_bounds=False if self._is_unchanged() else self.free,
             )
         if self.request.on_first_result is not None and not searching.has_announced:
             searching.has_announced = bool(new.violated)
@@ -493,10 +492,8 @@ class _Comparison:
             )
         sides = (side.trace.steps[-2:] for side in (only_new, only_old) if side and side.steps)
         paths = (change.path for before, after in sides for change in changes(before.visible, after.visible))
-        fields, known = (
-            {name for path in paths for name in re.findall(r"\w+", path)},
-            properties_of(self.declared[1]),
-        )
+        fields = {name for path in paths for name in re.findall(r"\w+", path)}
+        known = properties_of(self.declared[1])
         observers = (
             prop.name
             for prop in diff.properties
@@ -550,7 +547,7 @@ class _Comparison:
 
     # -- properties --
 
-    def _matches(self) -> dict[str, Match]:
+    def _match_definitions(self) -> dict[str, Match]:
         """Compare the definition of each old property with the new one of the same name."""
         with_own_bounds = PropertyMatcher(self.original, self.declared[1])
         has_own_bounds = self.original.model != self.old_model
@@ -561,13 +558,13 @@ class _Comparison:
         matches = {}
         for name in self._list_compared(0):
             prop = known.get(name)
-            doubts = (
+            may_differ = (
                 not same_boundary,
                 any(matcher.match(name) is not Match.SAME for matcher in self.larger),
                 not same_fairness and prop is not None and not isinstance(prop, Property),
                 has_own_bounds and prop is not None and with_own_bounds.match(name) is not Match.SAME,
             )
-            matches[name] = max(self.matcher.match(name), Match.UNKNOWN if any(doubts) else Match.SAME)
+            matches[name] = max(self.matcher.match(name), Match.UNKNOWN if any(may_differ) else Match.SAME)
         return matches
 
     def _list_compared(self, version: int) -> list[str]:
@@ -586,16 +583,15 @@ class _Comparison:
         names = list_changed_goals(self.old.cls, self.new.cls, self.same)
         return [name for name in names if self.request.properties is None or name in self.request.properties]
 
-    def _is_unchanged(self, same_program: bool) -> bool:
+    def _is_unchanged(self) -> bool:
         """True if both versions have the same steps, properties and claims. Trying larger bounds is then pointless."""
         return (
-            same_program
-            and self._has_same_source
+            self._has_same_source
             and not self._has_new_claims
             and all(self.matches.get(name) is Match.SAME for name in self._list_compared(1))
         )
 
-    def _properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:
+    def _compare_properties(self, new: Result) -> tuple[tuple[ComparedProperty, ...], Result]:
         """Decide each property in both versions, given the new version's first search. Also return the old one's."""
         searching, results = self.searching, {prop.name: prop for prop in new.properties}
         old_budget = budget = max(MAX_STATES, 2 * _count_states(new))
@@ -762,14 +758,14 @@ class _Comparison:
             diff = attrs.evolve(diff, cut_short=True)
         return diff, new
 
-    def _exposed(self, diff: Difference) -> tuple[str, ...]:
+    def _list_exposed(self, diff: Difference) -> tuple[str, ...]:
         """Return the properties that the old version was seen to violate only with the new version's bounds."""
         names = [failure.name for failure in diff.still_failing]
         own = self.searching.check_each(self.original.model, names, max_states=MAX_STATES)
         violated = {prop.name for prop in own.violated}
         return tuple(name for name in names if name not in violated)
 
-    def _narrowed(self, new: Result) -> tuple[str, ...]:
+    def _list_narrowed(self, new: Result) -> tuple[str, ...]:
         """Return the constants, fields and faults by which the new version excludes states that the old one allows."""
         # Guesses may have grown.
         states = (state_type(self.searching.declare(model)) for model in (self.old_model, self.new_model))
@@ -921,7 +917,7 @@ class _Comparison:
         old, new = self.old.cls, self.new.cls
         return (with_old_methods(old, new) if parts_of(old) and parts_of(new) else None) or old
 
-    def _unmixed(self, diff: Difference) -> str | None:
+    def _explain_unmixable(self, diff: Difference) -> str | None:
         """Return the reason why the two versions cannot run in one cluster, or None if they can."""
         if diff.same_steps:
             return None
@@ -945,7 +941,7 @@ class _Comparison:
         ]
         if not kept:
             return diff
-        if (why := self._unmixed(diff)) is not None:
+        if (why := self._explain_unmixable(diff)) is not None:
             return attrs.evolve(diff, mixture=Mixture((), None, why))
         rolling = Rolling(
             self._old_nodes, self.new.cls, self.new_model, tuple(kept), self.searching, self.same

@@ -43,10 +43,8 @@ class FaultLimits:
         added, removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
         is_late = WarningCode.CLOCK_HORIZON in codes or WarningCode.NO_EXPIRY in codes
         self.number = max(new.code.numbers if is_late else added, default=0)
-        least, repeats_more = (
-            min([SMALL_NUMBER, *filter(None, removed)]),
-            new.code.repetitions > old.code.repetitions,
-        )
+        least = min([SMALL_NUMBER, *filter(None, removed)])
+        repeats_more = new.code.repetitions > old.code.repetitions
         self.has_grown = repeats_more or self.number > least
         unmarked, self.fixed = find_unmarked_budgets(
             old, new, has_grown=repeats_more or max(added, default=0) > least

@@ -89,10 +89,8 @@ class Routine:
         before, after = (dict.fromkeys(list_stores(each.node)) for each in (old, self))
         taken = {*after, *list_loads(self.node)}
         fixed = {*before, *keywords, *(path[0] for path in free_paths(self.function))}
-        added, gone = (
-            (name for name in after if name not in fixed),
-            (name for name in before if name not in taken),
-        )
+        added = (name for name in after if name not in fixed)
+        gone = (name for name in before if name not in taken)
         names = dict(zip(added, gone, strict=False))
         return Routine(self.function, rebuild(self.node, rename=lambda name: names.get(name, name)))
 

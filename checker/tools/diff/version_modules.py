@@ -217,9 +217,8 @@ _for_good = ExitStack()
 
 def is_copied(value: object) -> bool:
     """True for a module of a package of which each version has a copy, and for what derives from its classes."""
-    cls: Any = (
-        value if issubclass(type(value), type) else type(value)
-    )  # `isinstance` would wake a lazy object
+    # `isinstance` would wake a lazy object.
+    cls: Any = value if issubclass(type(value), type) else type(value)
     names = [value.__name__] if type(value) is ModuleType else [base.__module__ for base in cls.__mro__]
     return any(str(name).partition(".")[0] in _copied for name in names)
 

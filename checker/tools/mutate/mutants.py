@@ -110,21 +110,21 @@ def mutants_of(
 ) -> list[Mutant]:
     """Return the mutants of a model's steps, optionally restricted to some methods and operators."""
     mutants: list[Mutant] = []
-    parts = _parts(cls)
+    groups = _groups_of(cls)
     imperative = is_imperative(cls)
     in_place = in_place_methods(cls)
-    for method in parts.steps:
+    for method in groups.steps:
         if method not in in_place and not _is_async(method) and (methods is None or method in methods):
             mutants += _in_method(method, imperative=imperative)
             if method.name == "recover" or (methods is None and method.name == "boot"):
                 mutants += _not_persisted(cls)
-    nodes = [_parts(part.code) for part in parts_of(cls)]
+    nodes = [_groups_of(part.code) for part in parts_of(cls)]
     for method in node_methods(cls):
         mutants += _in_method(method, imperative=True) if methods is None or method in methods else ()
     mutants += _not_persisted(cls) if nodes and methods is None else ()
     wanted = [mutant for mutant in dict.fromkeys(mutants) if mutant.operator in (operators or OPERATORS)]
     rewritable = {
-        method: all(_is_rewritable(group, method) for group in (parts, *nodes) if method in group.every)
+        method: all(_is_rewritable(group, method) for group in (groups, *nodes) if method in group.every)
         for method in dict.fromkeys(mutant.method for mutant in wanted)
     }
     return [mutant for mutant in wanted if rewritable[mutant.method]] + [
@@ -140,7 +140,7 @@ def mutants_of(
 
 def node_methods(cls: type[Any]) -> list[Method]:
     """Return the handlers of a model's node classes, and the methods that they call."""
-    return list(dict.fromkeys(method for part in parts_of(cls) for method in _parts(part.code).steps))
+    return list(dict.fromkeys(method for part in parts_of(cls) for method in _groups_of(part.code).steps))
 
 
 @once_per_class
@@ -148,10 +148,10 @@ def in_place_methods(cls: type[Any]) -> list[Method]:
     """Return the functions that are mutated in place. One that is not a method of the model counts as owned by it."""
     if not is_imperative(cls):
         return []
-    parts = _parts(cls)
-    own = {method.function: method for method in parts.steps}
+    groups = _groups_of(cls)
+    own = {method.function: method for method in groups.steps}
     of_nodes = [method.function for method in node_methods(cls)]
-    functions = patchable(cls, [*own, *of_nodes], [method.function for method in parts.observed])
+    functions = patchable(cls, [*own, *of_nodes], [method.function for method in groups.observed])
     return [
         own.get(function) or Method(function.__code__.co_name, cls, function)
         for function in functions
@@ -165,7 +165,7 @@ def unmutated_functions(cls: type[Any], mutants: Iterable[Mutant]) -> list[str]:
     mutated_codes = {mutant.method.function.__code__ for mutant in mutants}
     codes = {
         function.__code__
-        for function in step_functions(cls, _parts(cls).steps)
+        for function in step_functions(cls, _groups_of(cls).steps)
         if not is_ready_made(function) and not (parts_of(cls) and function.__code__.co_filename[0] == "<")
     } - mutated_codes
     return [
@@ -217,10 +217,10 @@ def _not_persisted(cls: type[Any]) -> Iterator[Mutant]:
                 yield Mutant(method, NOT_PERSISTED, f"{name}: Durable", f"{name}: Volatile", at)
 
 
-def _is_rewritable(parts: _MethodGroups, method: Method) -> bool:
+def _is_rewritable(groups: _MethodGroups, method: Method) -> bool:
     """True if a method can be mutated. It cannot if it both calls `super()` and passes `self` to other code."""
     try:
-        drafts = _MutantWriter(parts, [Mutant(method, "", "", "", None)]).drafts()
+        drafts = _MutantWriter(groups, [Mutant(method, "", "", "", None)]).drafts()
     except SpecError:
         return False
     return all(isinstance(draft.node, ast.FunctionDef) for draft in drafts)
@@ -239,11 +239,13 @@ def mutated(
         cls = with_parts(
             cls, [evolve(part, code=_mutate_node(part.code, rewrites, constants)) for part in parts]
         )
-    writing = _MutantWriter(_parts(cls), [item for item in rewrites if item.method in _parts(cls).every])
-    model = derived(cls, cls.__name__, writing.drafts(), constants)
+    writer = _MutantWriter(
+        _groups_of(cls), [item for item in rewrites if item.method in _groups_of(cls).every]
+    )
+    model = derived(cls, cls.__name__, writer.drafts(), constants)
     for value in list(vars(model).values()):
         if isinstance(value, FunctionType) and domains_of(value):
-            value.__defaults__ = tuple(writing.domain(model, item) for item in value.__defaults__ or ())
+            value.__defaults__ = tuple(writer.domain(model, item) for item in value.__defaults__ or ())
     return with_volatile_fields(model, dict.fromkeys(fields, "")) if fields else model
 
 
@@ -251,9 +253,11 @@ def _mutate_node(
     code: type[Any], mutants: Sequence[Mutant], constants: Mapping[str, tuple[Any, Any]] | None
 ) -> type[Any]:
     """Derive a node class with those mutations that are in its methods. The state keeps the original class."""
-    writing = _MutantWriter(_parts(code), [item for item in mutants if item.method in _parts(code).steps])
+    writer = _MutantWriter(
+        _groups_of(code), [item for item in mutants if item.method in _groups_of(code).steps]
+    )
     declared = {name: (Constant[hint], default) for name, (hint, default) in (constants or {}).items()}  # type: ignore[valid-type, misc]
-    return derived(code, code.__name__, writing.drafts(), declared)
+    return derived(code, code.__name__, writer.drafts(), declared)
 
 
 def field_of(mutant: Mutant) -> str:
@@ -332,14 +336,14 @@ class _MethodGroups:
         return not self.is_visible(method) or method in self.observed
 
 
-_parts = once_per_class(_MethodGroups)
+_groups_of = once_per_class(_MethodGroups)
 
 
 class _MutantWriter:
     """Drafts the methods of a mutant: the mutated ones, and those that must call them by new names."""
 
-    def __init__(self, parts: _MethodGroups, mutants: Sequence[Mutant]) -> None:
-        self._parts = parts
+    def __init__(self, groups: _MethodGroups, mutants: Sequence[Mutant]) -> None:
+        self._groups = groups
         self._changes: dict[Method, dict[Position, list[Rewrite]]] = defaultdict(lambda: defaultdict(list))
         for mutant in mutants:
             places = self._changes[mutant.method]
@@ -347,18 +351,18 @@ class _MutantWriter:
                 places[mutant.place].append(mutant.rewrite)
         self._names: dict[Method, str] = {}
         for method in self._affected():
-            self._names[method] = self._new_name(method) if parts.needs_new_name(method) else method.name
+            self._names[method] = self._new_name(method) if groups.needs_new_name(method) else method.name
 
     def _affected(self) -> list[Method]:
         """Return the methods that need a new copy: the mutated ones, and the callers of any that are renamed."""
         affected = dict.fromkeys(self._changes)
         grown = True
         while grown:
-            moved = {method for method in affected if self._parts.needs_new_name(method)}
+            moved = {method for method in affected if self._groups.needs_new_name(method)}
             callers = [
                 method
-                for method in self._parts.every
-                if method not in affected and self._parts.called(method) & moved
+                for method in self._groups.every
+                if method not in affected and self._groups.called(method) & moved
             ]
             affected |= dict.fromkeys(callers)
             grown = bool(callers)
@@ -373,7 +377,7 @@ class _MutantWriter:
 
     def _naming(self, target: Method) -> str:
         if target not in self._names:
-            self._names[target] = target.name if self._parts.is_visible(target) else self._new_name(target)
+            self._names[target] = target.name if self._groups.is_visible(target) else self._new_name(target)
         return self._names[target]
 
     def drafts(self) -> list[Draft]:
@@ -393,7 +397,7 @@ class _MutantWriter:
         return drafted
 
     def _draft(self, method: Method) -> Draft:
-        cls = self._parts.cls
+        cls = self._groups.cls
         node = method.node
         if not isinstance(vars(method.owner).get(method.name), FunctionType):
             raise SpecError(
@@ -414,7 +418,7 @@ class _MutantWriter:
         by_model = (
             isinstance(at, ast.Attribute)
             and isinstance(at.value, ast.Name)
-            and self._parts.is_visible(target)
+            and self._groups.is_visible(target)
         )
         return not by_model or self._naming(target) != target.name
 
@@ -422,6 +426,6 @@ class _MutantWriter:
         """Redirect a parameter's domain, as in `one_of(method)`, to the mutated copy of the method, if any."""
         if not isinstance(default, Choice) or not isinstance(default.domain, FunctionType):
             return default
-        target = find_method(self._parts.cls, default.domain.__name__)
+        target = find_method(self._groups.cls, default.domain.__name__)
         written = None if target is None else vars(model).get(self._names.get(target, ""))
         return default if written is None else evolve(default, domain=written)
