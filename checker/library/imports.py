@@ -119,6 +119,7 @@ MOVED = {
     "checker.system": "checker.engine.search.system",
     "checker.tables": "checker.engine.tables",
     "checker.temporal": "checker.engine.temporal",
+    "checker.temporal.components": "checker.engine.search.components",
     "checker.testing": "checker.pytest_support",
     "checker.traces": "checker.tools.validate",
     "checker.traces.conclusion": "checker.tools.replay.conclusion",

@@ -21,5 +21,5 @@ def test_a_small_check_with_liveness_imports_no_large_package(tmp_path, monkeypa
     command = [sys.executable, "-P", "-c", LIST_MODULES, "check", "two-phase-commit", "-c", "rms=1"]
     output = subprocess.run(command, capture_output=True, text=True, check=True).stdout
     modules = set(output.splitlines()[-1].split())
-    assert "checker.engine.temporal.components" in modules
+    assert "checker.engine.search.components" in modules
     assert modules & UNUSED == set()

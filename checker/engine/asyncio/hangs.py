@@ -28,12 +28,11 @@ from attrs import evolve
 from checker.engine.asyncio.declaration import END, Tabulation, can_count_as_end
 from checker.engine.asyncio.loop import WaitKind
 from checker.engine.asyncio.tables import Configuration
-from checker.engine.reference.hangs import Activity
+from checker.engine.reference.hangs import DAEMON_ADVICE, Activity, warn_of_hang
 from checker.engine.reference.system import ReferenceSystem
+from checker.engine.search.components import find_shortest_path, list_bottom_components
 from checker.engine.search.search import DEADLOCK, Checks
 from checker.engine.search.system import faults_of
-from checker.engine.temporal.components import find_shortest_path, list_bottom_components
-from checker.engine.temporal.hidden_deadlocks import DAEMON_ADVICE, warn_of_hang
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.exploration import Exploration, Move, TemporalOutcome, Violation
 

@@ -22,6 +22,7 @@ from checker.frontend.display.changes import changes
 from checker.frontend.lowering.lowered import AwaitEdge, lowering_of
 from checker.frontend.traversal import reach
 from checker.lang.values import order
+from checker.result.diagnostics import Diagnostic, WarningCode
 
 MAX_STATES = 20_000
 """Maximum number of states that CPython expands, over all components of one search."""
@@ -57,6 +58,25 @@ class Activity(Enum):
 
 POLLING = (Activity.DEADLOCKED, Activity.IDLE)
 """The activities with which a daemon counts as ended."""
+
+DAEMON_ADVICE = "If that is intended, say so with @process(daemon=True) or @final."
+
+WARNINGS = {
+    Activity.RETRYING: f"a loop can repeat forever, with no way to end: {{}}. {DAEMON_ADVICE}",
+    Activity.IDLE: f"the processes can loop forever, with no way to change the state again: {{}}. {DAEMON_ADVICE}",
+    Activity.STARVING: f"a process may wait forever, while another goes round an endless loop: {{}}. {DAEMON_ADVICE}",
+    Activity.TIMED: f"the processes wait forever unless time runs out: {{}}. {DAEMON_ADVICE}",
+    Activity.FAILING: "a process waits for a time beyond the clock's horizon. It then fails, or does something "
+    "that was not checked: {}. Give the `Clock` a later horizon.",
+    Activity.UNKNOWN: "the processes can reach a state from which they never end, and a bound or the number of "
+    f"such states leaves open whether that is a deadlock: {{}}. {DAEMON_ADVICE}",
+}
+
+
+def warn_of_hang(activity: Activity, whereabouts: Iterable[str]) -> Diagnostic:
+    """Return the warning for an activity in `WARNINGS`, which may or may not be a deadlock."""
+    code = WarningCode.CLOCK_HORIZON if activity is Activity.FAILING else WarningCode.HIDDEN_DEADLOCK
+    return Diagnostic(code, WARNINGS[activity].format("; ".join(whereabouts)))
 
 
 def may_hide_deadlock(declaration: Declaration) -> bool:

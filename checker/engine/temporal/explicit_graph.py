@@ -15,14 +15,14 @@ from operator import and_, itemgetter, or_
 
 from attrs import define, field
 
-from checker.engine.search.system import State
-from checker.engine.temporal.automaton import Automaton, Edge
-from checker.engine.temporal.beyond_bounds import restrict_to_bounds
-from checker.engine.temporal.components import (
+from checker.engine.search.components import (
     find_shortest_path,
     list_bottom_components,
     strongly_connected_components,
 )
+from checker.engine.search.system import State
+from checker.engine.temporal.automaton import Automaton, Edge
+from checker.engine.temporal.beyond_bounds import restrict_to_bounds
 from checker.engine.temporal.graph import Constraint, Path, Source
 from checker.engine.temporal.normal_form import Bit
 from checker.engine.temporal.steps import steps_from

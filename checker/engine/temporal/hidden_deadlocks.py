@@ -14,37 +14,24 @@ ended without a fault. tests/checking/test_hangs.py requires each way to poll to
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from operator import itemgetter
 from types import MethodType
 
 from attrs import evolve
 
-from checker.engine.reference.hangs import POLLING, Activity, HangDetector
+from checker.engine.reference.hangs import POLLING, WARNINGS, Activity, HangDetector, warn_of_hang
 from checker.engine.reference.system import ReferenceSystem
+from checker.engine.search.components import find_shortest_path
 from checker.engine.search.search import DEADLOCK
 from checker.engine.search.system import State
 from checker.engine.temporal.alphabet import Letters
-from checker.engine.temporal.components import find_shortest_path
 from checker.engine.temporal.graph import Path, Source, StateGraph
 from checker.engine.temporal.lasso import replay_lasso
 from checker.frontend.lowering.lowered import lowering_of
 from checker.lang.wrappers import as_written
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.exploration import Exploration, Move, TemporalOutcome, Violation
-
-DAEMON_ADVICE = "If that is intended, say so with @process(daemon=True) or @final."
-
-WARNINGS = {
-    Activity.RETRYING: f"a loop can repeat forever, with no way to end: {{}}. {DAEMON_ADVICE}",
-    Activity.IDLE: f"the processes can loop forever, with no way to change the state again: {{}}. {DAEMON_ADVICE}",
-    Activity.STARVING: f"a process may wait forever, while another goes round an endless loop: {{}}. {DAEMON_ADVICE}",
-    Activity.TIMED: f"the processes wait forever unless time runs out: {{}}. {DAEMON_ADVICE}",
-    Activity.FAILING: "a process waits for a time beyond the clock's horizon. It then fails, or does something "
-    "that was not checked: {}. Give the `Clock` a later horizon.",
-    Activity.UNKNOWN: "the processes can reach a state from which they never end, and a bound or the number of "
-    f"such states leaves open whether that is a deadlock: {{}}. {DAEMON_ADVICE}",
-}
 
 NO_END = {
     Activity.WAITING: Diagnostic(
@@ -63,12 +50,6 @@ BUSY_DAEMON = (
     "a daemon can run forever without blocking, and @at_end properties are then not evaluated: {}. "
     "Let it wait in `until`."
 )
-
-
-def warn_of_hang(activity: Activity, whereabouts: Iterable[str]) -> Diagnostic:
-    """Return the warning for an activity in `WARNINGS`, which may or may not be a deadlock."""
-    code = WarningCode.CLOCK_HORIZON if activity is Activity.FAILING else WarningCode.HIDDEN_DEADLOCK
-    return Diagnostic(code, WARNINGS[activity].format("; ".join(whereabouts)))
 
 
 def warn_of_unchecked_hangs(names: Sequence[str], reason: str) -> Diagnostic:

@@ -4,7 +4,7 @@ from random import Random
 
 import networkx
 
-from checker.engine.temporal.components import (
+from checker.engine.search.components import (
     find_shortest_path,
     list_bottom_components,
     strongly_connected_components,
