@@ -50,6 +50,31 @@ ALLOWED = {
 }  # fmt: skip
 """Each package or module, and what it may import beside itself and the standard library."""
 
+SOURCE_READERS = {
+    "checker.checking": "missed_lines service_limits tabulated_limits",
+    "checker.engine.asyncio": "live_variables observer ranking rows step story",
+    "checker.engine.network": "conditions conjuncts fields",
+    "checker.engine.reference": "endless vacuity",
+    "checker.engine.symmetry": "known_values order_choices",
+    "checker.engine.temporal": "titles",
+    "checker.engine.twin": "comparison",
+    "checker.engine.why": "explain walker",
+    "checker.explorer": "divergence listing",
+    "checker.lang": "arithmetic closures loops plain source",
+    "checker.library": "neighbours node_specs spec_imports",
+    "checker.proofs": "assumptions termination",
+    "checker.proofs.clusters": "abstraction",
+    "checker.proofs.first_order": "free_constants quorum_sizes shapes",
+    "checker.proofs.lemmas": "await_names formatting",
+    "checker.teaching": "answers grading spec_files unread_attributes verification",
+    "checker.tools.diff": "assertions conditions coverage diff discovery fairness fault_model footprint in_place "
+    "old_properties raised_limits reached_code renames revision_inputs rewriting "
+    "shared_patches step_code twin_classes upgrades",
+    "checker.tools.mutate": "mutant_schema mutants operators vacuity",
+    "impl.services.generic": "notation",
+}
+"""The modules outside `frontend` and `compiler` that import `ast` or `dis`. This list should only shrink."""
+
 LAUNCHER = "checker.installation.launcher"
 """A script, which starts any module."""
 
@@ -152,6 +177,17 @@ def test_the_engines_import_each_other_in_one_direction() -> None:
             used = {each.split(".")[2] for each in imports(path) if each.startswith("checker.engine.")}
             graph.setdefault(own := name.split(".")[2], set()).update(used - {own})
     TopologicalSorter(graph).prepare()  # raises CycleError
+
+
+def test_new_source_analyses_go_into_the_front_end_or_the_compiler() -> None:
+    """Each analysis is one more model of Python that can be wrong, so look there for one to reuse."""
+    listed = {f"{package}.{name}" for package, names in SOURCE_READERS.items() for name in names.split()}
+    readers = {
+        name
+        for name, path in MODULES.items()
+        if imports(path) & {"ast", "dis"} and not name.startswith(("checker.frontend.", "checker.compiler."))
+    }
+    assert readers == listed
 
 
 def test_a_search_knows_no_backend_and_no_report() -> None:
