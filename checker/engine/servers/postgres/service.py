@@ -33,7 +33,7 @@ class PostgresServer(Service):
     __quorate_bookkeeping__ = ("setup", "database", "version")
 
     setup: Any = ""
-    rows: dict[str, list[dict[str, Any]]]
+    rows: dict[str, list[dict[str, Any]]] = {}
     database: int = -1
     version: int = 0
 

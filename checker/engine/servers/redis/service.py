@@ -41,11 +41,11 @@ class RedisServer(Service):
 
     __quorate_external__: ClassVar[bool] = True
 
-    data: dict[Any, Any]
-    ttls: dict[Any, int]
-    watches: dict[int, Any]  # the keys of each WATCH in progress, or None once one of them was written
-    scripts: dict[str, Any]  # the loaded sources, by digest
-    subscribers: dict[int, Subscriber]
+    data: dict[Any, Any] = {}
+    ttls: dict[Any, int] = {}
+    watches: dict[int, Any] = {}  # the keys of each WATCH in progress, or None once one of them was written
+    scripts: dict[str, Any] = {}  # the loaded sources, by digest
+    subscribers: dict[int, Subscriber] = {}
 
     def __init__(self, **values: Any) -> None:
         super().__init__(**values)
