@@ -23,12 +23,10 @@ from checker.compiler.ir.nodes import (
     Stuck,
 )
 from checker.compiler.ir.program import RUNNING_MUTANT
-from checker.compiler.ir.scopes import free_variables
 from checker.engine.native.emit import iteration
 from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body, Handlers, Sink, format_conditional
 from checker.engine.native.emit.call_cache import try_inline_to_share_call
-from checker.engine.native.emit.in_place import try_update_in_place
 from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink, is_none_literal
 from checker.engine.native.emit.unit import EmittedFunction, Unit, format_comment
 from checker.engine.native.emit.value import Value, negate
@@ -225,8 +223,6 @@ class AccumulatorSink(Sink):
         if isinstance(node, Let) and isinstance(node.value, If) and _only_unpacks(node):
             body.emit_tail(node.value, UnpackSink(node, self))
             return True
-        if isinstance(node, Let):
-            return self.try_update_in_let(body, node, free_variables(node.body), self)
         if not isinstance(node, MakeTuple):
             return False
         changed = [
@@ -234,36 +230,10 @@ class AccumulatorSink(Sink):
             for name, dest, item in zip(self.names, self.variables, node.items, strict=True)
             if not (isinstance(item, Local) and item.name == name)
         ]
-        if len(changed) == 1:
-            dest, item = changed[0]
-            others = (
-                name for name, other in zip(self.names, self.variables, strict=True) if other is not dest
-            )
-            if self.try_update(body, item, frozenset(others)) is not None:
-                return True
         values = [self._next_value(body, dest, item) for dest, item in changed]
         for (dest, _), value in zip(changed, values, strict=True):
             AssignSink(dest).accept(body, value)  # emits nothing for a self-assignment
         return True
-
-    def try_update_in_let(self, body: Body, node: Let, needed: frozenset[str], rest: Sink) -> bool:
-        """Try to emit a `Let` whose value updates an accumulator in place. Returns True on success."""
-        dest = self.try_update(body, node.value, needed)
-        if dest is None:
-            return False
-        body.bindings[node.name] = dest
-        body.emit_tail(node.body, rest)
-        return True
-
-    def try_update(self, body: Body, node: Expr, needed: frozenset[str]) -> Value | None:
-        """Emit a call as an in-place update of an accumulator, and return that accumulator.
-
-        Returns None if the call is not such an update, or if the accumulator's old value is in `needed`.
-        """
-        for name, dest in zip(self.names, self.variables, strict=True):
-            if name not in needed and try_update_in_place(body, name, dest, node):
-                return dest
-        return None
 
     def _next_value(self, body: Body, dest: Value, item: Any) -> Value:
         """Evaluate an accumulator's next value, copying it if assigning to another accumulator could change it."""
@@ -288,19 +258,17 @@ class AccumulatorSink(Sink):
 
 
 class UnpackSink(Sink):
-    """A sink that binds a tuple which is only going to be unpacked, so that its struct need not be built."""
+    """Binds a tuple that a fold's body only unpacks, so that its struct need not be built.
 
-    def __init__(self, let: Let, rest: Sink) -> None:
+    This pays where a loop assigns several large variables under a condition, as a cluster does to send messages.
+    """
+
+    def __init__(self, let: Let, rest: AccumulatorSink) -> None:
         self.let = let
         self.rest = rest
-        self.exits = rest.exits
 
     def try_emit(self, body: Body, node: Expr) -> bool:
         """Evaluate the items of a tuple literal separately, without building the tuple."""
-        if isinstance(node, Let) and isinstance(self.rest, AccumulatorSink):
-            return self.rest.try_update_in_let(
-                body, node, free_variables(node.body) | free_variables(self.let.body), self
-            )
         if not isinstance(node, MakeTuple):
             return False
         parts = tuple(body.emit_value(item) for item in node.items)

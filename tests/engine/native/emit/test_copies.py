@@ -1,4 +1,4 @@
-"""States that are not copied, and calls that are not repeated: the successors are those of CPython all the same."""
+"""Loops that update the state, and calls that are not repeated: the successors are those of CPython."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Writing(Model[Desk]):
 
     @action
     def adds(self, s: Desk, node: Node) -> Desk:
-        """Only adds: changed where it lies."""
+        """Only adds."""
         for number in range(3):
             s = self.with_note(s, Note(node, number))
         return s
@@ -117,9 +117,8 @@ def test_successors_are_those_of_cpython(tmp_path: Path) -> None:
     assert (wrong, left) == ([], 0)
 
 
-def test_what_only_adds_copies_nothing_and_what_is_the_same_is_kept() -> None:
-    """The test above means something: both happen, and only where they may."""
+def test_invariant_calls_are_cached() -> None:
+    """Otherwise the test above would not cover the cache."""
     text = generate_code(optimise(compile_model(declare(Writing())))).text
-    assert text.count("put_Bag_Note(worker, &s_2.notes") == 1
     assert text.count("_known = true;") == 3
     assert "receivers(" not in text
