@@ -75,7 +75,14 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
     bool all_hold = true;
     Acceptor a;
     for (int cursor_2 = 0; next_Set_Acceptor(quorum, &cursor_2, &a);) {
-        if (!meets_Set_OneB(answers, ONE_B_BY_ACC_2[a])) {
+        bool any_holds = false;
+        Set_OneB m_2_candidates = answers & ONE_B_BY_ACC_2[a];
+        const OneB *m_2;
+        for (int cursor_3 = 0; next_Set_OneB(m_2_candidates, &cursor_3, &m_2);) {
+            any_holds = true;
+            break;
+        }
+        if (!any_holds) {
             all_hold = false;
             break;
         }
@@ -85,10 +92,10 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
     if (size_Set_OneB(voted) == 0) return 1;
     Set_OneB_or_None members = empty_Set_OneB_or_None();
     const OneB *m_4;
-    for (int cursor_3 = 0; next_Set_OneB(voted, &cursor_3, &m_4);) {
+    for (int cursor_4 = 0; next_Set_OneB(voted, &cursor_4, &m_4);) {
         bool all_hold_2 = true;
         const OneB *other;
-        for (int cursor_4 = 0; next_Set_OneB(voted, &cursor_4, &other);) {
+        for (int cursor_5 = 0; next_Set_OneB(voted, &cursor_5, &other);) {
             if (other->mbal > m_4->mbal) {
                 all_hold_2 = false;
                 break;
@@ -117,12 +124,20 @@ static bool may_propose(Value v, const OneB_or_None *last)
 static void phase2a(Worker *worker, const State *s)
 {
     for (int b = 0; b < 2; b++) {
-        if (meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &TWO_A_BY_BAL[b])) continue;
+        bool any_holds = false;
+        Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
+        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_A_BY_BAL[b]);
+        const OneA_or_OneB_or_TwoA_or_TwoB *m;
+        for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+            any_holds = true;
+            break;
+        }
+        if (any_holds) continue;
         Set_Acceptor quorum;
-        for (int cursor = 0; next_Set_Set_Acceptor(QUORUMS, &cursor, &quorum);) {
+        for (int cursor_2 = 0; next_Set_Set_Acceptor(QUORUMS, &cursor_2, &quorum);) {
             Set_OneB_or_None last_domain = last_votes(worker, s, b, quorum);
             const OneB_or_None *last;
-            for (int cursor_2 = 0; next_Set_OneB_or_None(last_domain, &cursor_2, &last);) {
+            for (int cursor_3 = 0; next_Set_OneB_or_None(last_domain, &cursor_3, &last);) {
                 if (bound_OneB_or_None(last)) escape(worker);
                 for (int v = 0; v < 2; v++) {
                     if (!may_propose(v, last)) continue;
@@ -232,8 +247,14 @@ static bool one_proposal_per_ballot(const State *s)
                 m->as.two_a.bal <= 1 ? &TWO_A_BY_BAL[m->as.two_a.bal] : &NO_MEMBER;
         Set_OneA_or_OneB_or_TwoA_or_TwoB n_candidates;
         intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates, &s->msgs, n_mask);
-        if (meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates,
-                &TWO_A_BY_VAL[m->as.two_a.val])) return false;
+        Set_OneA_or_OneB_or_TwoA_or_TwoB n_candidates_2;
+        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates_2, &n_candidates,
+                &TWO_A_BY_VAL[m->as.two_a.val]);
+        const OneA_or_OneB_or_TwoA_or_TwoB *n;
+        for (int cursor_2 = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates_2, &cursor_2,
+                &n);) {
+            return false;
+        }
     }
     return true;
 }
@@ -351,7 +372,13 @@ static bool reported_votes_were_cast(const State *s)
  * Every reported vote was cast in a ballot below the one being promised. */
 static bool reported_votes_are_earlier(const State *s)
 {
-    return !meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_BAL);
+    Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
+    intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &ONE_B_BY_MBAL_BAL);
+    const OneA_or_OneB_or_TwoA_or_TwoB *m;
+    for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+        return false;
+    }
+    return true;
 }
 
 /* Paxos.voted_in (paxos.py:311) */
@@ -501,7 +528,13 @@ static bool a_value_is_chosen(const State *s)
  * A later ballot learns of an earlier vote: the case that makes Paxos more than voting. */
 static bool a_vote_is_reported(const State *s)
 {
-    return meets_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &ONE_B_BY_MBAL_2);
+    Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
+    intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &ONE_B_BY_MBAL_2);
+    const OneA_or_OneB_or_TwoA_or_TwoB *m;
+    for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+        return true;
+    }
+    return false;
 }
 
 /* final ballots_are_exhausted (paxos.py:209):

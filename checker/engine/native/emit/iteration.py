@@ -80,13 +80,12 @@ def emit_qualifiers(
     qualifiers: tuple[Qualifier, ...],
     emit_body: EmitBody,
     *,
+    exits: bool = False,
     repeats: bool = False,
-    if_met: Callable[[Value], None] | None = None,
 ) -> None:
     """Emit the loops and conditions of a comprehension. `emit_body` emits the code inside them.
 
-    A caller that only asks whether any item matches can pass `if_met`. Bit masks may then replace the
-    innermost loop, and `if_met` is called with the resulting C test.
+    `exits` and `repeats` are as in `loop_over`.
     """
     if not qualifiers:
         emit_body()
@@ -94,15 +93,11 @@ def emit_qualifiers(
     first, rest = _split_first(qualifiers)
 
     def emit_rest(remaining: tuple[Qualifier, ...]) -> None:
-        emit_qualifiers(body, remaining, emit_body, repeats=repeats, if_met=if_met)
+        emit_qualifiers(body, remaining, emit_body, exits=exits, repeats=repeats)
 
     with body.scope():
         if isinstance(first, For):
-            test = test_match_by_masks(body, qualifiers) if if_met else None
-            if test is not None and if_met is not None:
-                if_met(test)
-            else:
-                _emit_for(body, first, rest, emit_rest, exits=if_met is not None, repeats=repeats)
+            _emit_for(body, first, rest, emit_rest, exits=exits, repeats=repeats)
         elif isinstance(first, Where):
             _where(body, first, lambda: emit_rest(rest))
         else:
@@ -160,17 +155,6 @@ def match_mask_filter(
         return None
     masks = member_masks.compute_masks(body, generator.domain, generator.name, conditions)
     return (generator, masks) if len(masks) == len(conditions) else None
-
-
-def test_match_by_masks(body: Body, qualifiers: tuple[Qualifier, ...]) -> Value | None:
-    """Return a C test of whether a comprehension is non-empty, using bit masks and no loop. None if that is
-    impossible.
-    """
-    match = match_mask_filter(body, qualifiers) if qualifiers else None
-    if match is None:
-        return None
-    generator, masks = match
-    return member_masks.test_any_passes(body, body.emit_value(generator.domain), generator.name, masks)
 
 
 def _split_first(qualifiers: tuple[Qualifier, ...]) -> tuple[Qualifier, tuple[Qualifier, ...]]:

@@ -234,17 +234,6 @@ def _intersect(body: Body, members: Value, name: str, member_mask: MemberMask, d
     return dest
 
 
-def test_any_passes(body: Body, members: Value, name: str, member_masks: list[MemberMask]) -> Value:
-    """Return a C test of whether any member of a set passes all the masks."""
-    assert isinstance(members.type, SetType)
-    *before, last = _merge_masks(member_masks, members.type)
-    for member_mask in before:
-        members = _intersect(body, members, name, member_mask, None)
-    mask = _emit_mask(body, members.type, name, last)
-    arguments = body.argument(members), body.argument(mask)
-    return Value(body.call_operation("meets", (members.type,), *arguments), BOOL)
-
-
 def _emit_mask(body: Body, type_: FiniteType, name: str, member_mask: MemberMask) -> Value:
     """Return a mask as a C constant, or as a table lookup indexed by the condition's run-time operand."""
     assert isinstance(type_, SetType)

@@ -29,7 +29,7 @@ from checker.engine.native.emit import builders, iteration, loops, member_masks
 from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body, Sink
 from checker.engine.native.emit.sinks import ReturnSink
-from checker.engine.native.emit.value import Value, negate
+from checker.engine.native.emit.value import Value
 from checker.lang.types import IntType, MapType, SeqType, SetType
 
 
@@ -44,9 +44,6 @@ def _witness_qualifiers(node: Quantifier) -> tuple[Qualifier, ...]:
 
 def _quantifier(body: Body, node: Quantifier) -> Value:
     is_all, qualifiers = node.kind == "all", _witness_qualifiers(node)
-    mask_test = iteration.test_match_by_masks(body, qualifiers)
-    if mask_test is not None:
-        return negate(mask_test) if is_all else mask_test
     result = body.declare_flag(body.hint or ("all_hold" if is_all else "any_holds"), is_all)
     outer_depth = body.loop_depth
     label = body.names.fresh("decided")
@@ -61,11 +58,7 @@ def _quantifier(body: Body, node: Quantifier) -> Value:
             jumps = True
             body.write(f"goto {label};")
 
-    def decide_if(test: Value) -> None:
-        with body.writer.block(f"if ({test.text})"):
-            decide()
-
-    iteration.emit_qualifiers(body, qualifiers, decide, repeats=True, if_met=decide_if)
+    iteration.emit_qualifiers(body, qualifiers, decide, exits=True, repeats=True)
     if jumps:
         body.write(f"{label}:;")
     return result
@@ -89,16 +82,8 @@ def _negation_in_tail(body: Body, node: Not, sink: Sink) -> None:
 def _return_quantifier(body: Body, node: Quantifier, *, holds: bool) -> None:
     early, late = ("true", "false") if (node.kind == "all") != holds else ("false", "true")
     qualifiers = _witness_qualifiers(node)
-    mask_test = iteration.test_match_by_masks(body, qualifiers)
-    if mask_test is not None:
-        body.write(f"return {(mask_test if early == 'true' else negate(mask_test)).text};")
-        return
     iteration.emit_qualifiers(
-        body,
-        qualifiers,
-        lambda: body.write(f"return {early};"),
-        repeats=True,
-        if_met=lambda test: body.write(f"if ({test.text}) return {early};"),
+        body, qualifiers, lambda: body.write(f"return {early};"), exits=True, repeats=True
     )
     body.write(f"return {late};")
 

@@ -154,16 +154,6 @@ def _subset(layouts: BaseLayouts, type_: SetType) -> Definition:
     return build_function(_function_name(layouts, "subset", type_), "bool", operands, body)
 
 
-def _intersects(layouts: BaseLayouts, type_: SetType) -> Definition:
-    operands = [_set_parameter(layouts, type_, "a"), _set_parameter(layouts, type_, "b")]
-    if layouts.is_scalar(type_):
-        body = "return (a & b) != 0;"
-    else:
-        common = _each_word(layouts, type_, "common |= a->bits[i] & b->bits[i];")
-        body = f"uint64_t common = 0;\n{common}\nreturn common != 0;"
-    return build_function(_function_name(layouts, "meets", type_), "bool", operands, body)
-
-
 _BITWISE_FORMULAS = {
     "union": "{a} | {b}",
     "intersection": "{a} & {b}",
@@ -185,7 +175,6 @@ _BY_OPERATION = {
     "every": _every,
     "size": _size,
     "subset": _subset,
-    "meets": _intersects,
     **{operation: _bitwise_handler(operation, formula) for operation, formula in _BITWISE_FORMULAS.items()},
 }
 

@@ -1,4 +1,4 @@
-"""Conditions on members of small sets as masks: the same values as the interpreter's, and no loop in C."""
+"""Conditions on members of small sets as masks: the same values as the interpreter's, without a test per member."""
 
 from __future__ import annotations
 
@@ -147,10 +147,10 @@ IS_POINT = n.Is(M, POINT, type=BOOL)
         (n.Is(M, VOTE, type=BOOL), n.Member(field(M, VOTE, "by"), SOME, type=BOOL)),
     ],
 )
-def test_what_masks_decide_needs_no_loop(asked: tuple[Expr, ...]) -> None:
-    """One operation on the whole set does."""
-    text = quantified(*asked)
-    assert ("for (" in text, "meets_" in text) == (False, True)
+def test_what_masks_decide_is_not_tested_per_member(asked: tuple[Expr, ...]) -> None:
+    """One operation on the whole set selects the members."""
+    before, _, loop = quantified(*asked).partition("for (")
+    assert ("m_candidates" in before, "if (" in loop) == (True, False)
 
 
 @pytest.mark.parametrize(
@@ -162,4 +162,5 @@ def test_what_masks_decide_needs_no_loop(asked: tuple[Expr, ...]) -> None:
 )
 def test_conditions_without_a_value_for_every_member_are_asked_in_a_loop(asked: tuple[Expr, ...]) -> None:
     """One is stuck for members of another option, one has no row for numbers that no field has."""
-    assert "for (" in quantified(*asked)
+    loop = quantified(*asked).partition("for (")[2]
+    assert any(".x" in line or "->x" in line for line in loop.splitlines() if "if (" in line)
