@@ -21,21 +21,12 @@ from checker.compiler.ir.nodes import (
     And,
     Call,
     Coerce,
-    Constant,
-    Equal,
-    Every,
     Expr,
-    Field,
     Is,
-    Keys,
     Literal,
-    Local,
-    MakeSet,
     Not,
     Or,
-    SetOperation,
 )
-from checker.compiler.ir.traversal import iter_subexpressions
 from checker.engine.native.emit.names import LocalNames
 from checker.engine.native.emit.unit import Unit
 from checker.engine.native.emit.value import (
@@ -52,23 +43,6 @@ from checker.engine.native.emit.value import (
 from checker.engine.native.emit.writer import Writer
 from checker.lang.errors import InternalError
 from checker.lang.types import FiniteType, IntType, MapType, NoneType, SetType, UnionType
-
-INFALLIBLE_NODES = (
-    And,
-    Constant,
-    Equal,
-    Every,
-    Field,
-    Is,
-    Keys,
-    Literal,
-    Local,
-    MakeSet,
-    Not,
-    Or,
-    SetOperation,
-)
-"""IR nodes whose evaluation cannot fail unless an operand's does."""
 
 _PATH = re.compile(r"\w+((->|\.)\w+|\[\w+\])*")
 
@@ -516,10 +490,6 @@ class Body:
             yield
         finally:
             self.facts = saved
-
-    def may_fail(self, node: Expr) -> bool:
-        """True if evaluating a node might fail. The answer is conservative."""
-        return any(not isinstance(inner, INFALLIBLE_NODES) for inner in iter_subexpressions(node))
 
     def is_known(self, value: Expr, option: FiniteType) -> bool:
         """True if earlier tests imply that a union-typed expression holds the given option."""

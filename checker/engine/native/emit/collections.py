@@ -209,24 +209,12 @@ def _in_keys(body: Body, node: Member) -> Value | None:
     return _member(body, Member(node.item, node.collection.map, type=BOOL))
 
 
-def _in_union(body: Body, node: Member) -> Value | None:
-    """Compile membership in a union of sets to two tests, without building the union."""
-    assert isinstance(node.collection, SetOperation)
-    if node.collection.operator != "|" or not isinstance(node.item, Local):
-        return None
-    sides = (node.collection.left, node.collection.right)
-    if body.types.is_scalar(node.collection.type) or any(body.may_fail(side) for side in sides):
-        return None
-    return body.emit_value(Or(tuple(Member(node.item, side, type=BOOL) for side in sides), type=BOOL))
-
-
 _MEMBERSHIP_HANDLERS: dict[type[Any], Callable[[Body, Any], Value | None]] = {
     MakeSet: _in_display,
     MakeSeq: _in_display,
     Literal: _in_literal,
     Range: _in_range,
     Keys: _in_keys,
-    SetOperation: _in_union,
 }
 """Handlers that test membership without building the collection. They return None if they do not apply."""
 
