@@ -247,22 +247,21 @@ def _coerce_into(body: Body, node: Coerce, dest: Value) -> None:
         inner = body.begin_option(dest, node.value.type)
         if inner is not None:
             body.emit_into(node.value, inner, stored=True)
-    elif (widened := widen_array_set(body, node)) is not None or (
-        widened := _widen_sequence(node)
-    ) is not None:
+    elif (widened := _widen(body, node)) is not None:
         body.emit_into(widened, dest)
     else:
         value = body.argument(body.emit_value(node.value))
         body.write(body.call_operation("coerce", (node.value.type, union), dest.address, value) + ";")
 
 
-def widen_array_set(body: Body, node: Coerce) -> Expr | None:
-    """Avoid converting a set stored as an array, by building it with the target type from the start.
+def _widen(body: Body, node: Coerce) -> Expr | None:
+    """Rewrite a conversion so that a collection is built with the target type from the start. None if impossible.
 
-    Returns the rewritten node. Returns None if that is not possible, and for bit sets, which are cheap to
-    convert.
+    The collection then has the capacity of the target. Its own type may declare no limit, and so get less room
+    than the state needs, which would make every step beyond that size escape.
     """
-    return _widen_set(node) if body.types.representation(node.value.type) == "array" else None
+    is_array_set = body.types.representation(node.value.type) == "array"
+    return _widen_set(node) if is_array_set else _widen_sequence(node)
 
 
 def _widen_set(node: Coerce) -> Expr | None:

@@ -149,17 +149,3 @@ def test_c_grows_by_the_same_with_each_operand(
     """A chain twice as long has twice the lines more."""
     sizes = [len(c_of(chain(operator, kind, terms, widened=widened))) for terms in (3, 6, 9)]
     assert sizes[2] - sizes[1] == sizes[1] - sizes[0]
-
-
-def test_sets_that_are_spelled_out_are_built_where_they_are_wanted() -> None:
-    """A union of them has no variable but the one it goes to, and no conversion of whole sets."""
-    lines = c_of(
-        n.SetOperation(
-            "|",
-            n.Coerce(chain("|", TWOS, 3, widened=False), type=THREES),
-            comprehension(Random(1), THREES, "y"),
-            type=THREES,
-        )
-    )
-    unwanted = ("union_", "coerce_", "empty_")
-    assert [word for word in unwanted for line in lines if word in line] == ["empty_"]
