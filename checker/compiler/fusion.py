@@ -103,7 +103,7 @@ class _Fuser:
         return value
 
     def _base(self, value: Expr, lets: Lets) -> Expr:
-        """Return the value that an update starts from. A path stays as it is, so that C can update it in place."""
+        """Return the value that an update starts from. A path stays as it is, to show which part is updated."""
         if not _is_path(value):
             return self._defer(value, lets)
         self._bind(value, lets)

@@ -28,6 +28,7 @@ static void phase1a(Worker *worker, const State *s)
 {
     for (int b = 0; b < 2; b++) {
         State next = *s;
+        next.msgs = s->msgs;
         add_Set_OneA_or_OneB_or_TwoA_or_TwoB(worker, &next.msgs,
                 &(OneA_or_OneB_or_TwoA_or_TwoB){ .tag = TAG_ONE_A, .as.one_a = { .bal = b } });
         found(worker, &next);
@@ -48,7 +49,9 @@ static void phase1b(Worker *worker, const State *s)
             const OneB *promise = &(OneB){ .acc = a, .bal = b, .mbal = s->max_vbal.at[a],
                     .mval = s->max_val.at[a] };
             State next = *s;
+            next.max_bal = s->max_bal;
             next.max_bal.at[a] = b;
+            next.msgs = s->msgs;
             add_Set_OneA_or_OneB_or_TwoA_or_TwoB(worker, &next.msgs,
                     &(OneA_or_OneB_or_TwoA_or_TwoB){ .tag = TAG_ONE_B, .as.one_b = *promise });
             found(worker, &next);
@@ -142,6 +145,7 @@ static void phase2a(Worker *worker, const State *s)
                 for (int v = 0; v < 2; v++) {
                     if (!may_propose(v, last)) continue;
                     State next = *s;
+                    next.msgs = s->msgs;
                     add_Set_OneA_or_OneB_or_TwoA_or_TwoB(worker, &next.msgs,
                             &(OneA_or_OneB_or_TwoA_or_TwoB){ .tag = TAG_TWO_A,
                                     .as.two_a = { .bal = b, .val = v } });
@@ -172,9 +176,13 @@ static void phase2b(Worker *worker, const State *s)
                     continue;
                 }
                 State next = *s;
+                next.max_bal = s->max_bal;
                 next.max_bal.at[a] = b;
+                next.max_vbal = s->max_vbal;
                 next.max_vbal.at[a] = b;
+                next.max_val = s->max_val;
                 next.max_val.at[a] = coerce_Value_to_Value_or_None(v);
+                next.msgs = s->msgs;
                 add_Set_OneA_or_OneB_or_TwoA_or_TwoB(worker, &next.msgs,
                         &(OneA_or_OneB_or_TwoA_or_TwoB){ .tag = TAG_TWO_B,
                                 .as.two_b = { .acc = a, .bal = b, .val = v } });

@@ -21,7 +21,9 @@ static void tm_receives_prepared(Worker *worker, const State *s)
             continue;
         }
         State next = *s;
-        add_Set_RM(&next.heard, rm);
+        Set_RM members = s->heard;
+        add_Set_RM(&members, rm);
+        next.heard = members;
         found(worker, &next);
     }
 }
@@ -42,9 +44,11 @@ static void tm_commits(Worker *worker, const State *s)
     if (s->decision != 0 /* None */ || !may_commit(s)) return;
     State next = *s;
     next.decision = 1 /* Outcome.COMMIT */;
-    add_Set_Decided_or_Prepared(&next.sent,
+    Set_Decided_or_Prepared members = s->sent;
+    add_Set_Decided_or_Prepared(&members,
             &(Decided_or_Prepared){ .tag = TAG_DECIDED,
                     .as.decided = { .outcome = OUTCOME_COMMIT } });
+    next.sent = members;
     found(worker, &next);
 }
 
@@ -54,9 +58,11 @@ static void tm_aborts(Worker *worker, const State *s)
     if (s->decision != 0 /* None */) return;
     State next = *s;
     next.decision = 2 /* Outcome.ABORT */;
-    add_Set_Decided_or_Prepared(&next.sent,
+    Set_Decided_or_Prepared members = s->sent;
+    add_Set_Decided_or_Prepared(&members,
             &(Decided_or_Prepared){ .tag = TAG_DECIDED,
                     .as.decided = { .outcome = OUTCOME_ABORT } });
+    next.sent = members;
     found(worker, &next);
 }
 
@@ -66,9 +72,12 @@ static void rm_prepares(Worker *worker, const State *s)
     for (int rm = 0; rm < 3; rm++) {
         if (s->phase.at[rm] != PHASE_WORKING) continue;
         State next = *s;
+        next.phase = s->phase;
         next.phase.at[rm] = PHASE_PREPARED;
-        add_Set_Decided_or_Prepared(&next.sent,
+        Set_Decided_or_Prepared members = s->sent;
+        add_Set_Decided_or_Prepared(&members,
                 &(Decided_or_Prepared){ .tag = TAG_PREPARED, .as.prepared = { .rm = rm } });
+        next.sent = members;
         found(worker, &next);
     }
 }
@@ -79,6 +88,7 @@ static void rm_chooses_to_abort(Worker *worker, const State *s)
     for (int rm = 0; rm < 3; rm++) {
         if (s->phase.at[rm] != PHASE_WORKING) continue;
         State next = *s;
+        next.phase = s->phase;
         next.phase.at[rm] = PHASE_ABORTED;
         found(worker, &next);
     }
@@ -92,6 +102,7 @@ static void rm_learns_commit(Worker *worker, const State *s)
                     .as.decided = { .outcome = OUTCOME_COMMIT } })) return;
     for (int rm = 0; rm < 3; rm++) {
         State next = *s;
+        next.phase = s->phase;
         next.phase.at[rm] = PHASE_COMMITTED;
         found(worker, &next);
     }
@@ -105,6 +116,7 @@ static void rm_learns_abort(Worker *worker, const State *s)
                     .as.decided = { .outcome = OUTCOME_ABORT } })) return;
     for (int rm = 0; rm < 3; rm++) {
         State next = *s;
+        next.phase = s->phase;
         next.phase.at[rm] = PHASE_ABORTED;
         found(worker, &next);
     }

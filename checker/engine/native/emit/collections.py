@@ -45,7 +45,7 @@ from checker.compiler.ir.nodes import (
     Zip,
 )
 from checker.compiler.ir.typing import same_type
-from checker.engine.native.emit import iteration, loops, records, set_operations, subsets
+from checker.engine.native.emit import iteration, loops, set_operations, subsets
 from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body
 from checker.engine.native.emit.builders import add, append, append_node, clear
@@ -110,12 +110,14 @@ def _fill(body: Body, node: Fill, dest: Value) -> None:
 
 def _put(body: Body, node: Put, dest: Value) -> None:
     body.emit_into(node.map, dest)
-    records.update_in_place(body, node, node.map, dest)
+    body.emit_into(node.value, body.look_up(dest, body.emit_value(node.key)), stored=True)
 
 
 def _update_bag(body: Body, node: BagAdd | BagRemove, dest: Value) -> None:
     body.emit_into(node.bag, dest)
-    records.update_in_place(body, node, node.bag, dest)
+    item, copies = _operands(body, node.item, node.copies)
+    operation = "put" if isinstance(node, BagAdd) else "take"
+    body.write(body.call_operation(operation, (node.type,), dest.address, item, copies) + ";")
 
 
 def _index(body: Body, node: Index) -> Value:

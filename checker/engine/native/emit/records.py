@@ -1,8 +1,4 @@
-"""Emits C for records, tuples, unions and type conversions.
-
-An update copies the record once and then writes only what changed. Where a field's new value keeps most of
-the old one (a map with one key replaced, a set with one more member), the field is modified in place.
-"""
+"""Emits C for records, tuples, unions and type conversions."""
 
 from __future__ import annotations
 
@@ -13,31 +9,26 @@ from attrs import evolve
 
 from checker.compiler.ir.nodes import (
     As,
-    BagAdd,
-    BagRemove,
     Coerce,
     Comprehension,
     Concat,
     Expr,
     Field,
     Get,
-    If,
     Is,
     Item,
-    Let,
     Local,
     MakeRecord,
     MakeSeq,
     MakeSet,
     MakeTuple,
-    Put,
     SetOperation,
     Update,
 )
 from checker.compiler.ir.typing import same_type
 from checker.engine.native.emit.body import Body
 from checker.engine.native.emit.booleans import match_option
-from checker.engine.native.emit.value import Value, negate
+from checker.engine.native.emit.value import Value
 from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetType, TupleType, UnionType
 
 MAX_INITIALISER_LENGTH = 80
@@ -103,105 +94,8 @@ def _field(body: Body, node: Field) -> Value:
 
 def _update(body: Body, node: Update, dest: Value) -> None:
     body.emit_into(node.record, dest)
-    update_in_place(body, node, node.record, dest)
-
-
-def update_in_place(body: Body, node: Expr, base: Expr, dest: Value, *, stored: bool = False) -> None:
-    """Update `dest` from its current value, `base`, to the value of `node`, writing only the parts that differ."""
-    if node == base:
-        return
-    handler = UPDATE_HANDLERS.get(type(node))
-    branches_for_scalars = isinstance(node, If) and body.types.is_scalar(node.type)
-    if handler is None or branches_for_scalars or not handler(body, node, base, dest):
-        body.emit_into(node, dest, stored=stored)
-
-
-def _change_fields(body: Body, node: Update, base: Expr, dest: Value) -> bool:
-    if node.record != base:
-        return False
-    assert isinstance(node.type, RecordType)
-    types = dict(node.type.fields)
     for name, value in node.changes:
-        old = Field(base, name, type=types[name])
-        update_in_place(body, value, old, body.types.field(dest, name), stored=True)
-    return True
-
-
-def _change_branches(body: Body, node: If, base: Expr, dest: Value) -> bool:
-    test = body.emit_value(node.test)
-    with body.assuming(node.test, True):
-        then = body.capture(lambda: update_in_place(body, node.then, base, dest, stored=True))
-    with body.assuming(node.test, False):
-        other = body.capture(lambda: update_in_place(body, node.other, base, dest, stored=True))
-    if then:
-        body.writer.write_if(test.text, then, other)
-    elif other:
-        body.writer.write_if(negate(test).text, other, [])
-    return True
-
-
-def _change_after_let(body: Body, node: Let, base: Expr, dest: Value) -> bool:
-    body.bind(node.name, node.value)
-    update_in_place(body, node.body, base, dest, stored=True)
-    return True
-
-
-def _change_at_key(body: Body, node: Put, base: Expr, dest: Value) -> bool:
-    if node.map != base:
-        return False
-    slot = body.look_up(dest, body.emit_value(node.key))
-    old = Get(base, node.key, type=node.value.type)
-    update_in_place(body, node.value, old, slot, stored=True)
-    return True
-
-
-def _change_members(body: Body, node: SetOperation, base: Expr, dest: Value) -> bool:
-    """Add or remove the members of a set literal in place. Returns False for other set operations."""
-    operation = {"|": "add", "-": "remove"}.get(node.operator)
-    if node.left != base or not isinstance(node.right, MakeSet) or operation is None:
-        return False
-    for item in node.right.items:
-        text = body.argument(body.emit_value(item))
-        body.write(body.call_operation(operation, (node.type,), dest.address, text) + ";")
-    return True
-
-
-def _change_copies(body: Body, node: BagAdd | BagRemove, base: Expr, dest: Value) -> bool:
-    if node.bag != base:
-        return False
-    item = body.argument(body.emit_value(node.item))
-    copies = body.emit_value(node.copies).text
-    name = "put" if isinstance(node, BagAdd) else "take"
-    body.write(body.call_operation(name, (node.type,), dest.address, item, copies) + ";")
-    return True
-
-
-def _change_by_appending(body: Body, node: Concat, base: Expr, dest: Value) -> bool:
-    if node.parts[0] != base or not all(isinstance(part, MakeSeq) for part in node.parts[1:]):
-        return False
-    for part in node.parts[1:]:
-        assert isinstance(part, MakeSeq)
-        for item in part.items:
-            text = body.argument(body.emit_value(item))
-            body.write(body.call_operation("append", (node.type,), dest.address, text) + ";")
-    return True
-
-
-UPDATE_HANDLERS: dict[type[Any], Callable[[Body, Any, Expr, Value], bool]] = {
-    Update: _change_fields,
-    If: _change_branches,
-    Let: _change_after_let,
-    Put: _change_at_key,
-    SetOperation: _change_members,
-    BagAdd: _change_copies,
-    BagRemove: _change_copies,
-    Concat: _change_by_appending,
-}
-"""Handlers for the nodes that change a small part of a value, such as one key of a map.
-
-A handler updates the destination in place. It returns False if the destination does not hold the original
-value.
-"""
+        body.emit_into(value, body.types.field(dest, name), stored=True)
 
 
 def _is(body: Body, node: Is) -> Value:
