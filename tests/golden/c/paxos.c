@@ -73,6 +73,7 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
             &ONE_B_BY_ACC[quorum]);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates_2, &cursor, &m);) {
+        if (!(m->tag == TAG_ONE_B)) escape(worker);
         add_Set_OneB(worker, &answers, &m->as.one_b);
     }
     bool all_hold = true;
@@ -114,9 +115,10 @@ static Set_OneB_or_None last_votes(Worker *worker, const State *s, int64_t b, Se
 
 /* Paxos.may_propose (paxos.py:175):
  * True if v may be proposed when `last` is the highest vote reported. */
-static bool may_propose(Value v, const OneB_or_None *last)
+static bool may_propose(Worker *worker, Value v, const OneB_or_None *last)
 {
     if (last->tag == TAG_NONE) return true;
+    if (!(last->tag == TAG_ONE_B)) escape(worker);
     return last->as.one_b.mval == coerce_Value_to_Value_or_None(v);
 }
 
@@ -143,7 +145,7 @@ static void phase2a(Worker *worker, const State *s)
             for (int cursor_3 = 0; next_Set_OneB_or_None(last_domain, &cursor_3, &last);) {
                 if (bound_OneB_or_None(last)) escape(worker);
                 for (int v = 0; v < 2; v++) {
-                    if (!may_propose(v, last)) continue;
+                    if (!may_propose(worker, v, last)) continue;
                     State next = *s;
                     next.msgs = s->msgs;
                     add_Set_OneA_or_OneB_or_TwoA_or_TwoB(worker, &next.msgs,
@@ -247,21 +249,25 @@ static bool agreement(const State *s)
 /* always one_proposal_per_ballot (paxos.py:219): At most one value is proposed in a ballot. */
 static bool one_proposal_per_ballot(const State *s)
 {
+    Worker *worker = asking;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_A);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
-        const Set_OneA_or_OneB_or_TwoA_or_TwoB *n_mask = 0 <= m->as.two_a.bal &&
-                m->as.two_a.bal <= 1 ? &TWO_A_BY_BAL[m->as.two_a.bal] : &NO_MEMBER;
         Set_OneA_or_OneB_or_TwoA_or_TwoB n_candidates;
-        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates, &s->msgs, n_mask);
-        Set_OneA_or_OneB_or_TwoA_or_TwoB n_candidates_2;
-        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates_2, &n_candidates,
-                &TWO_A_BY_VAL[m->as.two_a.val]);
+        intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates, &s->msgs, &TWO_A);
         const OneA_or_OneB_or_TwoA_or_TwoB *n;
-        for (int cursor_2 = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates_2, &cursor_2,
+        for (int cursor_2 = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&n_candidates, &cursor_2,
                 &n);) {
-            return false;
+            if (!(m->tag == TAG_TWO_A)) escape(worker);
+            if (!(n->tag == TAG_TWO_A)) escape(worker);
+            bool holds = m->as.two_a.bal == n->as.two_a.bal;
+            if (holds) {
+                if (!(m->tag == TAG_TWO_A)) escape(worker);
+                if (!(n->tag == TAG_TWO_A)) escape(worker);
+                holds = m->as.two_a.val != n->as.two_a.val;
+            }
+            if (holds) return false;
         }
     }
     return true;
@@ -271,13 +277,16 @@ static bool one_proposal_per_ballot(const State *s)
  * Every vote is for the value proposed in its ballot. */
 static bool votes_match_proposals(const State *s)
 {
+    Worker *worker = asking;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_B);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
         OneA_or_OneB_or_TwoA_or_TwoB value;
         value.tag = TAG_TWO_A;
+        if (!(m->tag == TAG_TWO_B)) escape(worker);
         value.as.two_a.bal = m->as.two_b.bal;
+        if (!(m->tag == TAG_TWO_B)) escape(worker);
         value.as.two_a.val = m->as.two_b.val;
         if (!has_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &value)) return false;
     }
@@ -288,11 +297,13 @@ static bool votes_match_proposals(const State *s)
  * An acceptor's recorded last vote is the highest that it has cast. */
 static bool last_vote_is_highest(const State *s)
 {
+    Worker *worker = asking;
     for (int a = 0; a < 3; a++) {
         Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
         intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_B_BY_ACC[a]);
         const OneA_or_OneB_or_TwoA_or_TwoB *m;
         for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+            if (!(m->tag == TAG_TWO_B)) escape(worker);
             if (m->as.two_b.bal > s->max_vbal.at[a]) return false;
         }
     }
@@ -339,10 +350,13 @@ static bool last_votes_were_cast(const State *s)
  * An acceptor's `max_bal` is at least every ballot that it has promised. */
 static bool promises_are_kept(const State *s)
 {
+    Worker *worker = asking;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &ONE_B);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+        if (!(m->tag == TAG_ONE_B)) escape(worker);
+        if (!(m->tag == TAG_ONE_B)) escape(worker);
         if (m->as.one_b.bal > s->max_bal.at[m->as.one_b.acc]) return false;
     }
     return true;
@@ -351,17 +365,21 @@ static bool promises_are_kept(const State *s)
 /* lemma reported_votes_were_cast (paxos.py:267): Every vote that is reported has been cast. */
 static bool reported_votes_were_cast(const State *s)
 {
+    Worker *worker = asking;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &ONE_B_BY_MBAL_2);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
         bool any_holds = false;
         for (int v = 0; v < 2; v++) {
+            if (!(m->tag == TAG_ONE_B)) escape(worker);
             bool holds = m->as.one_b.mval == coerce_Value_to_Value_or_None(v);
             if (holds) {
                 OneA_or_OneB_or_TwoA_or_TwoB value;
                 value.tag = TAG_TWO_B;
+                if (!(m->tag == TAG_ONE_B)) escape(worker);
                 value.as.two_b.acc = m->as.one_b.acc;
+                if (!(m->tag == TAG_ONE_B)) escape(worker);
                 value.as.two_b.bal = m->as.one_b.mbal;
                 value.as.two_b.val = v;
                 holds = has_Set_OneA_or_OneB_or_TwoA_or_TwoB(&s->msgs, &value);
@@ -412,9 +430,12 @@ static bool promises_report_the_highest_vote(const State *s)
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &ONE_B);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+        if (!(m->tag == TAG_ONE_B)) escape(worker);
         int64_t c_from = m->as.one_b.mbal + 1;
+        if (!(m->tag == TAG_ONE_B)) escape(worker);
         int64_t c_to = m->as.one_b.bal;
         for (int64_t c = c_from; c < c_to; c++) {
+            if (!(m->tag == TAG_ONE_B)) escape(worker);
             if (voted_in(worker, s, m->as.one_b.acc, c)) return false;
         }
     }
@@ -487,6 +508,8 @@ static bool proposals_are_safe(const State *s)
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_A);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+        if (!(m->tag == TAG_TWO_A)) escape(worker);
+        if (!(m->tag == TAG_TWO_A)) escape(worker);
         if (!shown_safe(worker, s, m->as.two_a.bal, m->as.two_a.val)) return false;
     }
     return true;
@@ -496,13 +519,16 @@ static bool proposals_are_safe(const State *s)
  * For every proposal, each quorum has a member that blocks other values in each earlier ballot. */
 static bool earlier_ballots_are_blocked(const State *s)
 {
+    Worker *worker = asking;
     Set_OneA_or_OneB_or_TwoA_or_TwoB m_candidates;
     intersection_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &s->msgs, &TWO_A);
     const OneA_or_OneB_or_TwoA_or_TwoB *m;
     for (int cursor = 0; next_Set_OneA_or_OneB_or_TwoA_or_TwoB(&m_candidates, &cursor, &m);) {
+        if (!(m->tag == TAG_TWO_A)) escape(worker);
         int64_t c_to = m->as.two_a.bal;
         for (int64_t c = 0; c < c_to; c++) {
             for (int v = 0; v < 2; v++) {
+                if (!(m->tag == TAG_TWO_A)) escape(worker);
                 if (v != m->as.two_a.val) {
                     Set_Acceptor quorum;
                     for (int cursor_2 = 0; next_Set_Set_Acceptor(QUORUMS, &cursor_2, &quorum);) {

@@ -65,7 +65,6 @@ def _emit_choices(body: Body, action: Transition, bound_count: int, emit_body: C
         if after == bound_count:
             test = negate(body.emit_value(guard))
             body.write(f"if ({test.text}) {leave}")
-            body.assume(guard, True)
     if bound_count == len(action.choices):
         emit_body()
         return

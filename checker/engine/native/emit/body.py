@@ -1,4 +1,4 @@
-"""The state of one C function during emission: its statements, variable bindings and known facts.
+"""The state of one C function during emission: its statements and variable bindings.
 
 Invariant: any code that can escape sets `Body.escapes`. The unit uses this to decide which functions take the
 worker, and whether the model can escape at all.
@@ -18,14 +18,10 @@ from attrs import evolve, frozen
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.nodes import (
     BOOL,
-    And,
     Call,
     Coerce,
     Expr,
-    Is,
     Literal,
-    Not,
-    Or,
 )
 from checker.engine.native.emit.names import LocalNames
 from checker.engine.native.emit.unit import Unit
@@ -45,8 +41,6 @@ from checker.lang.errors import InternalError
 from checker.lang.types import FiniteType, IntType, MapType, NoneType, SetType, UnionType
 
 _PATH = re.compile(r"\w+((->|\.)\w+|\[\w+\])*")
-
-Fact = tuple[Expr, FiniteType]
 
 
 class Sink:
@@ -131,7 +125,6 @@ class Body:
         self.names = LocalNames(unit.reserved)
         self.bindings: dict[str, Value] = {}
         """The value of each IR variable. The emitter's own start with `%`, so that they hide none of the spec's."""
-        self.facts: set[Fact] = set()
         self.escapes = False
         self.result_range: tuple[int, int] | None = None
         self.hint = ""
@@ -465,52 +458,6 @@ class Body:
         """Widen the known range of the function's result to include a returned value."""
         low, high = self.result_range or (INT64_MAX, INT64_MIN)
         self.result_range = min(low, value.low), max(high, value.high)
-
-    # -- facts implied by tests --
-
-    @contextmanager
-    def assuming(self, test: Expr, truth: bool) -> Iterator[None]:
-        """Assume within the `with` block that `test` evaluated to `truth`."""
-        saved = self.facts
-        self.facts = saved | set(_derive_facts(test, truth))
-        try:
-            yield
-        finally:
-            self.facts = saved
-
-    def assume(self, test: Expr, truth: bool) -> None:
-        """Assume for the rest of the current scope that `test` evaluated to `truth`."""
-        self.facts = self.facts | set(_derive_facts(test, truth))
-
-    @contextmanager
-    def scope(self) -> Iterator[None]:
-        """Discard on exit all assumptions made within the `with` block."""
-        saved = self.facts
-        try:
-            yield
-        finally:
-            self.facts = saved
-
-    def is_known(self, value: Expr, option: FiniteType) -> bool:
-        """True if earlier tests imply that a union-typed expression holds the given option."""
-        return (value, option) in self.facts
-
-
-def _derive_facts(test: Expr, truth: bool) -> Iterator[Fact]:
-    """Yield what the outcome `truth` of a test reveals about union values, as (expression, its option) pairs."""
-    if isinstance(test, Not):
-        yield from _derive_facts(test.operand, not truth)
-    elif isinstance(test, And if truth else Or):
-        for operand in test.operands:
-            yield from _derive_facts(operand, truth)
-    elif isinstance(test, Is):
-        type_ = test.value.type
-        if truth:
-            yield test.value, test.option
-        elif isinstance(type_, UnionType):
-            rest = [option for option in type_.options if option != test.option]
-            if len(rest) == 1:
-                yield test.value, rest[0]
 
 
 def format_conditional(test: Value, then: Value, other: Value) -> str:

@@ -34,14 +34,12 @@ def _connective(body: Body, node: And | Or, *, truth: bool) -> Value:
     An operand that needs no statements is joined to the previous one in a single C expression.
     """
     groups: list[tuple[list[str], Value]] = []
-    with body.scope():
-        for operand in node.operands:
-            value, lines = body.capture_value(operand, extra_depth=1 if groups else 0)
-            if lines or not groups:
-                groups.append((lines, value))
-            else:
-                groups[-1] = (groups[-1][0], _join(body, groups[-1][1], value, truth))
-            body.assume(operand, truth)
+    for operand in node.operands:
+        value, lines = body.capture_value(operand, extra_depth=1 if groups else 0)
+        if lines or not groups:
+            groups.append((lines, value))
+        else:
+            groups[-1] = (groups[-1][0], _join(body, groups[-1][1], value, truth))
     body.writer.paste(groups[0][0])
     if len(groups) == 1:
         return groups[0][1]
@@ -99,13 +97,11 @@ def _connective_in_tail(body: Body, node: And | Or, sink: Sink, *, truth: bool) 
     ):
         sink.accept(body, body.emit_value(node))
         return
-    with body.scope():
-        for operand in node.operands[:-1]:
-            test = body.emit_value(operand)
-            decided = negate(test) if truth else test
-            body.write(f"if ({decided.text}) return {'false' if truth else 'true'};")
-            body.assume(operand, truth)
-        body.emit_tail(node.operands[-1], sink)
+    for operand in node.operands[:-1]:
+        test = body.emit_value(operand)
+        decided = negate(test) if truth else test
+        body.write(f"if ({decided.text}) return {'false' if truth else 'true'};")
+    body.emit_tail(node.operands[-1], sink)
 
 
 def _equal(body: Body, node: Equal) -> Value:

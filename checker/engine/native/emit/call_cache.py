@@ -59,11 +59,11 @@ def try_inline_to_share_call(body: Body, node: Call) -> Value | None:
     cached = body.cached_calls.get(evolve(first, arguments=outer_arguments))
     if cached is None:
         return None
-    saved = body.bindings, body.facts, body.cached_calls
+    saved = body.bindings, body.cached_calls
     body.bindings = {name: body.emit_value(value) for name, value in arguments.items()}
-    body.facts, body.cached_calls = set(), {first: cached}
+    body.cached_calls = {first: cached}
     result = body.emit_value(function.body, node.function)
-    body.bindings, body.facts, body.cached_calls = saved
+    body.bindings, body.cached_calls = saved
     return result
 
 

@@ -70,24 +70,15 @@ def _let_in_tail(body: Body, node: Let, sink: Sink) -> None:
 def _if(body: Body, node: If) -> Value:
     """Emit an `If` as a conditional expression if neither branch needs statements, otherwise through a temporary."""
     hint = body.hint
-    if not _branches_need_statements(body, node):
+    if not body.needs_statements(node.then) and not body.needs_statements(node.other):
         test = body.emit_value(node.test)
-        with body.assuming(node.test, True):
-            then = body.emit_value(node.then)
-        with body.assuming(node.test, False):
-            other = body.emit_value(node.other)
+        then = body.emit_value(node.then)
+        other = body.emit_value(node.other)
         if not then.parts and not other.parts:
             return _conditional(body, node, test, then, other)
     dest = body.declare(node.type, hint)
     _if_in_tail(body, node, AssignSink(dest))
     return dest
-
-
-def _branches_need_statements(body: Body, node: If) -> bool:
-    with body.assuming(node.test, True):
-        then = body.needs_statements(node.then)
-    with body.assuming(node.test, False):
-        return then or body.needs_statements(node.other)
 
 
 def _conditional(body: Body, node: If, test: Value, then: Value, other: Value) -> Value:
@@ -114,16 +105,12 @@ def _if_in_tail(body: Body, node: If, sink: Sink) -> None:
         condition, short, long = (test, node.then, node.other)
         if not first_is_short:
             condition, short, long = (negate(test), node.other, node.then)
-        with body.assuming(node.test, short is node.then), body.writer.block(f"if ({condition.text})"):
+        with body.writer.block(f"if ({condition.text})"):
             body.emit_tail(short, sink)
-        with body.scope():
-            body.assume(node.test, long is node.then)
-            body.emit_tail(long, sink)
+        body.emit_tail(long, sink)
         return
-    with body.assuming(node.test, True):
-        then = body.capture(lambda: body.emit_tail(node.then, sink))
-    with body.assuming(node.test, False):
-        other = body.capture(lambda: body.emit_tail(node.other, sink))
+    then = body.capture(lambda: body.emit_tail(node.then, sink))
+    other = body.capture(lambda: body.emit_tail(node.other, sink))
     if then:
         body.writer.write_if(test.text, then, other)
     elif other:
@@ -203,8 +190,7 @@ def _fold(body: Body, node: Fold) -> Value:
             body.write(f"if ({test.text}) break;")
         body.emit_tail(node.body, AccumulatorSink(node.accumulators, tuple(variables)))
 
-    with body.scope():
-        iteration.loop_over(body, node.name, node.domain, emit_iteration, exits=node.until is not None)
+    iteration.loop_over(body, node.name, node.domain, emit_iteration, exits=node.until is not None)
     return Value("", node.type, parts=tuple(variables))
 
 

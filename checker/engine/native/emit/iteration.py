@@ -95,14 +95,14 @@ def emit_qualifiers(
     def emit_rest(remaining: tuple[Qualifier, ...]) -> None:
         emit_qualifiers(body, remaining, emit_body, exits=exits, repeats=repeats)
 
-    with body.scope():
-        if isinstance(first, For):
-            _emit_for(body, first, rest, emit_rest, exits=exits, repeats=repeats)
-        elif isinstance(first, Where):
-            _where(body, first, lambda: emit_rest(rest))
-        else:
-            body.bind(first.name, first.value)
+    if isinstance(first, For):
+        _emit_for(body, first, rest, emit_rest, exits=exits, repeats=repeats)
+    elif isinstance(first, Where):
+        with body.writer.block(f"if ({body.emit_value(first.test).text})"):
             emit_rest(rest)
+    else:
+        body.bind(first.name, first.value)
+        emit_rest(rest)
 
 
 def _is_materialised(domain: Expr, *, repeats: bool) -> bool:
@@ -130,13 +130,7 @@ def _emit_for(
         return
     remaining = (*map(Where, conditions[len(masks) :]), *others)
     passing = member_masks.apply_masks(body, body.emit_value(generator.domain), generator.name, masks)
-
-    def emit_filtered() -> None:
-        for member_mask in masks:
-            body.assume(member_mask.condition, True)
-        emit_rest(remaining)
-
-    loop_over_value(body, generator.name, passing, emit_filtered)
+    loop_over_value(body, generator.name, passing, lambda: emit_rest(remaining))
 
 
 def match_mask_filter(
@@ -164,13 +158,6 @@ def _split_first(qualifiers: tuple[Qualifier, ...]) -> tuple[Qualifier, tuple[Qu
         return qualifiers[0], qualifiers[1:]
     tests = tuple(q.test for q in qualifiers[:count] if isinstance(q, Where))
     return Where(And(tests, type=BOOL)), qualifiers[count:]
-
-
-def _where(body: Body, where: Where, emit_body: EmitBody) -> None:
-    test = body.emit_value(where.test)
-    body.assume(where.test, True)
-    with body.writer.block(f"if ({test.text})"):
-        emit_body()
 
 
 # -- domains that are never built -----------------------------------------------------------------

@@ -24,7 +24,7 @@ EmitBody = Callable[[], None]
 def emit_loop(body: Body, head: str, emit_body: EmitBody) -> None:
     """Emit a `for` loop with the given header. `emit_body` emits its body."""
     body.loop_depth += 1
-    with body.scope(), body.writer.block(f"for ({head})"):
+    with body.writer.block(f"for ({head})"):
         emit_body()
         drop_last_jump(body.writer.lines, "continue;")
     body.loop_depth -= 1

@@ -103,11 +103,7 @@ def _is(body: Body, node: Is) -> Value:
 
 
 def _as(body: Body, node: As) -> Value:
-    """Emit the payload of a union option, omitting the tag check if an earlier test implies it."""
-    value = body.emit_value(node.value)
-    if body.is_known(node.value, node.type):
-        return body.as_option(value, node.type)
-    return body.checked_option(value, node.type)
+    return body.checked_option(body.emit_value(node.value), node.type)
 
 
 def _coerce(body: Body, node: Coerce) -> Value:

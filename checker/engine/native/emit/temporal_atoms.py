@@ -76,16 +76,15 @@ def _emit_marks(
     if any(marking.after is not None for marking in markings):
         body.write(f"bool {inside} = letter_inside(worker, {after});")
     for marking, condition in zip(markings, conditions, strict=True):
-        with body.scope():
-            test = body.emit_value(marking.fixed)
-            tests = [] if _is_unconditional(marking) else [test.as_operand(AND)]
-            if condition:
-                arguments = ["worker"] if condition[1] else []
-                arguments += [parameter.split()[-1].lstrip("*") for parameter in parameters]
-                call = f"{condition[0]}({', '.join(arguments)})"
-                tests.append(call if marking.after is None else f"(!{inside} || {call})")
-            head = f"if ({' && '.join(tests)}) " if tests else ""
-            body.write(f"{head}letter_mark(worker, {marking.mark});")
+        test = body.emit_value(marking.fixed)
+        tests = [] if _is_unconditional(marking) else [test.as_operand(AND)]
+        if condition:
+            arguments = ["worker"] if condition[1] else []
+            arguments += [parameter.split()[-1].lstrip("*") for parameter in parameters]
+            call = f"{condition[0]}({', '.join(arguments)})"
+            tests.append(call if marking.after is None else f"(!{inside} || {call})")
+        head = f"if ({' && '.join(tests)}) " if tests else ""
+        body.write(f"{head}letter_mark(worker, {marking.mark});")
     name = unit.c_name("marks", f"marks_{action.name}")
     comment = format_comment(f"The marks of a step by {action.name}", "", None)
     body.finish(name, "void", parameters, comment, worker=True)
