@@ -70,44 +70,16 @@ static void batch_widen(Worker *w)
     halt_for(w->search, &w->search->failed);
 }
 
-/* Copies only the words in use, which in a quick build are few of those that an entry has room for. */
-static inline void entry_copy(Entry *to, const Entry *from)
-{
-    words_copy(to->words, from->words);
-#if ORBITS
-    words_copy(to->actual, from->actual);
-    to->orbit = from->orbit;
-#endif
-    to->hash = from->hash;
-    to->action = from->action;
-}
-
-/* Probes each entry's first cache line and drops the states found there. The loop is branch-free,
- * so the lookups overlap. For the remaining entries it prefetches what is needed next. */
-static inline void batch_sift(Worker *w)
-{
-    if (w->compact || !w->line_count) return;
-    Entry *const batch = w->batch;
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < w->batched; i++) {
-        bool known = first_probe(w, &batch[i]);
-        entry_copy(&batch[kept], &batch[i]);
-        kept += !known;
-    }
-    w->batched = kept;
-}
-
 LINKED void __attribute__((noinline)) batch_flush(Worker *w)
 {
     if (PARTITIONS && UNLIKELY(w->departing)) departures_flush(w);
-    batch_sift(w);
     Entry *const batch = w->batch, *const end = batch + w->batched;
     uint32_t waiting = 0;
     for (Entry *e = batch; e < end; e++) {
         Insertion result = table_insert(w, e);
         while (UNLIKELY(result == FULL) && make_room_alone(w)) result = table_insert(w, e);
         if (result == NEW) state_stored(w, e);
-        else if (UNLIKELY(result == FULL)) entry_copy(&batch[waiting++], e);
+        else if (UNLIKELY(result == FULL)) batch[waiting++] = *e;
     }
     w->batched = waiting;
     /* In an oversized batch, prefetched lines would be evicted before they are used. */

@@ -86,14 +86,6 @@ static LineResult line_enter(Worker *w, uint64_t *line, const Entry *e)
     return LINE_IS_FULL;
 }
 
-/* True if the first line holds the state. Prefetches the next line if this one is full. */
-static inline bool first_probe(const Worker *w, const Entry *e)
-{
-    const uint64_t *line = (const uint64_t *)w->lines + 8 * scale(e->hash, w->line_count);
-    __builtin_prefetch(line + (LOAD(line[7]) ? 8 : 0), 1, 0);
-    return line_has(line, e->words[0] + 1);
-}
-
 static inline Insertion insert_exact(Worker *w, const Entry *e)
 {
     uint64_t *slots = (uint64_t *)w->lines;
@@ -139,18 +131,6 @@ static inline unsigned line_likely(const uint64_t *line, uint64_t hash)
     uint64_t tag = hash << INDEX_BITS >> INDEX_BITS;
     return tag_bit(line, 0, tag) | tag_bit(line, 1, tag) | tag_bit(line, 2, tag) | tag_bit(line, 3, tag)
          | tag_bit(line, 4, tag) | tag_bit(line, 5, tag) | tag_bit(line, 6, tag) | tag_bit(line, 7, tag);
-}
-
-/* Prefetches the candidate state. Always returns false, since the comparison comes later. */
-static inline bool first_probe(const Worker *w, const Entry *e)
-{
-    const uint64_t *line = (const uint64_t *)w->lines + 8 * scale(e->hash, w->line_count);
-    unsigned likely = line_likely(line, e->hash);
-    uint64_t seen = LOAD(line[likely ? __builtin_ctz(likely) : 7]);
-    uint64_t index = seen << (64 - INDEX_BITS) >> (64 - INDEX_BITS);
-    if (likely) __builtin_prefetch(arena_at(w->search, index - (index != 0)), 0, 0);
-    else __builtin_prefetch(line + (seen ? 8 : 0), 1, 0);
-    return false;
 }
 
 static inline bool line_has(const Search *s, const uint64_t *line, const Entry *e)
