@@ -441,7 +441,6 @@ class Body:
 
     def call_helper(self, name: str, *arguments: str) -> str:
         """Format a call of an arithmetic helper from the prelude that can escape to CPython."""
-        self.unit.prelude.add(name)
         return f"{name}({', '.join([self.worker(), *arguments])})"
 
     def narrow(self, value: Value, type_: FiniteType) -> str:

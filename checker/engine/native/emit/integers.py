@@ -71,7 +71,6 @@ def _select_extreme(body: Body, node: Extreme, best: Value, value: Value) -> Val
     if body.types.is_scalar(node.type):
         pick = min if node.which == "min" else max
         name = "least" if node.which == "min" else "greatest"
-        body.unit.prelude.add(name)
         text = f"{name}({best.text}, {value.text})"
         return Value(text, INT, low=pick(best.low, value.low), high=pick(best.high, value.high))
     best, value = body.materialise(best), body.materialise(value)

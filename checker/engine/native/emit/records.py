@@ -34,8 +34,8 @@ from checker.lang.types import FiniteType, NoneType, RecordType, SeqType, SetTyp
 MAX_INITIALISER_LENGTH = 80
 
 
-def _record_value(body: Body, node: MakeRecord) -> Value:
-    """Emit a small record as a compound literal, and a larger one as a variable that is filled field by field."""
+def _struct_value(body: Body, node: MakeRecord | Coerce) -> Value:
+    """Emit a small record or union as a compound literal, and any other struct as a variable that is then filled."""
     hint = body.hint
     saved = body.names.copy(), body.escapes
     with body.writer.capture() as lines:
@@ -44,7 +44,7 @@ def _record_value(body: Body, node: MakeRecord) -> Value:
         return Value(f"({body.types.name(node.type)}){text}", node.type)
     body.names, body.escapes = saved
     dest = body.declare(node.type, hint)
-    _make_record(body, node, dest)
+    BUILDS[type(node)](body, node, dest)
     return dest
 
 
@@ -110,22 +110,9 @@ def _coerce(body: Body, node: Coerce) -> Value:
     if same_type(node.value.type, node.type):
         return body.emit_value(node.value).with_type(node.type)
     if not body.types.is_scalar(node.type):
-        return _coerce_aggregate(body, node)
+        return _struct_value(body, node)
     value = body.argument(body.emit_value(node.value))
     return Value(body.call_operation("coerce", (node.value.type, node.type), value), node.type)
-
-
-def _coerce_aggregate(body: Body, node: Coerce) -> Value:
-    hint = body.hint
-    saved = body.names.copy(), body.escapes
-    with body.writer.capture() as lines:
-        text = _initialiser(body, node)
-    if text is not None and not lines and len(text) <= MAX_INITIALISER_LENGTH:
-        return Value(f"({body.types.name(node.type)}){text}", node.type)
-    body.names, body.escapes = saved
-    dest = body.declare(node.type, hint)
-    _coerce_into(body, node, dest)
-    return dest
 
 
 def _coerce_into(body: Body, node: Coerce, dest: Value) -> None:
@@ -237,7 +224,7 @@ def _item(body: Body, node: Item) -> Value:
 
 
 VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
-    MakeRecord: _record_value,
+    MakeRecord: _struct_value,
     Field: _field,
     Is: _is,
     As: _as,

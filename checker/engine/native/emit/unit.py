@@ -74,7 +74,6 @@ class Unit:
         self.program = program
         self.layouts = layouts
         self.types = TypeAccess(layouts)
-        self.prelude: set[str] = set()
         self.escapes = False
         self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.analysis = Analysis(program)
