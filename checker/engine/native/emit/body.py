@@ -9,7 +9,7 @@ worker, and whether the model can escape at all.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Sized
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -19,9 +19,7 @@ from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.nodes import (
     BOOL,
     Call,
-    Coerce,
     Expr,
-    Literal,
 )
 from checker.engine.native.emit.names import LocalNames
 from checker.engine.native.emit.unit import Unit
@@ -156,9 +154,6 @@ class Body:
             sink.accept(self, self.emit_value(node))
             return
         node_class = type(node)
-        if sink.dest is not None and self._try_emit_empty(node, sink.dest):
-            sink.finish(self)
-            return
         constant = self.fold_constant(node)
         if constant is not None:
             sink.accept(self, constant)
@@ -173,28 +168,6 @@ class Body:
             sink.finish(self)
         else:
             sink.accept(self, self.emit_value(node))
-
-    def _try_emit_empty(self, node: Expr, dest: Value) -> bool:
-        """If the node is None or an empty collection, set only the tag or length of `dest` and return True.
-
-        Copying the whole struct would usually cost more than the rest of the computation.
-        """
-        while isinstance(node, Coerce):
-            node = node.value
-        if not isinstance(node, Literal):
-            return False
-        representation = self.types.representation(dest.type)
-        if representation == "union" and node.value is None:
-            self.begin_option(dest, NoneType())
-        elif (
-            representation in ("sequence", "array", "bag")
-            and isinstance(node.value, Sized)
-            and len(node.value) == 0
-        ):
-            self.write(self.call_operation("empty", (dest.type,), dest.address) + ";")
-        else:
-            return False
-        return True
 
     def emit_into(self, node: Expr, dest: Value, *, stored: bool = False) -> None:
         """Emit code that writes the value of a node to an lvalue."""

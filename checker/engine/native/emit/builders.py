@@ -2,32 +2,15 @@
 
 from __future__ import annotations
 
-from checker.compiler.ir.nodes import Call, Coerce, Expr, MakeRecord
 from checker.engine.native.emit.body import Body
-from checker.engine.native.emit.value import Value, dereference
-from checker.lang.types import SeqType, SetType
+from checker.engine.native.emit.value import Value
+from checker.lang.types import SetType
 
 
 def append(body: Body, dest: Value, item: Value) -> None:
     """Emit code that appends an item to the sequence in `dest`."""
     text = body.argument(item)
     body.write(body.call_operation("append", (dest.type,), dest.address, text) + ";")
-
-
-def append_node(body: Body, dest: Value, item: Expr) -> None:
-    """Emit code that evaluates an item and appends it to the sequence in `dest`.
-
-    A new struct is built in its slot. Copying it right after its fields were stored would stall the processor.
-    """
-    if body.types.is_scalar(item.type) or not isinstance(item, Call | Coerce | MakeRecord):
-        append(body, dest, body.emit_value(item))
-        return
-    assert isinstance(dest.type, SeqType)
-    length, slot = dest.member("length"), body.names.fresh("appended")
-    body.write(f"if ({length} == {body.types.layouts.capacity(dest.type)}) {body.escape()}")
-    body.write(f"{body.types.name(item.type)} *{slot} = {body.types.sequence_item(dest, length).address};")
-    body.emit_into(item, dereference(slot, item.type))
-    body.write(f"{length}++;")
 
 
 def add(body: Body, dest: Value, item: Value) -> None:

@@ -48,7 +48,7 @@ from checker.compiler.ir.typing import same_type
 from checker.engine.native.emit import iteration, loops, set_operations, subsets
 from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import Body
-from checker.engine.native.emit.builders import add, append, append_node, clear
+from checker.engine.native.emit.builders import add, append, clear
 from checker.engine.native.emit.value import Value, dereference
 from checker.lang.types import FiniteType, MapType, SeqType, SetType
 
@@ -73,7 +73,7 @@ def _concat(body: Body, node: Concat, dest: Value) -> None:
 
 def _append(body: Body, dest: Value, display: MakeSeq) -> None:
     for item in display.items:
-        append_node(body, dest, item)
+        append(body, dest, body.emit_value(item))
 
 
 def _append_loop_item(body: Body, dest: Value) -> None:

@@ -106,13 +106,10 @@ def _comprehension_into(body: Body, node: Comprehension, dest: Value) -> None:
     if isinstance(node.type, SetType) and _try_mask_filter(body, node, dest):
         return
     builders.clear(body, dest)
-    sequence = isinstance(node.type, SeqType)
+    add_item = builders.append if isinstance(node.type, SeqType) else builders.add
 
     def add() -> None:
-        if sequence:
-            builders.append_node(body, dest, node.element)
-        else:
-            builders.add(body, dest, body.emit_value(node.element))
+        add_item(body, dest, body.emit_value(node.element))
 
     iteration.emit_qualifiers(body, node.qualifiers, add, repeats=isinstance(node.type, SetType))
 
