@@ -44,21 +44,18 @@ from checker.frontend.compile_time import find_class_hook
 from checker.lang import source
 from checker.lang.plain import is_text, python_class
 from checker.lang.types import (
-    BagType,
+    VALUE_CLASSES,
     BoolType,
     EnumType,
     FiniteType,
-    IntType,
     MapType,
     NoneType,
     RecordType,
     SeqType,
     SetType,
     SortType,
-    TupleType,
     UnionType,
 )
-from checker.lang.values import Bag, Map
 
 
 @frozen
@@ -246,18 +243,6 @@ def _flatten_classes(target: Any) -> tuple[Any, ...]:
     return (get_origin(target) or target,)
 
 
-_PYTHON_CLASSES: dict[type[Any], type[Any]] = {
-    BoolType: bool,
-    IntType: int,
-    NoneType: type(None),
-    TupleType: tuple,
-    SeqType: tuple,
-    SetType: frozenset,
-    MapType: Map,
-    BagType: Bag,
-}
-
-
 _FLAVOUR_CLASSES: dict[tuple[type[Any], str], type[Any]] = {
     (SeqType, MUTABLE): list,
     (SetType, MUTABLE): set,
@@ -286,7 +271,7 @@ def is_instance_type(type_: FiniteType, cls: type[Any]) -> bool:
         return issubclass(str if is_text(type_) else python_class(type_.cls), cls)
     if flavour(type_) != PLAIN:
         return issubclass(_FLAVOUR_CLASSES.get((type(type_), flavour(type_)), object), cls)
-    return issubclass(_PYTHON_CLASSES[type(type_)], cls)
+    return issubclass(VALUE_CLASSES[type(type_)], cls)
 
 
 _CONDITIONS: dict[type[ast.expr], Callable[[Context, Any, Scope], Condition | None]] = {

@@ -34,15 +34,14 @@ from checker.lang.thawed import (
     seal,
 )
 from checker.lang.types import (
+    VALUE_CLASSES,
     BagType,
-    BoolType,
     EnumType,
     Fault,
     FiniteType,
     Guess,
     IntType,
     MapType,
-    NoneType,
     RecordType,
     SeqType,
     SetType,
@@ -408,17 +407,6 @@ _BUILDERS: dict[type[Any], Callable[[Any], tuple[Thaw, Freeze]]] = {
     MapType: _map,
 }
 
-_CLASSES: dict[type[Any], type[Any]] = {
-    BoolType: bool,
-    IntType: int,
-    NoneType: type(None),
-    TupleType: tuple,
-    SeqType: tuple,
-    SetType: frozenset,
-    MapType: Map,
-    BagType: Bag,
-}
-
 _MUTABLE_CLASSES: dict[type[Any], type[Any]] = {tuple: list, frozenset: set, Map: dict}
 
 
@@ -426,7 +414,7 @@ def _classes(kind: FiniteType) -> tuple[type[Any], type[Any]]:
     """Return the classes of the frozen values and of the Python values of a type that is not a union."""
     if isinstance(kind, RecordType | EnumType | SortType):
         return kind.cls, str if is_text(kind) else python_class(kind.cls)
-    cls = _CLASSES[type(kind)]
+    cls = VALUE_CLASSES[type(kind)]
     return cls, _MUTABLE_CLASSES[cls] if is_mutable(kind) else cls
 
 

@@ -518,3 +518,15 @@ FiniteType = (
 
 NOTHING = UnionType(())
 """The empty type, which `Never` resolves to."""
+
+VALUE_CLASSES: dict[type[Any], type[Any]] = {
+    BoolType: bool,
+    IntType: int,
+    NoneType: type(None),
+    TupleType: tuple,
+    SeqType: tuple,
+    SetType: frozenset,
+    MapType: Map,
+    BagType: Bag,
+}
+"""The class of the frozen values of each type. A record, enum or sort names its own, and a union has several."""

@@ -12,13 +12,11 @@ import attrs
 
 from checker.engine.symmetry.traits import Sorts, occurrences
 from checker.lang.types import (
+    VALUE_CLASSES,
     BagType,
-    BoolType,
     EnumType,
     FiniteType,
-    IntType,
     MapType,
-    NoneType,
     RecordType,
     SeqType,
     SetType,
@@ -113,20 +111,8 @@ def make_option_finder(kind: UnionType) -> Callable[[Any], int]:
     return lambda value: indices[type(value)]
 
 
-_CLASSES: dict[type[Any], type[Any]] = {
-    BoolType: bool,
-    IntType: int,
-    NoneType: type(None),
-    TupleType: tuple,
-    SeqType: tuple,
-    SetType: frozenset,
-    MapType: Map,
-    BagType: Bag,
-}
-
-
 def _class_of(option: FiniteType) -> type[Any]:
     """Return the Python class of the values of a non-union type."""
     if isinstance(option, EnumType | SortType | RecordType):
         return option.cls
-    return _CLASSES[type(option)]
+    return VALUE_CLASSES[type(option)]
