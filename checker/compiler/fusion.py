@@ -2,6 +2,7 @@
 
 `let a = s with x=1 in let b = a with y=a.x in b` becomes `s with x=1, y=1`. The operands of an update stay where
 they are, bound to variables. What remains, the *pending* update, cannot be stuck and is substituted for its uses.
+This pays on specs that change their state in place, as the `simple-` specs and processes do.
 """
 
 from __future__ import annotations

@@ -3,6 +3,7 @@
 Most searches finish sooner than an optimising compiler does, so a search in memory starts on a quick build.
 If it runs for a while, the optimised library is built in the background, and the search then restarts on it.
 Both libraries come from the same C source, so the result does not depend on which one finishes the search.
+The quick build thus pays on small models, and the optimised one on searches of more than a few seconds.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Splits a quick build into the model and a runtime that all models share (`runtime/linkage.h`)."""
+"""Splits a quick build into the model and a runtime that all models share (`runtime/linkage.h`).
+
+This pays when a command compiles several models, as a default check does for larger bounds.
+"""
 
 from __future__ import annotations
 

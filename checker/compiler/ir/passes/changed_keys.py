@@ -2,7 +2,8 @@
 
 A refinement check evaluates `any(guard(k) and before.set(k, value) == after for k in every(Key))` on each
 step. If the maps differ, the witness must be a key at which they differ, so testing that first rules out all
-keys but one. This does not help a solver, so the pass is not in the standard pipeline.
+keys but one. This pays if the abstract state is a map over many nodes, as in two-phase commit. It does not help a
+solver, so the pass is not in the standard pipeline.
 """
 
 from __future__ import annotations

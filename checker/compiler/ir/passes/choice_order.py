@@ -2,7 +2,8 @@
 
 `for v in Value, for q in quorums(s)` computes the quorums once per v, whereas `for q, for v` computes them
 once. The same transitions result, but in a different order. The pass therefore suits only engines that do not
-report arguments, and is not in the standard pipeline.
+report arguments, and is not in the standard pipeline. It pays where a domain is expensive, as are the quorums that
+show a value safe in Voting.
 
 A choice moves only if it ranges over its whole type, no later domain uses it, and no guard before the last
 domain uses it (such a guard saves more than the move would). If a type is empty or a guard fails, the result

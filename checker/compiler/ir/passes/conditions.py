@@ -2,7 +2,8 @@
 are bound.
 
 `any(P and Q for a for b)` becomes `any a where P, b: Q` if P depends only on `a`. Python evaluates P for
-every pair; the result evaluates it once per `a`, and skips the inner loop when it is false.
+every pair; the result evaluates it once per `a`, and skips the inner loop when it is false. This pays on
+nested quantifiers over sets of messages, as in the invariants of Paxos.
 
 Moving a condition must neither add nor hide an error. A condition moves ahead of:
 

@@ -1,7 +1,7 @@
 """Constant folding: substitutes model constants, evaluates operations on literals and removes dead branches.
 
 Works bottom-up, with one rule per node class. An expression that may be stuck is never removed, because
-Python would have evaluated it and raised.
+Python would have evaluated it and raised. Folding pays on clusters, whose constants turn off most kinds of fault.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 In `if C then None else …`, where C depends only on the state and the first few choices, C disables the action
 for all later choices. Its negation becomes a guard (`Transition.guards`), evaluated once those choices are
-fixed.
+fixed. This pays on actions with several parameters, as in Paxos.
 
 Hoisting must neither add nor hide an error. A false guard skips later domains and earlier conditions, and a
 guard is evaluated even if a later domain is empty, when Python would not reach it. So a condition is hoisted

@@ -3,6 +3,7 @@
 An out-of-bounds successor is never stored, so it is checked each time that it is generated. Most such steps
 overflow a network or a counter and leave alone what the invariants read. An invariant is a pure function of
 those parts of the state, so it then has the same value as in the predecessor, which has been checked.
+This pays on models whose steps often exceed a bound, such as Raft with few messages in flight.
 
 Invariant: the read set of an expression covers every part of the state on which its value, or whether it is
 stuck, can depend. `all(s.nodes[n].term < 3 for n in s.nodes)` reads the `term` of every node. A node of the IR

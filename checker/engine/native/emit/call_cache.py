@@ -1,8 +1,8 @@
 """Caches calls that are invariant in the loops over an action's parameters. The first use computes the result.
 
-For example, a node's step is the same whichever of its messages are lost. The call is evaluated lazily,
-behind a flag, because a call that Python would never evaluate might escape. Calls with scalar results are not
-cached, since the C compiler inlines them.
+This pays on clusters whose nodes send several messages in a step, such as Raft: the step is the same whichever
+of its messages are lost. The call is evaluated lazily, behind a flag, because a call that Python would never
+evaluate might escape. Calls with scalar results are not cached, since the C compiler inlines them.
 """
 
 from __future__ import annotations

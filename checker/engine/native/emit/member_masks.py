@@ -3,7 +3,7 @@
 `m for m in s.msgs if isinstance(m, OneB) and m.bal == b` need not test each member. For every `b`, the
 possible messages that are a OneB of ballot `b` are known at compile time. The code intersects the set with
 that mask and iterates over the result. The one subexpression that varies at run time, here `b`, is the mask's
-*selector*.
+*selector*. This pays on specs in the style of TLA+, such as Paxos, which search one set of all sent messages.
 
 The IR interpreter evaluates the condition for every member and selector, so a mask is its truth table. An
 integer selector can lie outside the table, so it is allowed only in an equality, which is then false.

@@ -1,5 +1,5 @@
 /* Batched insertion: successors wait until their cache lines are prefetched, then enter the table
- * together.
+ * together. This pays once the table outgrows the processor's cache, above all if steps are cheap.
  *
  * If the table is full, an entry stays in its batch, which grows, until the workers reach the
  * barrier and resize the table. No successor is dropped for lack of room. A worker that runs alone

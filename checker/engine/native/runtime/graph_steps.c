@@ -1,4 +1,5 @@
-/* Collects the steps of several states in a batch, so that their cache misses overlap.
+/* Collects the steps of several states in a batch, so that their cache misses overlap. This
+ * pays on graphs of millions of states.
  *
  * A step that several actions can take is recorded once, with all their marks. graph_expand.c turns
  * the steps into edges.

@@ -3,7 +3,7 @@
  * A partition is a range of hash buckets (model.h). Successors for another partition wait in an
  * outbox as records: the packed state, with the action in its unused bits. Records are appended to
  * spill files that the host has opened, or wait until the host collects them. Recently sent states
- * are not sent again.
+ * are not sent again, which pays when many steps lead to one state.
  */
 
 enum {
