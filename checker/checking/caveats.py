@@ -186,18 +186,18 @@ def format_missed(untaken: Sequence[str], declaration: Declaration) -> str:
 
 def _never_taken(exploration: Exploration, declaration: Declaration) -> list[str]:
     """Return a warning about the actions that were never taken, worded for how the search ended."""
-    never = format_missed(
+    missed = format_missed(
         [name for name, count in exploration.actions.items() if not count.taken], declaration
     )
-    if not never or (exploration.violations and not exploration.complete):
+    if not missed or (exploration.violations and not exploration.complete):
         return []
     unchecked = "Their effects have not been checked."
     if exploration.behaviours:
-        return [f"not taken in any of these behaviours: {never}. {unchecked}"]
+        return [f"not taken in any of these behaviours: {missed}. {unchecked}"]
     if not exploration.complete:
-        return [f"not taken so far: {never}. {unchecked}"]
+        return [f"not taken so far: {missed}. {unchecked}"]
     within = ", within the bounds that were reached" if exploration.bounds else ""
-    return [f"never taken: {never}{within}. {unchecked}"]
+    return [f"never taken: {missed}{within}. {unchecked}"]
 
 
 def flag_unexpected_pass(result: Result, model: Model[Any] | Declaration) -> Result:

@@ -43,22 +43,22 @@ def trace_of(
     types = [tuple(parameter.type for parameter in action.parameters) for action in declaration.actions]
     hints = _DrawingHints()
     lanes: tuple[Any, ...] = hints.hint("lanes", 0, lambda: tuple(model.lanes(behaviour[0].state))) or ()
-    journeys = MessageTracker(behaviour[0].state)
+    messages = MessageTracker(behaviour[0].state)
     steps: list[Step] = []
     # Every passing check has witnesses, and hardly any report shows them.
     first_watched = len(behaviour) if kind == "witness" else len(behaviour) - watched
     for number, move in enumerate(behaviour):
-        held = hints.hint("lane_state", number, lambda: _held(model, lanes, move.state)) or ()  # noqa: B023
+        states = hints.hint("lane_state", number, lambda: _draw_lanes(model, lanes, move.state)) or ()  # noqa: B023
         shown = view.visible(move.state) if declaration.plain or declaration.tabulation else None
         if move.action is None:
-            steps.append(Step(None, (), move.state, lanes=held, shown=shown))
+            steps.append(Step(None, (), move.state, lanes=states, shown=shown))
             continue
         name = declaration.actions[move.action].name
         arguments = tuple(zip(names[move.action], move.arguments, strict=True))
-        sent = journeys.after(number, move.arguments, move.state)
+        sent = messages.after(number, move.arguments, move.state)
         event = hints.hint("lane_event", number, lambda: _event(model, name, dict(arguments), move.state))  # noqa: B023
         event = event and evolve(event, sent=sent)
-        step = Step(name, arguments, move.state, event, types[move.action], held, shown)
+        step = Step(name, arguments, move.state, event, types[move.action], states, shown)
         if number >= first_watched:
             step = hints.hint(name, number, lambda: _watch(declaration, steps[-1], move, step)) or step  # noqa: B023
         steps.append(step)
@@ -115,9 +115,9 @@ def _event(model: Model[Any], name: str, arguments: dict[str, Any], after: Any) 
     return event and Event(*event)
 
 
-def _held(model: Model[Any], lanes: tuple[Any, ...], state: Any) -> tuple[LaneState | None, ...]:
-    held = tuple(draw_lane_state(model, lane, state) for lane in lanes)
-    return held if any(each is not None for each in held) else ()
+def _draw_lanes(model: Model[Any], lanes: tuple[Any, ...], state: Any) -> tuple[LaneState | None, ...]:
+    states = tuple(draw_lane_state(model, lane, state) for lane in lanes)
+    return states if any(each is not None for each in states) else ()
 
 
 class _DrawingHints:
@@ -125,11 +125,11 @@ class _DrawingHints:
 
     def __init__(self) -> None:
         self.undrawn = ""
-        self._late = False
+        self._is_late = False
 
     def hint(self, name: str, number: int, compute: Callable[[], R]) -> R | None:
         """Return the value of a drawing hook, or None if it fails."""
-        if self._late:
+        if self._is_late:
             return None
         try:
             return compute()
@@ -137,7 +137,7 @@ class _DrawingHints:
             where = "" if name == "lanes" else f"at step {number} "
             self.undrawn = self.undrawn or f"{where}`{name}` raised {describe_exception(error)}"
         except OutOfBudget as spent:
-            self.undrawn, self._late = spent.reason, True
+            self.undrawn, self._is_late = spent.reason, True
         return None
 
 

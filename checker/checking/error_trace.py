@@ -30,9 +30,9 @@ def attach_error_trace(declaration: Declaration, meter: Meter) -> Iterator[None]
     except SpecError as error:
         if error.state is not None:
             left = meter.seconds_left()
-            way = format_trace_to(declaration, error.state, SEARCH_S if left is None else min(SEARCH_S, left))
-            if way:
-                error.add(way)
+            seconds = SEARCH_S if left is None else min(SEARCH_S, left)
+            if trace := format_trace_to(declaration, error.state, seconds):
+                error.add(trace)
         raise
 
 
@@ -40,6 +40,7 @@ def format_trace_to(declaration: Declaration, state: object, seconds: float = SE
     """Format the steps that lead to a state. Return an empty string if none are found in time."""
     meter = Meter(Budget(timeout_s=seconds))
     system = ReferenceSystem(declaration, poll=meter.poll)
+    # A counterexample to this invariant is a trace to the state.
     elsewhere = Predicate("elsewhere", lambda reached: bool(reached != state))
     try:
         exploration = ExhaustiveSearch(system, Checks((elsewhere,), deadlock=False), meter).run()

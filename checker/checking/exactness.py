@@ -88,12 +88,12 @@ def explore_exactly(
     try:
         return search()
     except SpecError as error:
-        if error.problem.code != "action/order-dependent" or not _confirm(declaration, poll):
+        if error.problem.code != "action/order-dependent" or not _allow_order_if_exact(declaration, poll):
             raise
     return search()
 
 
-def _confirm(declaration: Declaration, poll: Callable[[], None]) -> bool:
+def _allow_order_if_exact(declaration: Declaration, poll: Callable[[], None]) -> bool:
     """Compare every transition with Python. If all agree, let the actions and invariants rely on the order of dicts."""
     from checker.engine.twin.sharing import compare_shared_objects, list_state_properties
 
@@ -218,10 +218,10 @@ def _replay(
 
 
 def _check_exceptions(declaration: Declaration) -> Iterator[Diagnostic]:
-    for name, kind in declaration.state.fields:
+    for name, type_ in declaration.state.fields:
         if any(
             isinstance(part, RecordType) and issubclass(python_class(part.cls), BaseException)
-            for part in all_parts(kind)
+            for part in all_parts(type_)
         ):
             text = (
                 f"`{name}` keeps only the class of an exception. Store a name, a code or a dataclass instead."
@@ -263,8 +263,8 @@ def _find_sharing_steps(declaration: Declaration) -> list[Location | None]:
     assert declaration.adapter is not None
     is_cluster, fields = isinstance(declaration.model, Cluster), dict(declaration.state.fields)
     # Each handler of a cluster gets a copy of one node's state, or of the history.
-    wholes = [*direct_parts(fields["nodes"]), fields["history"]] if is_cluster else [declaration.state]
-    counts = [count for kind in wholes for count in _count_objects(kind).values()]
+    roots = [*direct_parts(fields["nodes"]), fields["history"]] if is_cluster else [declaration.state]
+    counts = [count for type_ in roots for count in _count_objects(type_).values()]
     may_repeat, may_borrow = max(counts, default=0) > 1, bool(counts and declaration.adapter.outside_objects)
     if not may_repeat and not may_borrow:
         return []
@@ -279,7 +279,7 @@ def _find_sharing_steps(declaration: Declaration) -> list[Location | None]:
     return [*compiler.unit.sharing_results * may_repeat, *compiler.unit.borrowing_results * may_borrow]
 
 
-def _count_objects(kind: FiniteType) -> Counter[type[Any]]:
+def _count_objects(type_: FiniteType) -> Counter[type[Any]]:
     """Count the mutable objects of each class in a value of a type, with two items in every collection."""
-    parts = [*direct_parts(kind)] * (2 if isinstance(kind, SeqType | MapType) else 1)
-    return sum(map(_count_objects, parts), Counter([getattr(kind, "cls", type(kind))] * is_mutable(kind)))
+    parts = [*direct_parts(type_)] * (2 if isinstance(type_, SeqType | MapType) else 1)
+    return sum(map(_count_objects, parts), Counter([getattr(type_, "cls", type(type_))] * is_mutable(type_)))

@@ -17,20 +17,20 @@ class MessageTracker:
     """Tracks the messages in flight along one behaviour, with the step that sent each."""
 
     def __init__(self, first: Any) -> None:
-        self._since: dict[Packet[Any, Any], deque[int]] = {}
-        self._note(0, first)
+        self._sent_at: dict[Packet[Any, Any], deque[int]] = {}
+        self._update(0, first)
 
     def after(self, number: int, arguments: Iterable[Any], state: Any) -> int | None:
         """Process the next step of the trace. If it receives a message, return the number of the step that sent it."""
         sent = None
         for value in arguments:
             packet = value.packet if isinstance(value, Copy | Unwritten) else value
-            if isinstance(packet, Packet) and (waiting := self._since.get(packet)):
+            if isinstance(packet, Packet) and (waiting := self._sent_at.get(packet)):
                 sent = waiting[0] if isinstance(value, Copy) else waiting.popleft()
-        self._note(number, state)
+        self._update(number, state)
         return sent
 
-    def _note(self, number: int, state: Any) -> None:
+    def _update(self, number: int, state: Any) -> None:
         """Update the messages in flight after a step. Any new message was sent by that step."""
         if not isinstance(state, World):
             return
@@ -39,10 +39,10 @@ class MessageTracker:
             for message in link:
                 packet = Packet(sender, to, message)
                 in_flight[packet] = in_flight.get(packet, 0) + 1
-        for packet in self._since.keys() - in_flight.keys():
-            del self._since[packet]
+        for packet in self._sent_at.keys() - in_flight.keys():
+            del self._sent_at[packet]
         for packet, copies in in_flight.items():
-            since = self._since.setdefault(packet, deque())
-            while len(since) > copies:
-                since.pop()
-            since.extend([number] * (copies - len(since)))
+            steps = self._sent_at.setdefault(packet, deque())
+            while len(steps) > copies:
+                steps.pop()
+            steps.extend([number] * (copies - len(steps)))

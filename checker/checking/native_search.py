@@ -64,7 +64,7 @@ def search_by_native_code(task: Task) -> Explored:
     system = ReferenceSystem(task.declaration)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
-    model = _compiled_in_time(task, reduction)
+    model = _compile_in_time(task, reduction)
     if adapter is not None and disk is not None:
         model = evolve(model, guesses=adapter.table.to_json())
     if disk is not None and disk.resume:
@@ -102,7 +102,7 @@ def search_by_native_code(task: Task) -> Explored:
     return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
 
 
-def _compiled_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
+def _compile_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
     """Compile the model. If time runs out first, the stop reason says that the native engine never ran."""
     sorts = reduction.group.sorts if reduction else ()
     letters = None if task.liveness is None else task.liveness.letters
@@ -127,7 +127,7 @@ def _run_search(
     abandoned_s = 0.0
     if model.is_quick:
         try:
-            with _search(task, model, system, checks, reduction) as search:
+            with _create_search(task, model, system, checks, reduction) as search:
                 with BackgroundBuild(model.source, task.meter) as build:
                     search.on_poll = build.poll
                     exploration = search.run()
@@ -136,12 +136,12 @@ def _run_search(
         except Superseded as superseded:
             model = with_optimised_library(model, superseded.path, task.declaration)
             abandoned_s = superseded.seconds
-    with _search(task, model, system, checks, reduction) as search:
+    with _create_search(task, model, system, checks, reduction) as search:
         exploration = search.run()
         yield search, evolve(exploration, seconds=exploration.seconds + abandoned_s)
 
 
-def _search(
+def _create_search(
     task: Task, model: NativeModel, system: ReferenceSystem, checks: Checks, reduction: Reduction | None
 ) -> NativeSearch:
     """Return a search in memory, on disk or on a Ray cluster, as the options say."""

@@ -1,6 +1,6 @@
 """Runs a single check of a model, from selecting the properties to building the result.
 
-    CheckOptions ──► select ──► refining ──► Task ──► explore ──► judge ──► Result
+    CheckOptions ──► select ──► refining ──► Task ──► explore ──► build_result ──► Result
 
 Follow-up checks, such as those with larger bounds, are the caller's job.
 """
@@ -223,9 +223,8 @@ def _resumes_without_guards(options: CheckOptions, chosen: Selection) -> bool:
     from checker.engine.native.partitions import checkpoint
 
     saved = checkpoint.read(options.disk.folder).asked.get("sometimes")
-    return saved is not None and saved.bit_count() == sum(
-        prop.kind == "sometimes" for prop in chosen.properties
-    )
+    selected = sum(prop.kind == "sometimes" for prop in chosen.properties)
+    return saved is not None and saved.bit_count() == selected
 
 
 def list_order_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:

@@ -70,11 +70,8 @@ def select(
         # A state with a failed process is final, so the deadlock check alone would accept it.
         names = [*names, lowering.failure_invariant]
     if declaration.tabulation is not None:  # a failure stops all processes that share a heap
-        names = [
-            *names,
-            "no_process_fails",
-            *["processes_end"] * any(map(declaration.tabulation.at_end.__contains__, names)),
-        ]
+        needs_end = not set(names).isdisjoint(declaration.tabulation.at_end)
+        names = [*names, "no_process_fails", *["processes_end"] * needs_end]
     if lowering and lowering.end_guard and not set(names).isdisjoint(lowering.at_end):
         names = [*names, lowering.end_guard]
     return Selection(

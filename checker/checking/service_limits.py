@@ -49,7 +49,8 @@ def warn_of_service_limits(declaration: Declaration) -> Iterator[Diagnostic]:
                 f"no conditional write to `{path}` gets a 409. S3 raises ConditionalRequestConflict if another request "
                 "for the key overlaps it; check with ObjectStore(conflicts=1)."
             )
-            yield from [Diagnostic(WarningCode.MODEL_LIMIT, text, at)] * (not bucket.conflicts)
+            if not bucket.conflicts:
+                yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
     waits = called & {"LockingTable.delete", "LockingTable.compare_and_set"}
     if waits and called >= {"LockingTransaction.delete", "LockingTransaction.put"}:
         text = (
@@ -80,7 +81,10 @@ def _find_condition(codes: list[CodeType]) -> Location | None:
         if {"put", "delete"}.intersection(code.co_names) and (tree := source.code_node(code))
         for node in ast.walk(tree)
         if isinstance(node, ast.Call)
-        and (plain := {"put": 2, "delete": 1}.get(getattr(node.func, "attr", "")))
-        and (len(node.args) + len(node.keywords) > plain or any(each.arg is None for each in node.keywords))
+        and (plain_arity := {"put": 2, "delete": 1}.get(getattr(node.func, "attr", "")))
+        and (
+            len(node.args) + len(node.keywords) > plain_arity
+            or any(each.arg is None for each in node.keywords)
+        )
     ]
     return Location(*min(lines)) if lines else None

@@ -35,12 +35,11 @@ def list_settings(
 ) -> list[Setting]:
     """Return the settings, smallest first. One that has fewer faults than another of its size is left out."""
     own, size = constants_of(model), find_size_constant(model)
+    own_nodes = len(model.every(type_arguments(type(model), NodeProtocol)[N]))
     stripped = list(dict.fromkeys(drop_bounds(larger, uses) for larger in ((), *declared)))
     settings = sorted(
         (
-            Setting(
-                larger, dict(larger).get(size, len(model.every(type_arguments(type(model), NodeProtocol)[N])))
-            )
+            Setting(larger, dict(larger).get(size, own_nodes))
             for larger in stripped
             if not any(other != larger and covers(model, other, larger) for other in stripped)
         ),

@@ -97,9 +97,8 @@ def list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnost
         text = f"the timeout{f' at {format_place(at)}' if at else ''} expires only if all processes are blocked. No fault is aimed at it; {advice}."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text, at)
     yield from _check_handlers(tables) if mover.calls and not unexpired else ()
-    for name in dict.fromkeys(
-        each.process for each in tables.instances if each.restart and Crashes not in marks
-    ):
+    restartable = dict.fromkeys(instance.process for instance in tables.instances if instance.restart)
+    for name in restartable if Crashes not in marks else ():
         text = f"`{name}` never restarts. No process crashes; declare the constant `crashes: int = 1`."
         yield Diagnostic(WarningCode.FAULT_NOT_INJECTED, text)
 

@@ -55,11 +55,10 @@ def search_tables(task: Task) -> Explored:
                 and not exploration.bounds
                 and not tabulation.tables.context.facts.sharing
             ):
-                names = {each.name for each in checks.always} - {each.name for each in exploration.violations}
+                refuted = {violation.name for violation in exploration.violations}
+                names = {predicate.name for predicate in checks.always} - refuted
                 warnings += untested_properties(system, names - tabulation.at_end.keys(), search.states)
-                steps = [
-                    each for each in checks.steps if all(each.name != v.name for v in exploration.violations)
-                ]
+                steps = [predicate for predicate in checks.steps if predicate.name not in refuted]
                 warnings += find_stuttering_refinements(system, steps, search.states)
     finally:
         tabulation.tables.context.poll = lambda: None

@@ -71,10 +71,15 @@ def checks_of(
 ) -> Checks:
     """Return the selected properties and the refinement steps as predicates for a search."""
 
-    def kind(*wanted: str) -> Any:
-        return tuple(system.predicates([prop.name for prop in selected if prop.kind in wanted]))
+    def predicates_of(*kinds: str) -> Any:
+        return tuple(system.predicates([prop.name for prop in selected if prop.kind in kinds]))
 
-    return Checks(kind("always", "lemma"), (*kind("step"), *refinements), kind("sometimes"), deadlock)
+    return Checks(
+        predicates_of("always", "lemma"),
+        (*predicates_of("step"), *refinements),
+        predicates_of("sometimes"),
+        deadlock,
+    )
 
 
 def symmetry_of(

@@ -123,7 +123,8 @@ def _sample(clocks: Clocks, wanted: set[int]) -> Sample:
     while (actions := [action for action, states in pending.items() if states]) and len(sample) < (
         MIN_SAMPLE if wanted <= pending.keys() else MAX_SAMPLE
     ):
-        followed[action := min(actions, key=followed.__getitem__)] += 1
+        action = min(actions, key=followed.__getitem__)
+        followed[action] += 1
         state = pending[action].pop(random.choice((-1, random.randrange(len(pending[action])))))
         if state in sample or not clocks.is_inside(state):
             continue
@@ -201,7 +202,7 @@ def _find_difference(
     # Numbers that differ by about a leap are stored readings of the clock. Any other difference is one of behaviour.
     system, margin = clocks.system, clocks.leap // 2
     names = [prop.name for prop in system.declaration.properties if prop.kind != "step"]
-    start, known = near, _count_readings(order(near), order(far), margin)
+    start, start_readings = near, _count_readings(order(near), order(far), margin)
     random = Random(len(seen))
     pairs: list[tuple[State, State, Steps]] = [(near, far, ())]
     for index, (near, far, steps) in enumerate(pairs):
@@ -210,7 +211,7 @@ def _find_difference(
         seen.add((near, far))
         if probe is not None:
             probe.probe(start, steps, near)
-        further = []
+        walk_candidates = []
         for predicate in system.predicates(names):
             with suppress(SpecError):
                 if predicate.holds(near) != predicate.holds(far):
@@ -230,10 +231,10 @@ def _find_difference(
                 pair = first, second, (*steps, (action, arguments))
                 if len(steps) < LOOKAHEAD and (steps or after != readings) and len(pairs) < LOOKAHEAD_PAIRS:
                     pairs.append(pair)
-                elif after != known and (first, second) not in seen:
-                    further.append(pair)
-        if further and index == len(pairs) - 1 and len(steps) < WALK_LENGTH:
-            pairs.append(random.choice(further))
+                elif after != start_readings and (first, second) not in seen:
+                    walk_candidates.append(pair)
+        if walk_candidates and index == len(pairs) - 1 and len(steps) < WALK_LENGTH:
+            pairs.append(random.choice(walk_candidates))
     return None
 
 
@@ -312,7 +313,8 @@ def _can_expire(
     shortest, budget = queue[0][0], EXPIRY_STATES
     while queue and budget:
         ttl, _, state = heappop(queue)
-        shortest, budget = min(shortest, ttl), EXPIRY_STATES if ttl < shortest else budget - 1
+        budget = EXPIRY_STATES if ttl < shortest else budget - 1
+        shortest = min(shortest, ttl)
         for action, _, after in clocks.successors(state) or ():
             if after in seen or not clocks.is_inside(after):
                 continue

@@ -52,9 +52,7 @@ def cheaper_constants(declaration: Declaration) -> tuple[Cheaper, ...]:
 
 
 def _magnitude_with(model: Any, constant: str, value: int) -> float | None:
-    """Return the order of magnitude of the state space with one constant changed; None if the model rejects
-    the value.
-    """
+    """Return the order of magnitude of the state space with one constant changed; None if that is invalid."""
     try:
         declaration = declare(evolve(model, **{constant: value}))
         return inf if declaration.tabulation else magnitude(declaration.state)

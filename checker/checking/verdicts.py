@@ -78,10 +78,10 @@ def build_result(
     `notes`, `warnings` and `not_native` come from outside the exploration; see `Result`. `sorts` lists the
     sorts used for symmetry reduction, with their sizes.
     """
-    decider = _VerdictBuilder(declaration, exploration, mode)
-    results = [decider.decide(prop) for prop in selected]
+    builder = _VerdictBuilder(declaration, exploration, mode)
+    results = [builder.decide(prop) for prop in selected]
     if deadlock:
-        results.append(decider.deadlock())
+        results.append(builder.deadlock())
     places = places_of(declaration, (prop.name for prop in results))
     warnings = [
         *warnings,
@@ -101,7 +101,7 @@ def build_result(
         constants=tuple((constant.name, constant.value) for constant in declaration.constants),
         engine=engine,
         mode=mode,
-        verdict=find_weakest(results, decider.evidence()),
+        verdict=find_weakest(results, builder.evidence()),
         states=_counts(exploration),
         seconds=exploration.seconds,
         properties=tuple(results),
@@ -114,7 +114,7 @@ def build_result(
         symmetry=SymmetryUsed(sorts, exploration.samples) if sorts else None,
         workers=exploration.workers,
         compaction=exploration.compaction,
-        unfinished=decider.unfinished(results, symmetry=bool(sorts)) if advice else None,
+        unfinished=builder.unfinished(results, symmetry=bool(sorts)) if advice else None,
         places=places,
         abandoned=exploration.abandoned,
         cluster=measure_cluster(declaration),
@@ -174,27 +174,25 @@ class _VerdictBuilder:
         """Summarise what the search covered, such as "all 288 states, depth 11", or why it stopped."""
         exploration = self.exploration
         number = exploration.distinct if exploration.represented is None else exploration.represented
-        seen = f"{counted(number, 'state')}, depth {exploration.depth}"
+        coverage = f"{counted(number, 'state')}, depth {exploration.depth}"
         if exploration.counts_boxes:
-            seen = f"{counted(number, 'set')} of states, on an unbounded network"
+            coverage = f"{counted(number, 'set')} of states, on an unbounded network"
         if exploration.compaction is not None:
-            seen += f"; the probability of a missed state is at most {exploration.compaction.missed:.1g}"
+            coverage += f"; the probability of a missed state is at most {exploration.compaction.missed:.1g}"
         if self.mode == "simulate":
             return (
                 exploration.stopped
                 or f"{counted(exploration.behaviours, 'random behaviour')}, {exploration.generated:,} steps"
             )
+        if exploration.bounds:
+            coverage += "; bounds were reached"
         if self._ran_out():
-            return f"{exploration.stopped}, after {seen}" + (
-                "; bounds were reached" if exploration.bounds else ""
-            )
+            return f"{exploration.stopped}, after {coverage}"
         if self._cut_short():
             return "a violation ended the search"
         if exploration.distinct == 0:
             return "the boundary excludes every initial state"
-        return (
-            ("" if number == 1 else "all ") + seen + ("; bounds were reached" if exploration.bounds else "")
-        )
+        return coverage if number == 1 else f"all {coverage}"
 
     def decide(self, prop: Property | Temporal | Mapping) -> PropertyResult:
         """Return the result of a property of any kind."""
@@ -220,9 +218,7 @@ class _VerdictBuilder:
         return self._violated(name, "refinement", doc, why, evolve(trace, beside=abstract))
 
     def _abstract_fairness(self, mapping: Mapping) -> PropertyResult:
-        """Return the final result of a refinement whose steps all match, taking the abstract model's fairness
-        into account.
-        """
+        """Return the result of a refinement whose steps all match. It depends on the abstract model's fairness."""
         name, doc = mapping.name, mapping.refinement.doc
         finding = self.findings.get(name)
         if finding is None and mapping.refinement.steps_only:
@@ -327,11 +323,11 @@ class _VerdictBuilder:
         verdict = Verdict(Evidence.BOUNDED, depth) if bounded else self.evidence()
         return PropertyResult(name, kind, doc, verdict, self._describe_evidence())
 
-    def unfinished(self, judged: Sequence[PropertyResult], *, symmetry: bool) -> Unfinished | None:
+    def unfinished(self, results: Sequence[PropertyResult], *, symmetry: bool) -> Unfinished | None:
         """Return the progress of a search that ran out of budget without a violation; otherwise None."""
         if self.mode == "simulate" or not self._ran_out() or self.exploration.violations:
             return None
-        temporal = bool(self.findings) or any(prop.kind == "temporal" for prop in judged)
+        temporal = bool(self.findings) or any(prop.kind == "temporal" for prop in results)
         return summarise_unfinished(self.exploration, self.declaration, symmetry=symmetry, temporal=temporal)
 
     def _violated(

@@ -46,32 +46,32 @@ def search_with_widening(
     result = search(start_meter)
     if options.disk or options.ray or options.walks or result.states is None:
         return result  # stored states have one layout, and walks have no state budget
-    minimum, previous = MULTIPLE * result.states.distinct, set[str]()
+    min_states, previous_caps = MULTIPLE * result.states.distinct, set[str]()
     for level in CAP_LEVELS[1:]:
         caps = {bound.bound for bound in result.bounds_reached if bound.guessed}
-        if caps <= previous or result.stopped or (result.violated and not options.keep_going):
+        if caps <= previous_caps or result.stopped or (result.violated and not options.keep_going):
             break
         with at_cap_level(level):
-            wider = _search_within_budget(search, start_meter(), minimum, states, 4 ** (level - 1))
+            wider = _search_within_budget(search, start_meter(), min_states, states, 4 ** (level - 1))
         if wider is None or (wider.stopped and len(wider.violated) <= len(result.violated)):
             return evolve(result, seconds=start_meter().seconds)
-        result, previous = wider, caps
+        result, previous_caps = wider, caps
     return result
 
 
 def _search_within_budget(
-    search: Search, meter: Meter, minimum: int, first: int, divisor: int
+    search: Search, meter: Meter, min_states: int, python_states: int, divisor: int
 ) -> Result | None:
     """Search with the user's state limit, or else with that of the engine. None if the states are too large."""
 
     def run(states: int) -> Result:
-        limit = max(minimum, states // divisor)
+        limit = max(min_states, states // divisor)
         return search(lambda: meter.with_state_limit(min(limit, meter.budget.max_states or limit)))
 
     try:
         if meter.budget.max_states is not None and not meter.budget.whole_levels:  # else the limit is our own
             return search(lambda: meter)
-        result = run(first)
+        result = run(python_states)
         is_cut = result.stop_reason is StopReason.STATE_LIMIT and not result.violated
         return run(NATIVE_STATES) if is_cut and result.engine == "native" else result
     except SpecError as error:
