@@ -167,7 +167,7 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
     previous = [evolve(step, action=None, arguments=(), event=None, types=()) for step in steps[-2:-1]]
     last = evolve(violated.trace, kind=failure.trace.kind, steps=(*previous, steps[-1]), beside=None)
     headline = "The lemma is false" if violated.kind == "lemma" else "A real bug"
-    number = len(steps) - 1
+    length = len(steps) - 1
     return evolve(
         failure,
         action=steps[-1].action or "",
@@ -176,5 +176,5 @@ def _use_real_trace(failure: InductionFailure, violated: PropertyResult) -> Indu
         reachable=True,
         minimal=False,
         resists_search=False,
-        explanation=f"{headline}: a behaviour of {number} step{'s' * (number != 1)} from an initial state ends with this step",
+        explanation=f"{headline}: a behaviour of {length} step{'s' * (length != 1)} from an initial state ends with this step",
     )

@@ -52,7 +52,7 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
         if violated:
             return evolve(result, properties=properties, verdict=overall(properties))
         warnings += [
-            text for text in searched.warnings if text.code in {*LIMIT_CODES, WarningCode.HIDDEN_DEADLOCK}
+            each for each in searched.warnings if each.code in {*LIMIT_CODES, WarningCode.HIDDEN_DEADLOCK}
         ]
     is_open = searched is None or searched.stopped is not None
     if may_be_cut and is_open:
@@ -76,5 +76,5 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
 
 
 def _add_warnings(result: Result, warnings: list[Diagnostic]) -> Result:
-    new = [text for text in warnings if text not in result.warnings]
+    new = [warning for warning in warnings if warning not in result.warnings]
     return evolve(result, notes=(*result.notes, *new), warnings=(*result.warnings, *new))

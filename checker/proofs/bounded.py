@@ -85,7 +85,7 @@ class BoundedChecker:
         self.model = SymbolicModel(program, poll=session.out_of_budget)
         self.circuit = self.model.circuit
         self.unrolling = Unrolling(self.model, initial=True)
-        self._known: list[Lit] = []
+        self._required: list[Lit] = []
         self._untried = ""
 
     def search(self, targets: Sequence[Target], depth: int, *, every: bool = False) -> BoundedResult:
@@ -114,8 +114,7 @@ class BoundedChecker:
         return result
 
     def _check_initial_states(self) -> str:
-        """Check that every initial state evaluates without error and fits its types; CPython raises the error
-        if not.
+        """Raise CPython's error if an initial state cannot be computed, or does not fit its types.
 
         Returns the solver's reason if the query is undecided, otherwise an empty string.
         """
@@ -141,7 +140,7 @@ class BoundedChecker:
                 return
         frame = self.unrolling.frames[0] if bounded.depth == 0 else self.unrolling.extend()
         solver.require(frame.reached)
-        self._known.append(frame.reached)
+        self._required.append(frame.reached)
         conditions = {target.name: self._encode_target(target, frame) for target in targets}
         conditions[WELL_DEFINED] = self._encode_errors(frame)
         self._decide(solver, targets, conditions, bounded, {})
@@ -161,8 +160,7 @@ class BoundedChecker:
         }
         inside = self.model.within_boundary(last.value)
         conditions = {
-            candidate.name: c.both(inside, c.any(lit for _, lit in steps.get(candidate.name, ())))
-            for candidate in targets
+            each.name: c.both(inside, c.any(lit for _, lit in steps.get(each.name, ()))) for each in targets
         }
         self._decide(solver, targets, conditions, bounded, steps)
 
@@ -223,11 +221,11 @@ class BoundedChecker:
             del conditions[name]
 
     def _record_unsat_query(self, conditions: Mapping[str, Lit], lit: Lit, bounded: BoundedResult) -> None:
-        names = tuple(f"state {index}" for index in range(1, len(self._known) + 1))
+        names = tuple(f"state {index}" for index in range(1, len(self._required) + 1))
         properties = ", ".join(name for name in conditions if name != WELL_DEFINED)
         label = f"{AT_DEPTH}{bounded.depth + 1}"
         bounded.queries.append(
-            VerificationCondition(properties, label, (*self._known, lit), (*names, "some property fails"))
+            VerificationCondition(properties, label, (*self._required, lit), (*names, "some property fails"))
         )
 
     # -- targets --
@@ -286,23 +284,19 @@ class BoundedChecker:
         raise InternalError(f"Z3 steps from {before!r} to {after!r}, but CPython does not")
 
     def _confirm(self, target: Target, moves: tuple[Move, ...]) -> None:
-        states = [move.state for move in moves]
+        states = [move.state for move in moves[-2 if target.kind == "step" else -1 :]]
         if target.name == DEADLOCK:
             confirmed = not self._has_successor(states[-1])
         elif target.name not in self.declared:  # an inferred lemma, which exists only in the IR
             return
         else:
             predicate = self.system.predicates([target.name])[0]
-            holds = predicate.holds(*states[-2:] if target.kind == "step" else states[-1:])
-            confirmed = holds is (target.kind == "sometimes")
-        if not confirmed and self.model.may_be_stuck(
-            target.name, *states[-2 if target.kind == "step" else -1 :]
-        ):
+            confirmed = predicate.holds(*states) is (target.kind == "sometimes")
+        if confirmed:
+            return
+        if self.model.may_be_stuck(target.name, *states):
             raise Unconfirmed(target.name)
-        if not confirmed:
-            raise InternalError(
-                f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, but CPython does not"
-            )
+        raise InternalError(f"Z3 finds a witness for `{target.name}` in {states[-1]!r}, but CPython does not")
 
     def _has_successor(self, state: Any) -> bool:
         return next(outgoing_steps(self.system, state), None) is not None

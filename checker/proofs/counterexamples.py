@@ -65,11 +65,11 @@ class CounterexampleBuilder:
         self.theory = theory
         self.session = session
         self.system = ReferenceSystem(declaration, poll=self._poll)
-        self._until = math.inf
+        self._replay_deadline = math.inf
         self.initial_state = next(iter(self.system.initial()), None)
 
     def _poll(self) -> None:
-        if self.session.seconds > self._until:
+        if self.session.seconds > self._replay_deadline:
             raise OutOfBudget("too many choices to replay in CPython")
 
     def build(self, failure: Failure) -> InductionFailure:
@@ -83,9 +83,9 @@ class CounterexampleBuilder:
             Minimised(failure.assignment, 0, True) if claim.action == INITIAL else self._minimise(failure)
         )
         with without_widening(self.declaration):
-            self._until = self.session.seconds + CONFIRM_S
+            self._replay_deadline = self.session.seconds + CONFIRM_S
             moves = self._decode_trace(claim, minimised.assignment)
-            self._until = self.session.seconds + CONFIRM_S
+            self._replay_deadline = self.session.seconds + CONFIRM_S
             explanation = self._confirm(failure, moves)
             trace = trace_of(self.declaration, moves, TO_INDUCTION)
         if claim.conjunct != DEADLOCK:  # whose explanation already lists the processes

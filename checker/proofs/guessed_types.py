@@ -93,53 +93,53 @@ def widen_for_stores(declaration: Declaration, unit: Unit) -> None:
     if declaration.adapter is None or not has_guesses(declaration):
         return
     table, stored = declaration.adapter.table, Guesses()
-    for (cls, name, _), kind in unit.stores.items():
-        _observe_type(kind, stored.at(cls, name), stored)
+    for (cls, name, _), type_ in unit.stores.items():
+        _observe_type(type_, stored.at(cls, name), stored)
     table.fill_in(stored)
     if not declaration.adapter.is_current():
         raise Outgrown(table)
 
 
-def _pair_parts(kind: FiniteType, seen: Observed) -> Iterator[tuple[FiniteType, Observed]]:
+def _pair_parts(type_: FiniteType, summary: Observed) -> Iterator[tuple[FiniteType, Observed]]:
     """Yield a type and its nested types, each with its summary. The fields of records have their own."""
-    yield kind, seen
-    match kind:
+    yield type_, summary
+    match type_:
         case UnionType(options):
-            parts = [(option, seen) for option in options]
+            parts = [(option, summary) for option in options]
         case TupleType(items):
-            parts = [(item, seen.part(position)) for position, item in enumerate(items)]
-        case SeqType(item) if flavour(kind) == DICT:
-            parts = [*zip(direct_parts(item), (seen.part(ITEM), seen.part(VALUE)), strict=False)]
+            parts = [(item, summary.part(position)) for position, item in enumerate(items)]
+        case SeqType(item) if flavour(type_) == DICT:
+            parts = [*zip(direct_parts(item), (summary.part(ITEM), summary.part(VALUE)), strict=False)]
         case SeqType(item) | SetType(item) | BagType(item):
-            parts = [(item, seen.part(ITEM))]
+            parts = [(item, summary.part(ITEM))]
         case MapType(key, value):
-            parts = [(key, seen.part(ITEM)), (value, seen.part(VALUE))]
+            parts = [(key, summary.part(ITEM)), (value, summary.part(VALUE))]
         case _:
             parts = []
     for part in parts:
         yield from _pair_parts(*part)
 
 
-def _observe_type(whole: FiniteType, summary: Observed, table: Guesses) -> None:
+def _observe_type(whole: FiniteType, whole_summary: Observed, table: Guesses) -> None:
     """Add the classes and strings of a type to a summary."""
-    for kind, seen in _pair_parts(whole, summary):
-        match kind:
+    for type_, summary in _pair_parts(whole, whole_summary):
+        match type_:
             case RecordType(cls, fields):
-                seen.classes.add(python_class(cls))
+                summary.classes.add(python_class(cls))
                 for name, field in fields:
                     _observe_type(field, table.at(python_class(cls), name), table)
-            case EnumType(cls) if is_text(kind):
-                seen.classes.add(str)
-                seen.strings.update(member.value for member in cls)
+            case EnumType(cls) if is_text(type_):
+                summary.classes.add(str)
+                summary.strings.update(member.value for member in cls)
             case EnumType(cls) | SortType(cls) if cls is not Absent:
-                seen.classes.add(cls)
+                summary.classes.add(cls)
             case TupleType(items):
-                seen.classes.add(tuple)
-                seen.sizes.add(len(items))
-            case SeqType() if flavour(kind) == DICT:
-                seen.classes.add(dict)
-            case _ if classes := _CLASSES.get(type(kind)):
-                seen.classes.add(classes[-1 if is_mutable(kind) else 0])
+                summary.classes.add(tuple)
+                summary.sizes.add(len(items))
+            case SeqType() if flavour(type_) == DICT:
+                summary.classes.add(dict)
+            case _ if classes := _CLASSES.get(type(type_)):
+                summary.classes.add(classes[-1 if is_mutable(type_) else 0])
 
 
 def declare_like(model: Model[Any], like: Declaration) -> Declaration:

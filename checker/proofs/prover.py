@@ -80,7 +80,7 @@ class Prover:
             self.goals.append(DEADLOCK)
         self.attempt = Attempt(lemmas=plan.inferred or LemmaSearch())
         self._base_conditions: list[Conditions] = []
-        self._begins = initial_conditions(declaration, program)
+        self._initial_conditions = initial_conditions(declaration, program)
 
     def run(self) -> Attempt:
         """Run the methods of the plan."""
@@ -89,9 +89,9 @@ class Prover:
         if vacuity.empty:
             self._handle_no_behaviours(vacuity.empty)
         elif self.plan.method == "bmc":
-            self._run_stage(self._bounded)
+            self._run_stage(self._run_bounded)
         else:
-            self._unbounded()
+            self._run_unbounded()
         if self.missing and not self.attempt.stopped:
             self.attempt.stopped = self.session.out_of_budget()
         return self.attempt
@@ -125,7 +125,7 @@ class Prover:
         """The goals that are not proved."""
         return [name for name in self.goals if name not in self.attempt.proved]
 
-    def _unbounded(self) -> None:
+    def _run_unbounded(self) -> None:
         plan, auto = self.plan, self.plan.method == "auto"
         self._run_stage(self._first_induction)
         if self.attempt.is_too_large and plan.is_advisory:
@@ -143,10 +143,10 @@ class Prover:
         if plan.method in ("auto", "k-induction"):
             for k in range(2, (min(AUTO_K, plan.limit) if auto else plan.limit) + 1):
                 if self._should_continue():
-                    again = partial(self._induction, k, self.attempt.lemmas.found)
-                    self._run_stage(again, K_S if auto else None, f"k = {k}")
+                    stage = partial(self._induction, k, self.attempt.lemmas.found)
+                    self._run_stage(stage, K_S if auto else None, f"k = {k}")
         if auto and self._should_continue() and not self._is_search_complete():
-            self._run_stage(self._bounded, BOUNDED_S, "unrolling")
+            self._run_stage(self._run_bounded, BOUNDED_S, "unrolling")
 
     def _should_continue(self) -> bool:
         """True if some goal is undecided and budget remains."""
@@ -160,9 +160,7 @@ class Prover:
         )
 
     def _violated(self) -> set[str]:
-        """Return the properties that have a real counterexample, found by the search or one step from an
-        initial state.
-        """
+        """Return the properties that the search has violated, or one step from an initial state does."""
         searched = self.attempt.searched
         violated = {prop.name for prop in searched.violated} if searched is not None else set()
         return violated | {failure.conjunct for failure in self.attempt.failures if failure.reachable}
@@ -183,11 +181,11 @@ class Prover:
 
     # -- induction --
 
-    def _names(self, theory: Theory) -> list[str]:
+    def _list_conjuncts(self, theory: Theory) -> list[str]:
         """Return the conjuncts to try: the goals and every invariant that might support them."""
-        of_steps = [name for name in self.goals if name in theory.step_properties]
-        rest = [name for name in self.goals if name == DEADLOCK]
-        return [*theory.invariants, *of_steps, WELL_DEFINED, *rest]
+        step_goals = [name for name in self.goals if name in theory.step_properties]
+        deadlock = [name for name in self.goals if name == DEADLOCK]
+        return [*theory.invariants, *step_goals, WELL_DEFINED, *deadlock]
 
     def _first_induction(self) -> None:
         try:
@@ -200,12 +198,12 @@ class Prover:
             raise
 
     def _induction(self, k: int, lemmas: Sequence[Candidate], *, explains: bool = False) -> None:
-        theory = self._theory(lemmas, k)
-        names = self._names(theory)
-        base = self._check_base_case(k, names, lemmas) if k > 1 else []
-        before, self.session.obligations = self.session.obligations, []
-        with InductionProver(theory, self.session) as inductor:
-            outcome = inductor.find_inductive_subset([name for name in names if name not in base])
+        theory = self._build_theory(lemmas, k)
+        names = self._list_conjuncts(theory)
+        failed_base = self._check_base_case(k, names, lemmas) if k > 1 else []
+        earlier_obligations, self.session.obligations = self.session.obligations, []
+        with InductionProver(theory, self.session) as prover:
+            outcome = prover.find_inductive_subset([name for name in names if name not in failed_base])
             if not self.session.out_of_budget():
                 self.attempt.tried_k = max(self.attempt.tried_k, k)
             theory.circuit.limit = MAX_GATES
@@ -215,20 +213,20 @@ class Prover:
             if WELL_DEFINED not in outcome.invariant:
                 proved = []
             if k > 1 and len(proved) <= len(self.attempt.proved):
-                self.session.obligations = before
+                self.session.obligations = earlier_obligations
                 return
-            self._record_proof(theory, inductor, outcome, k, proved)
+            self._record_proof(theory, prover, outcome, k, proved)
 
     def _record_proof(
         self,
         theory: Theory,
-        inductor: InductionProver,
+        prover: InductionProver,
         outcome: InductionResult,
         k: int,
         proved: Sequence[str],
     ) -> None:
         """Record the proved goals and their evidence."""
-        bounds = self._bounds(theory, inductor, outcome)
+        bounds = self._describe_bounds(theory, prover, outcome)
         attempt = self.attempt
         attempt.method, attempt.k = ("induction", None) if k == 1 else ("k-induction", k)
         helpers = len(
@@ -241,10 +239,10 @@ class Prover:
         attempt.proved = dict.fromkeys(proved, how)
         attempt.bounds = bounds
         attempt.idle = (
-            inductor.find_disabled_actions(outcome.invariant) if proved and not attempt.warnings else ()
+            prover.find_disabled_actions(outcome.invariant) if proved and not attempt.warnings else ()
         )
         attempt.invariant = tuple(outcome.invariant)
-        attempt.rests_on = inductor.unsat_cores()
+        attempt.rests_on = prover.unsat_cores()
         attempt.failures = [
             failure for failure in attempt.failures if failure.conjunct not in outcome.invariant
         ]
@@ -256,14 +254,16 @@ class Prover:
         attempt.obligations = tuple(self.session.obligations)
         attempt.why_not = {**attempt.why_not, **outcome.undecided}
 
-    def _bounds(self, theory: Theory, inductor: InductionProver, outcome: InductionResult) -> tuple[str, ...]:
+    def _describe_bounds(
+        self, theory: Theory, prover: InductionProver, outcome: InductionResult
+    ) -> tuple[str, ...]:
         """Describe the bounds that the proof assumes; empty if nothing is proved."""
         if WELL_DEFINED not in outcome.invariant or len(outcome.invariant) == 1:
             return ()
         self.session.begin("checking which bounds a step can exceed")
-        failures = CounterexampleBuilder(self.declaration, theory, self.session)
+        builder = CounterexampleBuilder(self.declaration, theory, self.session)
         return tuple(
-            failures.describe_bound(bound) for bound in inductor.find_exceeded_bounds(outcome.invariant)
+            builder.describe_bound(bound) for bound in prover.find_exceeded_bounds(outcome.invariant)
         )
 
     def _check_base_case(self, k: int, names: Sequence[str], lemmas: Sequence[Candidate]) -> list[str]:
@@ -272,7 +272,7 @@ class Prover:
         A conjunct fails if it is violated within k states, or if it could not be checked.
         """
         hopeless = [name for name in names if name == DEADLOCK and name in self.attempt.why_not]
-        targets = self._targets([name for name in names if name not in hopeless], lemmas)
+        targets = self._build_targets([name for name in names if name not in hopeless], lemmas)
         checker = BoundedChecker(self.declaration, self.program, self.session)
         bounded = checker.search(targets, k, every=True)
         if bounded.stopped:
@@ -283,14 +283,14 @@ class Prover:
     def _record_failures(self, theory: Theory, outcome: InductionResult) -> None:
         """Record counterexamples to induction for the goals and lemmas that are not inductive."""
         wanted = {*self.goals, WELL_DEFINED, *(lemma.name for lemma in self.declaration.lemmas)}
-        failures = CounterexampleBuilder(self.declaration, theory, self.session)
+        builder = CounterexampleBuilder(self.declaration, theory, self.session)
         self.session.begin("minimising counterexamples to induction")
         for name, failure in outcome.failures.items():
             if name == WELL_DEFINED and (reason := self.session.out_of_budget()):
                 self.attempt.why_not[name] = reason  # only a replay shows that the spec is at fault
             elif name in wanted and not self.session.out_of_budget():
                 try:
-                    self.attempt.failures.append(failures.build(failure))
+                    self.attempt.failures.append(builder.build(failure))
                 except (OutOfBudget, TooLarge) as error:
                     self.attempt.why_not[name] = f"Z3 finds a counterexample to induction, but {error}"
                 except Unconfirmed as error:
@@ -299,9 +299,7 @@ class Prover:
     # -- search --
 
     def _search_reachable(self, *, only_witnesses: bool = False) -> None:
-        """Search the reachable states for violations of unproved goals, and classify the counterexamples to
-        induction.
-        """
+        """Search for violations of the unproved goals, and classify the counterexamples to induction."""
         lemmas = [failure.conjunct for failure in self.attempt.failures if failure.conjunct != WELL_DEFINED]
         names = dict.fromkeys(self.reachable if only_witnesses else [*self.missing, *lemmas, *self.reachable])
         searched = self.attempt.searched or search_in_session(
@@ -354,13 +352,13 @@ class Prover:
             each if each.reachable else harder.get(each.conjunct, each) for each in self.attempt.failures
         ]
 
-    def _theory(self, lemmas: Sequence[Candidate], k: int) -> Theory:
+    def _build_theory(self, lemmas: Sequence[Candidate], k: int) -> Theory:
         extra = [candidate.predicate for candidate in lemmas]
         poll = self.session.out_of_budget
         return Theory(
             self.program,
             extra=extra,
-            begins=self._begins,
+            begins=self._initial_conditions,
             goals=self.goals,
             k=k,
             poll=poll,
@@ -369,11 +367,11 @@ class Prover:
 
     # -- bounded --
 
-    def _targets(self, names: Sequence[str], lemmas: Sequence[Candidate] = ()) -> list[Target]:
+    def _build_targets(self, names: Sequence[str], lemmas: Sequence[Candidate] = ()) -> list[Target]:
         predicates = [*self.program.properties, *(candidate.predicate for candidate in lemmas)]
         by_name = {predicate.name: predicate for predicate in predicates}
         out_of_bounds = checked_out_of_bounds(
-            self.program, self.goals, [initialiser.name for initialiser in self._begins]
+            self.program, self.goals, [condition.name for condition in self._initial_conditions]
         )
         targets = []
         for name in names:
@@ -383,18 +381,18 @@ class Prover:
                 targets.append(Target(name, by_name[name].kind, by_name[name], name in out_of_bounds))
         return targets
 
-    def _bounded(self) -> None:
+    def _run_bounded(self) -> None:
         attempt = self.attempt
         names = self._undecided_goals() if self.plan.method == "auto" else [*self.goals, *self.reachable]
-        alone = self.plan.method == "bmc"
-        if alone:
+        is_only_method = self.plan.method == "bmc"
+        if is_only_method:
             attempt.method = "bmc"
-        before = self.session.obligations
+        earlier_obligations = self.session.obligations
         checker = BoundedChecker(self.declaration, self.program, self.session)
-        attempt.bounded = checker.search(self._targets(names), self.plan.limit)
-        if alone:
+        attempt.bounded = checker.search(self._build_targets(names), self.plan.limit)
+        if is_only_method:
             attempt.k = attempt.bounded.depth
             attempt.obligations = tuple(self.session.obligations)
             attempt.conditions = [Conditions(checker.circuit, tuple(attempt.bounded.queries), {})]
         else:
-            self.session.obligations = before
+            self.session.obligations = earlier_obligations

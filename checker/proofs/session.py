@@ -115,9 +115,11 @@ class Session:
         return self._deadline(share * (self.timeout_s - self.seconds), -inf, out_of_share(self.timeout_s))
 
     @contextmanager
-    def _deadline(self, seconds: float, work: float, reason: str) -> Iterator[None]:
+    def _deadline(self, seconds: float, processor_seconds: float, reason: str) -> Iterator[None]:
         before = self._deadlines
-        self._deadlines += (_Deadline(self.seconds + seconds, time.process_time() + work, reason),)
+        self._deadlines += (
+            _Deadline(self.seconds + seconds, time.process_time() + processor_seconds, reason),
+        )
         try:
             yield
         finally:

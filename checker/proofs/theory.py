@@ -118,9 +118,7 @@ class Theory:
         return lit
 
     def hypothesis(self, name: str) -> Lit:
-        """Return the induction hypothesis for a conjunct: it holds in `s` and, for k-induction, in the states
-        before `s`.
-        """
+        """Return the induction hypothesis for a conjunct: it holds in every state of the path to `s`."""
         return self.circuit.all(self.holds(name, frame.value) for frame in self.path.frames)
 
     def step(self, action: str) -> SymbolicStep:
@@ -151,9 +149,7 @@ class Theory:
     # -- claims --
 
     def initially(self, names: Sequence[str]) -> Iterator[Claim]:
-        """Yield the initiation claims: initial states satisfy the conjuncts, fit their types and evaluate
-        without error.
-        """
+        """Yield the claims that initial states satisfy the conjuncts, fit their types and raise no error."""
         for source in self.initial:
             if WELL_DEFINED in names:
                 raising = self._boundary_raises(source, (source.taken, source.within))

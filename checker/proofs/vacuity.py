@@ -40,22 +40,22 @@ def check_vacuity(declaration: Declaration, session: Session) -> Vacuity:
             raise OutOfBudget(reason)
 
     system = ReferenceSystem(declaration, poll=poll)
-    inside = 0
+    inside_count = 0
     try:
         for state in system.initial():
             if system.fault(state, None) is not None:
                 return Vacuity()
             if system.inside(state):
-                inside += 1
-                if inside > MAX_INITIAL_STATES or _has_successor(system, state):
+                inside_count += 1
+                if inside_count > MAX_INITIAL_STATES or _has_successor(system, state):
                     return Vacuity()
     except SpecError as error:
         if error.problem.code == "model/no-initial-state":  # induction would succeed
             raise
         return Vacuity()
     except OutOfBudget as exhausted:
-        return Vacuity(empty="" if inside else exhausted.reason)
-    if inside:
+        return Vacuity(empty="" if inside_count else exhausted.reason)
+    if inside_count:
         return Vacuity(
             warning="no step leads from an initial state to another state within the bounds, so the proof "
             "covers only the initial states."

@@ -24,6 +24,7 @@ from checker.result.proof import WELL_DEFINED, InductionFailure
 from checker.result.result import Evidence, PropertyResult, Verdict
 
 SEARCHED = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
+_UNKNOWN = Verdict(Evidence.UNKNOWN)
 
 
 @frozen
@@ -168,11 +169,8 @@ class Verdicts:
         return result.properties[0]
 
 
-_UNKNOWN = Verdict(Evidence.UNKNOWN)
-
-
 def overall(results: Sequence[PropertyResult]) -> Verdict:
     """Return the weakest verdict, ignoring `sometimes` properties that were reached."""
-    counted = [prop.verdict for prop in results if not (prop.kind == "sometimes" and prop.holds)]
-    everything = counted or [prop.verdict for prop in results]
-    return min(everything, key=lambda verdict: STRENGTH.index(verdict.evidence), default=_UNKNOWN)
+    decisive = [prop.verdict for prop in results if not (prop.kind == "sometimes" and prop.holds)]
+    verdicts = decisive or [prop.verdict for prop in results]
+    return min(verdicts, key=lambda verdict: STRENGTH.index(verdict.evidence), default=_UNKNOWN)

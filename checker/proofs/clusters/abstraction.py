@@ -46,6 +46,7 @@ from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
 from checker.lang.protocol import C
 from checker.lang.type_parts import all_parts
+from checker.lang.types import FiniteType
 from checker.lang.world import PROOF_FIELDS, World
 from checker.lang.wrappers import as_written
 from checker.proofs.clusters.dependence import OPAQUE, Uses, is_antitone, names_world, reads_only_members
@@ -155,9 +156,8 @@ def real_cluster(derived: object, proved: Sequence[str]) -> tuple[AnyCluster, li
         return None
     cls = getattr(derived, _ORIGIN)
     own = {name for name, (_, role) in marked_methods(cls).items() if role.kind != "lemma"}
-    return with_many_messages(_with_constants(cls, derived)), [
-        n for n in proved if n.removesuffix(STEPS) in own
-    ]
+    names = [name for name in proved if name.removesuffix(STEPS) in own]
+    return with_many_messages(_with_constants(cls, derived)), names
 
 
 def with_many_messages(model: AnyCluster) -> AnyCluster:
@@ -264,20 +264,15 @@ def _require_all_events(declaration: Declaration, derived: Declaration, uses: Se
     # `network_loses` restarts a node even without the action `node_restarts`.
     if model.lossy and model.restarts and model.crashes == 0 and uses & {"down=", "crashes="}:
         raise Unsupported("a node starts out down and may restart, although `crashes` is 0")
-    own, offered = (
-        [
-            option
-            for action in actions
-            if action.name == name
-            for option in options(action.parameters[-1].type)
-        ]
-        for actions, name in (
-            (declaration.actions, "client_requests"),
-            (derived.actions, "unrestricted_client_requests"),
-        )
-    )
+    own = _list_command_types(declaration, "client_requests")
+    offered = _list_command_types(derived, "unrestricted_client_requests")
     if offered and any(option not in offered for option in own):
         raise Unsupported("`client_requests` has its own type for the command")
+
+
+def _list_command_types(declaration: Declaration, name: str) -> list[FiniteType]:
+    commands = (action.parameters[-1].type for action in declaration.actions if action.name == name)
+    return [option for type_ in commands for option in options(type_)]
 
 
 def _only_passes_on(method: Any) -> bool:

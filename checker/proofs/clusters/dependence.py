@@ -49,7 +49,7 @@ def _is_query(at: Location) -> bool:
     return (at.file, at.line) in _QUERY_LINES
 
 
-def _name(function: Function) -> str:
+def _short_name(function: Function) -> str:
     return function.title.rpartition(".")[2]
 
 
@@ -102,12 +102,14 @@ class Uses:
             if isinstance(node, nodes.Call) and (node.function, method) not in seen:
                 seen.add((node.function, method))
                 callee = self._program.function(node.function)
-                is_trusted = _name(callee) in _UPDATES or _name(callee) == transition.name == method
+                is_trusted = (
+                    _short_name(callee) in _UPDATES or _short_name(callee) == transition.name == method
+                )
                 if _is_links(callee) or (_is_environment(callee.at) and method and not is_trusted):
                     yield from ((method, use) for use in self.of_function(callee))
                 else:
                     pending.append(
-                        (callee.body, "" if _is_environment(callee.at) else method or _name(callee))
+                        (callee.body, "" if _is_environment(callee.at) else method or _short_name(callee))
                     )
 
     def _of_node(self, node: Expr) -> Iterable[str]:
@@ -130,7 +132,7 @@ class Uses:
 
 
 def _is_links(function: Function) -> bool:
-    return _name(function) == "links" and _is_of_state(function)
+    return _short_name(function) == "links" and _is_of_state(function)
 
 
 def _is_of_state(function: Function) -> bool:
@@ -147,13 +149,13 @@ def reads_only_members(program: Program, body: Expr) -> bool:
     def is_network(node: Expr) -> bool:
         if isinstance(node, nodes.Call):
             callee = program.function(node.function)
-            return _name(callee) == "in_flight" and _is_of_state(callee)
+            return _short_name(callee) == "in_flight" and _is_of_state(callee)
         is_field = isinstance(node, nodes.Field) and node.name in PROOF_FIELDS
         return is_field and getattr(next(operands(node)).type, "cls", None) is program.state.cls
 
     bodies, called = [body], set()
-    for each in bodies:
-        parts = list(iter_subexpressions(each))
+    for code in bodies:
+        parts = list(iter_subexpressions(code))
         collections = [collection for part in parts for collection in _list_collections(part)]
         if sum(map(is_network, parts)) > sum(map(is_network, collections)):
             return False

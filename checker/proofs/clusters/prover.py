@@ -176,22 +176,25 @@ class _ClusterProver:
             while goals and (result := self._attempt(abstraction, goals)) is not None:
                 refuted = {prop.name.removesuffix(STUTTERING) for prop in result.violated}.intersection(goals)
                 if not refuted:
-                    if best is None or len(self._proved(result)) > len(self._proved(best[1])):
+                    if best is None or len(self._proved_goals(result)) > len(self._proved_goals(best[1])):
                         best = abstraction, result
                     break
                 # Ruling out the next abstraction by walks is cheaper than a search.
-                is_due = is_last or result.proof is not None
-                if is_due and (violation := self._find_real_violation(dict(result.constants))) is not None:
+                should_search = is_last or result.proof is not None
+                if (
+                    should_search
+                    and (violation := self._find_real_violation(dict(result.constants))) is not None
+                ):
                     return violation
                 self._why_not |= dict.fromkeys(refuted, self._explain_refutation(abstraction, result))
                 goals = [name for name in goals if name not in refuted and is_last]
             if (
                 self._refusal
                 or self._session.out_of_budget()
-                or (goals and best and set(goals) <= self._proved(best[1]))
+                or (goals and best and set(goals) <= self._proved_goals(best[1]))
             ):
                 break
-        is_complete = best is not None and self._proved(best[1]).issuperset(self._goals)
+        is_complete = best is not None and self._proved_goals(best[1]).issuperset(self._goals)
         violation = None if is_complete else self._find_real_violation({})
         if violation is None and not is_complete and self._refusal is None:
             violation = self._find_larger_violation(LATE_STEPS)
@@ -204,12 +207,13 @@ class _ClusterProver:
     def _abstractions(self) -> Iterator[tuple[Abstraction, bool]]:
         """Yield the distinct abstractions, those that cover most first, and whether each is the last."""
         fields = _fields_in_lemmas(self._model)
-        networks = (
-            [False] if self._model.duplicating or "sent" in fields else [True] if fields else [False, True]
-        )
+        if self._model.duplicating or "sent" in fields:
+            consuming = [False]
+        else:
+            consuming = [True] if fields else [False, True]
         try:
             self._session.begin("abstracting the network")
-            coarsest = [self._abstract(Precision(consumes)) for consumes in networks]
+            coarsest = [self._abstract(Precision(consumes)) for consumes in consuming]
         except Unsupported as reason:
             raise SpecError(
                 CODE,
@@ -246,7 +250,7 @@ class _ClusterProver:
                 self._refusal = self._refusal or error
             else:
                 self._why_not |= dict.fromkeys(
-                    goals, f"{self._assumptions(abstraction)}, {error.problem.what}"
+                    goals, f"{self._describe_assumptions(abstraction)}, {error.problem.what}"
                 )
             return None
 
@@ -298,7 +302,7 @@ class _ClusterProver:
         simulation = RandomBehaviours.of(model, options, options.start_meter())
         return simulation.build_result(simulation.walk())
 
-    def _proved(self, result: Result) -> set[str]:
+    def _proved_goals(self, result: Result) -> set[str]:
         """Return the goals that a result for an abstraction establishes for the cluster."""
         level = Evidence.PROVED_ANY if self._any_size else Evidence.PROVED
         proved = {prop.name for prop in result.properties if prop.verdict.evidence is level}
@@ -309,7 +313,7 @@ class _ClusterProver:
             if name not in steps or name + STUTTERING in proved
         }
 
-    def _assumptions(self, abstraction: Abstraction) -> str:
+    def _describe_assumptions(self, abstraction: Abstraction) -> str:
         """Describe the steps that an abstraction has and the cluster lacks."""
         extras = ["messages may be reordered"] * self._model.fifo
         if abstraction.precision.consumes:
@@ -320,21 +324,23 @@ class _ClusterProver:
         return f"if {' and '.join(extras)}"
 
     def _explain_refutation(self, abstraction: Abstraction, result: Result) -> str:
-        changed = [f" with {name}={value}" for name, value in self._changes(dict(result.constants)).items()]
+        changed = [
+            f" with {name}={value}" for name, value in self._changed_constants(dict(result.constants)).items()
+        ]
         return (
-            f"it fails{''.join(changed)} {self._assumptions(abstraction)}, as the proof has to assume; "
+            f"it fails{''.join(changed)} {self._describe_assumptions(abstraction)}, as the proof has to assume; "
             "a search of the cluster itself found no violation"
         )
 
     # -- the real cluster --
 
-    def _changes(self, constants: dict[str, Any]) -> dict[str, Any]:
+    def _changed_constants(self, constants: dict[str, Any]) -> dict[str, Any]:
         own = {constant.name: constant.value for constant in self._request.declaration.constants}
         return {name: value for name, value in constants.items() if type(value) is int and value != own[name]}
 
     def _find_real_violation(self, constants: dict[str, Any]) -> Result | None:
         """Search the cluster with these constants, and more messages. At a fixed size, the report does that."""
-        model = evolve(self._model, **self._changes(constants))
+        model = evolve(self._model, **self._changed_constants(constants))
         if not self._any_size or model in self._searched or not self._goals or self._session.out_of_budget():
             return None
         self._searched.append(model)
@@ -402,11 +408,9 @@ class _ClusterProver:
             tuple(properties) if request.refined is None else request.refined.convert_results(properties)
         )
         result = evolve(result, properties=results, verdict=overall(results))
-        return (
-            result
-            if result.holds
-            else evolve(result, stopped=result.stopped or self._session.out_of_budget() or None)
-        )
+        if result.holds:
+            return result
+        return evolve(result, stopped=result.stopped or self._session.out_of_budget() or None)
 
     def _assumes_own_guess(self, abstraction: Abstraction, result: Result) -> bool:
         """True if a proof may assume a guessed number of sent messages or replies, so that a search must confirm it.
@@ -420,7 +424,7 @@ class _ClusterProver:
 
     def _carry_over(self, abstraction: Abstraction, result: Result) -> Iterator[PropertyResult]:
         """Yield the results for the goals, and for the proved lemmas that are true of the cluster or of its proof."""
-        proved = self._proved(result)
+        proved = self._proved_goals(result)
         real_lemmas = {lemma.name for lemma in self._request.declaration.lemmas}
         for prop in result.properties:
             if prop.name in proved:
@@ -445,16 +449,20 @@ class _ClusterProver:
         assert result.proof is not None
         # A state that the abstraction reaches may be out of the cluster's reach.
         failures = tuple(
-            evolve(failure, reachable=None, explanation=f"It is reachable {self._assumptions(abstraction)}.")
+            evolve(
+                failure,
+                reachable=None,
+                explanation=f"It is reachable {self._describe_assumptions(abstraction)}.",
+            )
             if failure.reachable
             else failure
             for failure in result.proof.failures
-            if not self._proved(result).issuperset(self._goals)
+            if not self._proved_goals(result).issuperset(self._goals)
             or failure.conjunct not in names_of(self._request.declaration)
         )
         proof = evolve(result.proof, failures=failures)
         notes = [*blank.notes, *result.notes]
-        if self._any_size and self._proved(result):
+        if self._any_size and self._proved_goals(result):
             free = ("max_in_flight", *sorted(COUNTERS - abstraction.precision.counters))
             proof = evolve(proof, any_bound=tuple(dict.fromkeys((*proof.any_bound, *free))))
             text = "the proof covers any number of messages in flight, in any order."
