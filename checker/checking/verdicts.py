@@ -278,8 +278,7 @@ class _VerdictBuilder:
                 finding.ground if verdict.evidence is Evidence.EXHAUSTIVE else f"{finding.ground}; {limits}"
             )
             return PropertyResult(name, "temporal", doc, verdict, ground)
-        with gc_paused():
-            trace = trace_of(self.declaration, finding.behaviour, "counterexample")
+        trace = self._trace(finding, "counterexample")
         lasso = evolve(trace, loop=finding.loop, fairness=finding.fairness)
         verdict = Verdict(Evidence.VIOLATED)
         return PropertyResult(
@@ -294,7 +293,7 @@ class _VerdictBuilder:
         if hidden is not None and hidden.holds is None:
             return PropertyResult(DEADLOCK, "deadlock", doc, Verdict(Evidence.UNKNOWN), hidden.ground)
         if hidden is not None and not hidden.holds:
-            trace = self._trace(Violation(DEADLOCK, hidden.behaviour), "counterexample")
+            trace = self._trace(hidden, "counterexample")
             doc = "From every reachable state that is not final, some process can make progress."
             return self._violated(DEADLOCK, "deadlock", doc, hidden.why, trace)
         if violation is None:
@@ -361,6 +360,6 @@ class _VerdictBuilder:
         ground = f"not reached: {self._describe_evidence()}"
         return PropertyResult(prop.name, "sometimes", prop.doc, verdict, ground)
 
-    def _trace(self, violation: Violation, kind: str) -> Trace:
+    def _trace(self, finding: Violation | TemporalOutcome, kind: str) -> Trace:
         with gc_paused():
-            return trace_of(self.declaration, violation.behaviour, kind)
+            return trace_of(self.declaration, finding.behaviour, kind)
