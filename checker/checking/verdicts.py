@@ -102,7 +102,9 @@ def build_result(
         engine=engine,
         mode=mode,
         verdict=find_weakest(results, builder.evidence()),
-        states=_counts(exploration),
+        states=Counts(
+            exploration.distinct, exploration.generated, exploration.depth, exploration.represented
+        ),
         seconds=exploration.seconds,
         properties=tuple(results),
         actions=action_coverage(exploration, declaration),
@@ -125,10 +127,6 @@ def _reword_bound(bound: BoundReached, declaration: Declaration) -> BoundReached
     """Name a bound that was reached inside the frame of a process after the user's local."""
     path = ProcessView(declaration).describe_path(bound.path)
     return evolve(bound, bound=path + bound.bound.removeprefix(bound.path))
-
-
-def _counts(exploration: Exploration) -> Counts:
-    return Counts(exploration.distinct, exploration.generated, exploration.depth, exploration.represented)
 
 
 def find_weakest(results: Sequence[PropertyResult], default: Verdict) -> Verdict:
