@@ -144,17 +144,13 @@ def without_temporal(chosen: Selection, names: Sequence[str] | None) -> Selectio
 
     Raises CallError if one of them was selected by name.
     """
-    if not chosen.temporal:
-        return chosen
-    titles = _titles(chosen.temporal)
-    if names is not None:
+    if chosen.temporal and names is not None:
         raise CallError(
             "call/contradiction",
-            f"{titles} is selected, but temporal properties are turned off",
+            f"{_titles(chosen.temporal)} is selected, but temporal properties are turned off",
             instead="Remove one of the two (on the command line, --no-temporal or the --property).",
         )
-    note = Diagnostic(NoteCode.PROPERTIES_SKIPPED, f"liveness was not checked ({titles}): {NOT_ASKED}.")
-    return evolve(chosen, temporal=(), notes=(*chosen.notes, note))
+    return only_safety(chosen, None, NOT_ASKED)
 
 
 def _titles(properties: Sequence[Temporal]) -> str:
