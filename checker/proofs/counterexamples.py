@@ -50,10 +50,9 @@ MAX_INITIAL_STATES = 1000
 
 @frozen
 class Minimised:
-    """A minimised assignment, its distance from the initial state, and whether that distance is proved minimal."""
+    """A minimised assignment, and whether its distance from the initial state is proved minimal."""
 
     assignment: Mapping[int, bool]
-    differing: int
     minimal: bool
 
 
@@ -80,7 +79,7 @@ class CounterexampleBuilder:
         """
         claim = failure.claim
         minimised = (
-            Minimised(failure.assignment, 0, True) if claim.action == INITIAL else self._minimise(failure)
+            Minimised(failure.assignment, True) if claim.action == INITIAL else self._minimise(failure)
         )
         with without_widening(self.declaration):
             self._replay_deadline = self.session.seconds + CONFIRM_S
@@ -118,7 +117,7 @@ class CounterexampleBuilder:
         """Reduce the distance from the initial state until it is minimal or the time runs out."""
         theory, claim = self.theory, failure.claim
         if self.initial_state is None:
-            return Minimised(failure.assignment, 0, False)
+            return Minimised(failure.assignment, False)
         differences = encode_differences(
             theory.circuit, theory.program.state, theory.state, self.initial_state
         )
@@ -134,10 +133,10 @@ class CounterexampleBuilder:
                     solver, [-at_least[distance - 1]], deadline - self.session.seconds
                 )
                 if answer.status != "sat":
-                    return Minimised(best, distance, answer.status == "unsat")
+                    return Minimised(best, answer.status == "unsat")
                 best = answer.assignment
                 distance = self._count_differences(differences, best)
-        return Minimised(best, distance, distance == 0)
+        return Minimised(best, distance == 0)
 
     def _count_differences(self, differences: list[Lit], assignment: Mapping[int, bool]) -> int:
         values = self.theory.circuit.evaluate(assignment, differences)
