@@ -59,17 +59,12 @@ class InductionProver:
         self._cores: dict[tuple[str, str], frozenset[str]] = {}
         self._seconds: dict[tuple[str, str], float] = {}
 
-    def close(self) -> None:
-        """Release the solvers."""
-        for solver in self._solvers.values():
-            solver.close()
-        self._solvers.clear()
-
     def __enter__(self) -> InductionProver:
         return self
 
     def __exit__(self, *exc_info: object) -> None:
-        self.close()
+        for solver in self._solvers.values():
+            solver.close()
 
     def find_inductive_subset(self, names: Sequence[str]) -> InductionResult:
         """Return the largest inductive subset. `names` may include step properties, `well_defined` and
