@@ -22,6 +22,7 @@ from attrs import define, evolve, field, frozen
 
 from checker.engine.search.search import DEADLOCK
 from checker.proofs.session import Session, VerificationCondition
+from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Lit, TooLarge
 from checker.proofs.theory import EVERY_STATE, INITIAL, Claim, Theory
@@ -113,30 +114,27 @@ class InductionProver:
     def _check_claim(self, claim: Claim, assumed: tuple[str, ...], result: InductionResult) -> None:
         """Check a claim, and drop its conjunct unless the claim is proved."""
         key = (claim.conjunct, claim.action)
-        status, core, assignment, reason, seconds = self._query(claim, assumed)
-        self._seconds[key] = self._seconds.get(key, 0.0) + seconds
-        seconds = self._seconds[key]
-        if status == "unknown" or (status == "sat" and claim.inexact):
-            self._give_up(*key, reason or claim.inexact, seconds, result)
-        elif status == "unsat":
+        answer, core = self._query(claim, assumed)
+        seconds = self._seconds[key] = self._seconds.get(key, 0.0) + answer.seconds
+        if answer.status == "unknown" or (answer.status == "sat" and claim.inexact):
+            self._give_up(*key, answer.reason or claim.inexact, seconds, result)
+        elif answer.status == "unsat":
             self._cores[key] = core
             self._report(*key, "proved", seconds)
         else:
             result.invariant.remove(claim.conjunct)
-            result.failures.setdefault(claim.conjunct, Failure(claim, assumed, assignment))
+            result.failures.setdefault(claim.conjunct, Failure(claim, assumed, answer.assignment))
             self._report(*key, "refuted", seconds)
 
-    def _query(
-        self, claim: Claim, assumed: tuple[str, ...]
-    ) -> tuple[str, frozenset[str], Mapping[int, bool], str, float]:
+    def _query(self, claim: Claim, assumed: tuple[str, ...]) -> tuple[Answer, frozenset[str]]:
+        """Return the solver's answer, and the conjuncts in its unsat core."""
         if claim.violation == FALSE or FALSE in claim.context:
-            return "unsat", frozenset(), {}, "", 0.0
+            return Answer("unsat", 0.0), frozenset()
         lits: dict[Lit, str] = {}
         if claim.action != INITIAL:
             lits = {self.theory.hypothesis(name): name for name in assumed}
         answer = self.session.run_query(self._solver(claim), [*lits, *claim.context, claim.violation])
-        core = frozenset(lits[lit] for lit in answer.core if lit in lits)
-        return answer.status, core, answer.assignment, answer.reason, answer.seconds
+        return answer, frozenset(lits[lit] for lit in answer.core if lit in lits)
 
     def _solver(self, claim: Claim) -> Z3Solver:
         """Return the solver for the claim's action. Each action keeps one solver, to reuse its learnt clauses."""
@@ -177,10 +175,10 @@ class InductionProver:
         for action in (INITIAL, *self.theory.actions):
             try:
                 for claim in self._bound_claims(action):
-                    status, _, assignment, _, _ = self._query(claim, assumed)
-                    if status != "unsat":
-                        reported = claim if status == "sat" else evolve(claim, step=None)
-                        failures.append(Failure(reported, assumed, assignment))
+                    answer, _ = self._query(claim, assumed)
+                    if answer.status != "unsat":
+                        reported = claim if answer.status == "sat" else evolve(claim, step=None)
+                        failures.append(Failure(reported, assumed, answer.assignment))
             except TooLarge:
                 failures.append(Failure(Claim("bounds", action, (), TRUE, None), assumed, {}))
         return failures
@@ -192,7 +190,8 @@ class InductionProver:
         for action in self.theory.actions:
             step = self.theory.step(action)
             claim = Claim("taken", action, self.theory.path_constraints, step.taken, step)
-            if self._query(claim, assumed)[0] == "unsat":
+            answer, _ = self._query(claim, assumed)
+            if answer.status == "unsat":
                 disabled.append(action)
         return tuple(disabled)
 
