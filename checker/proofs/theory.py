@@ -106,7 +106,6 @@ class Theory:
         self.initial_predicates = {p.name: p for p in begins}
         self._out_of_bounds = checked_out_of_bounds(program, goals, self.initial_predicates)
         self._holds: dict[tuple[str, Value], Lit] = {}
-        self._initial: list[SymbolicStep] | None = None
         self._deadlock: Claim | None = None
 
     def holds(self, name: str, state: Value) -> Lit:
@@ -130,12 +129,10 @@ class Theory:
         """The names of the actions."""
         return tuple(action.name for action in self.program.actions)
 
-    @property
+    @cached_property
     def initial(self) -> list[SymbolicStep]:
         """The symbolic steps that produce the initial states."""
-        if self._initial is None:
-            self._initial = list(self.model.initial("initial "))
-        return self._initial
+        return list(self.model.initial("initial "))
 
     @cached_property
     def path_constraints(self) -> tuple[Lit, ...]:
