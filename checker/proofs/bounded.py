@@ -68,10 +68,6 @@ class BoundedResult:
     stopped: str = ""
     queries: list[VerificationCondition] = field(factory=list)
 
-    def has_target(self, name: str) -> bool:
-        """True if the named property was one of the targets."""
-        return name in self.names
-
 
 class BoundedChecker:
     """Searches one program for traces of increasing length."""

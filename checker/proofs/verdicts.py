@@ -75,7 +75,7 @@ class Verdicts:
         if searched is not None and searched.verdict.evidence in SEARCHED:
             return evolve(searched, evidence=f"{self._why_not(name)}; {searched.evidence}")
         bounded = attempt.bounded
-        if bounded is not None and bounded.depth > 0 and bounded.has_target(name):
+        if bounded is not None and bounded.depth > 0 and name in bounded.names:
             suffix = f"; {bounded.stopped}" if bounded.stopped else ""
             text = f"no behaviour of up to {bounded.depth} states violates it{suffix}"
             return evolve(blank, verdict=Verdict(Evidence.BOUNDED, bounded.depth), evidence=text)
