@@ -52,12 +52,8 @@ def abstract_repeated(formulas: Sequence[Formula], others: Sequence[Formula] = (
     occurrences = Counter(
         _shape(subformula)[0] for formula in (*formulas, *others) for subformula in _abstractable(formula)
     )
-    names = {
-        formula: f"said.{index}"
-        for index, formula in enumerate(
-            subformula for subformula in occurrences if occurrences[subformula] > 1
-        )
-    }
+    repeated = [subformula for subformula, count in occurrences.items() if count > 1]
+    names = {formula: f"said.{index}" for index, formula in enumerate(repeated)}
     return [_abstract(formula, names) for formula in formulas] if names else None
 
 

@@ -55,7 +55,7 @@ class Claims:
         refinements: Sequence[RefinementFormulas] = (),
     ) -> None:
         self.model = model
-        self.refinements = {entry.name: entry for entry in refinements}
+        self.refinements = {refinement.name: refinement for refinement in refinements}
         self.predicates: dict[str, Predicate] = {}
         self.unsupported: dict[str, Unsupported] = {}
         """The conjuncts that have no first-order encoding, each with the reason."""
@@ -63,8 +63,8 @@ class Claims:
         """Each state predicate, encoded in the pre-state."""
         self._steps: dict[str, Steps] = {}
         self._after: tuple[Record | None, dict[str, Formula]] = None, {}
-        for entry in conjuncts:
-            self.add(entry)
+        for conjunct in conjuncts:
+            self.add(conjunct)
 
     def add(self, conjunct: Predicate) -> None:
         """Add a conjunct."""
@@ -137,18 +137,14 @@ class Claims:
         """Return the constraints that the pre-state is within the boundary, omitting those that cannot be encoded."""
         constraints = []
         for part in self.model.program.boundary:
-            try:
+            with suppress(Unsupported):
                 constraints.append(self.model.encode(part, self.model.state).holds)
-            except Unsupported:
-                continue
         return constraints
 
     # -- the claims --
 
     def initially(self, name: str) -> Iterator[Claim]:
-        """Yield the initiation claims for a conjunct. For `well_defined`, initial states must be valid and
-        must not raise.
-        """
+        """Yield the initiation claims for a conjunct. `well_defined` claims valid initial states and no error."""
         for source in self.model.program.initial:
             initialiser = self.model.steps(source, None)
             if name == WELL_DEFINED:

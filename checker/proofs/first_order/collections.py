@@ -38,7 +38,7 @@ from checker.proofs.first_order.values import (
     member,
 )
 
-# -- all collections --------- -----------------------------------------------------------------------
+# -- all collections --
 
 
 def _has(m: Evaluator, item: Value, collection: Value) -> Formula:
@@ -106,16 +106,15 @@ def every_value(m: Evaluator, type_: FiniteType) -> CollectionValue:
 
 def _length(m: Evaluator, node: nodes.Length, env: Environment) -> Value:
     collection = m.value(node.collection, env)
-    return by_cases(
-        m, length_of, every_value(m, collection.key) if isinstance(collection, Table) else collection
-    )
+    members = every_value(m, collection.key) if isinstance(collection, Table) else collection
+    return by_cases(m, length_of, members)
 
 
 def _member(m: Evaluator, node: nodes.Member, env: Environment) -> Value:
     return _has(m, m.value(node.item, env), m.value(node.collection, env))
 
 
-# -- sets -----------------------------------------------------------------------------------------------
+# -- sets --
 
 
 def _every(m: Evaluator, node: nodes.Every, _: Environment) -> Value:
@@ -126,7 +125,7 @@ def _make_set(m: Evaluator, node: nodes.MakeSet, env: Environment) -> Value:
     return set_of(m, [m.value(item, env) for item in node.items])
 
 
-def _filter(left: CollectionValue, keep: Any) -> CollectionValue:
+def _filter(members: CollectionValue, keep: Callable[[Value], Formula]) -> CollectionValue:
     """Return the subset of a set whose members satisfy `keep`."""
 
     def generators() -> list[MemberGenerator]:
@@ -134,26 +133,24 @@ def _filter(left: CollectionValue, keep: Any) -> CollectionValue:
             MemberGenerator(
                 generator.variables, conj((generator.condition, keep(generator.value))), generator.value
             )
-            for generator in left.generators()
+            for generator in members.generators()
         ]
 
-    return CollectionValue(lambda value: conj((left.has(value), keep(value))), generators)
+    return CollectionValue(lambda value: conj((members.has(value), keep(value))), generators)
 
 
 def _set_operation(m: Evaluator, node: nodes.SetOperation, env: Environment) -> Value:
-    left, right = (
-        expect(CollectionValue, m.value(node.left, env)),
-        expect(CollectionValue, m.value(node.right, env)),
-    )
+    left = expect(CollectionValue, m.value(node.left, env))
+    right = expect(CollectionValue, m.value(node.right, env))
     if node.operator == "&":
         return _filter(left, right.has)
     if not right.generators():
         return left
-    without = _filter(left, lambda value: neg(right.has(value)))
+    only_left = _filter(left, lambda value: neg(right.has(value)))
     if node.operator == "-":
-        return without
+        return only_left
     second = right if node.operator == "|" else _filter(right, lambda value: neg(left.has(value)))
-    first = left if node.operator == "|" else without
+    first = left if node.operator == "|" else only_left
     return CollectionValue(
         lambda value: disj((first.has(value), second.has(value))),
         lambda: [*first.generators(), *second.generators()],
@@ -161,10 +158,8 @@ def _set_operation(m: Evaluator, node: nodes.SetOperation, env: Environment) -> 
 
 
 def _subset(m: Evaluator, node: nodes.Subset, env: Environment) -> Value:
-    left, right = (
-        expect(CollectionValue, m.value(node.left, env)),
-        expect(CollectionValue, m.value(node.right, env)),
-    )
+    left = expect(CollectionValue, m.value(node.left, env))
+    right = expect(CollectionValue, m.value(node.right, env))
     result = is_subset(left, right)
     return conj((result, neg(is_subset(right, left)))) if node.strict else result
 
@@ -205,7 +200,7 @@ def _quorums(m: Evaluator, sort: Sort) -> CollectionValue:
     return from_generators(m, generators)
 
 
-# -- maps -------------------------------------------------------------------------------------------------
+# -- maps --
 
 
 def _fill(m: Evaluator, node: nodes.Fill, env: Environment) -> Value:
@@ -253,7 +248,7 @@ def _keys(m: Evaluator, node: nodes.Keys, env: Environment) -> Value:
     return every_value(m, expect(Table, m.value(node.map, env)).key)
 
 
-# -- bags ---------------------------------------------------------------------------------------------------
+# -- bags --
 
 
 def _bag(_: Evaluator, __: Expr, ___: Environment) -> Value:

@@ -52,8 +52,7 @@ class Condition:
         return tuple(f"{ASSUMED}{name}" for name in self.assumed)
 
     def text(self, signature: Signature, encoding: Encoding) -> str:
-        """Return the query in SMT-LIB 2, with each assumption guarded by a Boolean constant so that Z3 can
-        report a core.
+        """Return the query in SMT-LIB 2. A Boolean constant guards each assumption, so Z3 can report a core.
 
         The result is empty for the "repeated" encoding if no subformula is repeated, and for an encoding without
         arithmetic if the claim needs it.
@@ -99,9 +98,8 @@ class Condition:
             formulas += [atom for formula in formulas for atom in ground_terms(formula)]
         elif encoding in ("relations", "repeated"):
             formulas = as_relations(formulas)
-        return formulas[:count], list(
-            dict.fromkeys(part for formula in formulas[count:] for part in parts(formula))
-        )
+        conjuncts = dict.fromkeys(part for formula in formulas[count:] for part in parts(formula))
+        return formulas[:count], list(conjuncts)
 
     def restrict_to(self, names: frozenset[str]) -> Condition:
         """Return the same condition with only the named assumptions."""

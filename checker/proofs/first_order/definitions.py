@@ -72,13 +72,13 @@ def instantiate_definitions(signature: Signature, formulas: Iterable[Formula]) -
     result = list(formulas)
     if not any(symbol in signature.definitions for symbol in symbols(result)):
         return result
-    names = _Constants(signature)
-    result = [names.rewrite(formula) for formula in result]
+    constants = _Constants(signature)
+    result = [constants.rewrite(formula) for formula in result]
     done = 0
-    while done < len(names.by_term):  # a definition may contain further defined terms
-        term = list(names.by_term)[done]
+    while done < len(constants.by_term):  # a definition may contain further defined terms
+        term = list(constants.by_term)[done]
         variables, definition = signature.definitions[term.symbol]
         instance = substitute(definition, dict(zip(variables, term.arguments, strict=True)))
-        result.append(names.rewrite(instance))
+        result.append(constants.rewrite(instance))
         done += 1
     return result

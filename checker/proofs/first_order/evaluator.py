@@ -52,9 +52,7 @@ class Evaluator:
         self._handlers = handlers
 
     def value(self, node: Expr, env: Environment) -> Value:
-        """Return the value of an expression. Raises `AlwaysStuck` if it has none, and `Unsupported` if it has
-        no encoding.
-        """
+        """Return the value of an expression. Raises `AlwaysStuck` if it has none, or `Unsupported`."""
         try:
             return self._handlers[type(node)](self, node, env)
         except Unsupported as error:
@@ -112,9 +110,7 @@ class Evaluator:
 
     @contextmanager
     def reevaluating(self) -> Iterator[None]:
-        """Discard the evaluation failures recorded inside the block. Use this to evaluate an expression a
-        second time.
-        """
+        """Discard the failures recorded inside the block, which evaluates an expression a second time."""
         before, decide = self.stuck, self.decide
         self.decide = lambda test: test  # the value may be cached, and then be used on another path
         try:

@@ -46,17 +46,15 @@ def recheck_conditions(
     timeout_s: float | None,
     stopped: Callable[[], bool],
 ) -> tuple[str, frozenset[ClaimKey]]:
-    """Recheck the proofs with cvc5. Return its name and version, and the (conjunct, action) pairs that it
-    fully confirms.
+    """Recheck the proofs with cvc5. Return its name and version, and the (conjunct, action) pairs it confirms.
 
     Raises InternalError if a condition is satisfiable, and CallError if cvc5 is not installed.
     """
     require_solver("cvc5")
     name, unconfirmed = "", set()
     with tempfile.TemporaryDirectory() as scratch:
-        for proof, path in zip(
-            proofs, write_conditions(proofs, signature, folder or Path(scratch), about), strict=True
-        ):
+        paths = write_conditions(proofs, signature, folder or Path(scratch), about)
+        for proof, path in zip(proofs, paths, strict=True):
             claim = proof.condition.claim
             answer = recheck(path, timeout_s=timeout_s, stopped=stopped)
             name = f"{answer.solver} {answer.version}"

@@ -99,9 +99,8 @@ class FreeConstants:
         """Return the bound that has a text, and a value in this instance. Other constants become numbers."""
         if not any(name in self for name in identifiers_in(text)):
             return "", value
-        if (
-            evaluate_bound(text.strip(), self.values, Place("a bound", lambda: None)) != value
-        ):  # the type belongs to a model with other constants
+        own_value = evaluate_bound(text.strip(), self.values, Place("a bound", lambda: None))
+        if own_value != value:  # the type belongs to a model with other constants
             raise Unsupported(f"the bound `{text}`, which is {value} here,")
         text = _IDENTIFIER.sub(lambda x: x[0] if x[0] in self else str(self.values.get(x[0], x[0])), text)
         return _parse_bound(text) or (text.strip(), 0)
@@ -127,24 +126,24 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     conditions = _conditions(declaration.model)
     quorums = {name: _quorums(name, text, sizes) for name, text in conditions.items() if name not in sizes}
     excluded = {*sizes, *quorums, *in_conditions, *relaxed_constants(cls)}
-    highest: dict[str, int | None] = {}
+    upper_bounds: dict[str, int | None] = {}
     for name, type_ in types.items():
         if name not in excluded and isinstance(type_, IntType) and _is_only_upper_bound(name, used):
             limits = [
                 _minimum(type_, types),
                 *(_least_valid(each) for each in used if _upper_bound(each) == name),
             ]
-            highest[name] = max((limit for limit in limits if limit is not None), default=None)
+            upper_bounds[name] = max((limit for limit in limits if limit is not None), default=None)
     texts = tuple(dict.fromkeys(conditions.values()))
-    free = (*sizes, *quorums, *highest)
-    lowest = {
+    free = (*sizes, *quorums, *upper_bounds)
+    minima = {
         name: _minimum(type_, types)
         for name, type_ in types.items()
         if name in free and isinstance(type_, IntType)
     }
     values = {constant.name: constant.value for constant in declaration.constants}
     fixed = {name: value for name, value in values.items() if name not in free}
-    constants = FreeConstants(sizes, highest, quorums, texts, QuorumSizes(texts, lowest, fixed), values)
+    constants = FreeConstants(sizes, upper_bounds, quorums, texts, QuorumSizes(texts, minima, fixed), values)
     _require_same_actions(declaration, constants)
     return constants
 
@@ -158,21 +157,21 @@ def with_unread(free: FreeConstants, declaration: Declaration, program: Program)
         return free
     transitions = (*program.initial, *program.actions)
     choices = [choice for transition in transitions for choice in transition.choices]
-    lemmas = [entry for entry in program.properties if entry.kind == "lemma"]
-    properties = tuple(entry for entry in program.properties if entry.kind != "lemma")
-    bodies = [*(entry.body for entry in transitions), *evolve(program, properties=properties).conditions()]
+    lemmas = [each for each in program.properties if each.kind == "lemma"]
+    properties = tuple(each for each in program.properties if each.kind != "lemma")
+    bodies = [*(each.body for each in transitions), *evolve(program, properties=properties).conditions()]
     bodies += [choice.domain for choice in choices if choice.domain is not None]
     # A type is read where its values are enumerated: parameters, `every`, keys of maps, other constants.
-    visible = [entry.type for entry in choices if entry.domain is None]
-    visible += [entry.type for entry in declaration.constants]
+    enumerated = [each.type for each in choices if each.domain is None]
+    enumerated += [each.type for each in declaration.constants]
     stored = list(_nested_types([program.state]))
-    visible += [type_.key for type_ in stored if isinstance(type_, MapType)]
+    enumerated += [type_.key for type_ in stored if isinstance(type_, MapType)]
     texts = [
         *free.conditions,
         *(getattr(type_, "text", "") for type_ in stored if _upper_bound(type_) is None),
     ]
     unread = frozenset(free.upper_bounds).difference(
-        _constants_read(program, bodies), _constants_in(visible), *map(identifiers_in, texts)
+        _constants_read(program, bodies), _constants_in(enumerated), *map(identifiers_in, texts)
     )
     bounded = frozenset(lemma.name for lemma in lemmas if unread & _constants_read(program, [lemma.body]))
     return evolve(free, unread=unread, bounded_lemmas=bounded)
@@ -187,10 +186,10 @@ def _constants_read(program: Program, bodies: Iterable[nodes.Expr]) -> set[str]:
             if isinstance(node, nodes.Call) and node.function not in called:
                 called.add(node.function)
                 pending.append(program.function(node.function).body)
-    visible = [node.type for node in expressions if isinstance(node, nodes.Every)]
+    enumerated = [node.type for node in expressions if isinstance(node, nodes.Every)]
     types = _nested_types(node.type for node in expressions)
-    visible += [type_.key for type_ in types if isinstance(type_, MapType)]
-    return {node.name for node in expressions if isinstance(node, nodes.Constant)} | _constants_in(visible)
+    enumerated += [type_.key for type_ in types if isinstance(type_, MapType)]
+    return {node.name for node in expressions if isinstance(node, nodes.Constant)} | _constants_in(enumerated)
 
 
 def _constants_in(types: Iterable[FiniteType]) -> set[str]:
@@ -210,13 +209,10 @@ def _conditions(model: Model[Any]) -> dict[str, str]:
     """
     cls = type(model)
     conditions = {name: mark.condition for _, name, mark in marks_of_constants(cls, Provided)}
-    index = Place(f"a condition over the constants of `{cls.__name__}`", lambda: source.at_class(cls))
+    place = Place(f"a condition over the constants of `{cls.__name__}`", lambda: source.at_class(cls))
     values = constants_of(model)
-    return (
-        conditions
-        if all(evaluate_condition(condition, values, index) for condition in conditions.values())
-        else {}
-    )
+    is_satisfied = all(evaluate_condition(condition, values, place) for condition in conditions.values())
+    return conditions if is_satisfied else {}
 
 
 def _quorums(name: str, condition: str, sizes: Mapping[str, type[Sort]]) -> QuorumFamily:
@@ -247,8 +243,10 @@ def _is_only_upper_bound(name: str, used: Iterable[IntType | SeqType | SetType])
 def _upper_bound(type_: FiniteType) -> str | None:
     """Return the constant that bounds a type from above, provided that the type depends on no other."""
     if isinstance(type_, IntType):
-        parsed = _parse_range(type_.text)
-        return parsed[1][0] if parsed is not None and parsed[0][0] == "" else None
+        match _parse_range(type_.text):
+            case ("", _), (constant, _):
+                return constant
+        return None
     bound = _parse_bound(type_.text) if isinstance(type_, SeqType | SetType) else None
     return None if bound is None else bound[0]
 
@@ -256,7 +254,10 @@ def _upper_bound(type_: FiniteType) -> str | None:
 def _least_valid(type_: IntType | SeqType | SetType) -> int | None:
     """Return the smallest value of the constant in its upper bound for which a type exists."""
     parsed = _parse_range(type_.text if isinstance(type_, IntType) else f"0 .. {type_.text}")
-    return None if parsed is None else parsed[0][1] - parsed[1][1]
+    if parsed is None:
+        return None
+    (_, low), (_, offset) = parsed
+    return low - offset
 
 
 def _limit_of(type_: SeqType | SetType) -> int | None:
@@ -269,9 +270,7 @@ def identifiers_in(text: str) -> set[str]:
 
 
 def _parse_range(text: str) -> tuple[BoundOf, BoundOf] | None:
-    """Parse a range such as "0 .. max_ballot + 1". Return None unless each side is a number, a name or a name
-    with an offset.
-    """
+    """Parse a range such as "0 .. max_ballot + 1". Each side must be a number, or a name and an offset."""
     sides = text.split(" .. ")
     if len(sides) != 2:
         return None

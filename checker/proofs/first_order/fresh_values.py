@@ -2,7 +2,7 @@
 
 A set is a relation, a map is a function of its keys, and a sequence is a length and a function of the position.
 The symbols of nested values take those keys and positions as arguments.
- The constraints of a type become axioms about its symbols. The capacity of a set is not encoded.
+The constraints of a type become axioms about its symbols. The capacity of a set is not encoded.
 """
 
 from __future__ import annotations
@@ -112,9 +112,8 @@ class FreshValueBuilder:
             case NoneType():
                 return NONE
             case EnumType(cls=cls):
-                return EnumValue(
-                    cls, tuple(zip(cls, self._one_of([enum_member.name for enum_member in cls]), strict=True))
-                )
+                conditions = self._one_of([enum_member.name for enum_member in cls])
+                return EnumValue(cls, tuple(zip(cls, conditions, strict=True)))
             case UnionType():
                 parts = tuple(filter(_has_values, type_.options))
                 texts = [str(part) for part in parts]  # classes from different modules may share a name
@@ -162,21 +161,11 @@ class FreshValueBuilder:
         return Apply(self._symbol(suffix, sort), self.keys)
 
     def _number(self, type_: IntType) -> Value:
-        low, high = self.m.free.bounds(type_)
-        if (
-            low is not None
-            and high is not None
-            and not low[0]
-            and not high[0]
-            and high[1] - low[1] < MAX_ENUMERATED
-        ):
-            values = range(low[1], high[1] + 1)
-            return Number(
-                tuple(
-                    (condition, None, n)
-                    for condition, n in zip(self._one_of(list(map(str, values))), values, strict=True)
-                )
-            )
+        match self.m.free.bounds(type_):
+            case ("", int(low)), ("", int(high)) if high - low < MAX_ENUMERATED:  # the same in every instance
+                values = range(low, high + 1)
+                cases = zip(self._one_of(list(map(str, values))), values, strict=True)
+                return Number(tuple((condition, None, value) for condition, value in cases))
         symbol = self._symbol("", INTEGER)
         record_minimum(self.m, symbol, type_)
         self._add_axiom(symbol, lambda keys: within(self.m, type_, number(Apply(symbol, keys))))

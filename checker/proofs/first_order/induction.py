@@ -147,13 +147,10 @@ class InductionProver:
 
     def _dependencies(self, result: InductionResult, name: str) -> set[str]:
         """Return the conjuncts that the proofs of one conjunct assume."""
-        follows = result.derived.get(name, [])
-        proofs = [
+        proofs = result.derived.get(name) or [
             proof for (conjunct, _), group in result.proved.items() if conjunct == name for proof in group
         ]
-        return {
-            other for proof in (*follows, *([] if follows else proofs)) for other in proof.condition.assumed
-        }
+        return {other for proof in proofs for other in proof.condition.assumed}
 
     def _may_be_derived(self, name: str) -> bool:
         return name in self.claims.pre_state and self.claims.predicates[name].kind == "always"
@@ -169,15 +166,12 @@ class InductionProver:
         actions = (EVERY_STATE,) if name == DEADLOCK else (INITIAL, *self.claims.actions)
         if name not in result.derived:
             existing = {action: result.proved.get((name, action)) for action in actions}
-            self._prove_inductive(
-                result,
-                name,
-                [
-                    action_name
-                    for action_name, proofs in existing.items()
-                    if proofs is None or not self._is_still_valid(result, proofs)
-                ],
-            )
+            unproved = [
+                action
+                for action, proofs in existing.items()
+                if proofs is None or not self._is_still_valid(result, proofs)
+            ]
+            self._prove_inductive(result, name, unproved)
 
     @staticmethod
     def _is_still_valid(result: InductionResult, proved: Iterable[ClaimProof]) -> bool:
@@ -282,8 +276,7 @@ class InductionProver:
     def _conditions(
         self, result: InductionResult, claim: Claim, without: str = "", guess: Container[str] | None = None
     ) -> list[Condition]:
-        """Return alternative verification conditions for a claim, the most promising first. Any one of them
-        proves it.
+        """Return verification conditions of which any one proves a claim, the most promising first.
 
         When deriving the conjunct `without`, no other derived conjunct is assumed, since that could be
         circular.

@@ -56,8 +56,7 @@ def small_instances(declaration: Declaration, free: FreeConstants) -> Iterator[S
 def larger_instances(
     declaration: Declaration, free: FreeConstants, *, refined: bool
 ) -> Iterator[Declaration]:
-    """Yield ever larger instances of the model, raising its sort sizes and free bounds by up to 1, then 2,
-    and so on.
+    """Yield ever larger instances, raising the sort sizes and free bounds by up to 1, then 2, and so on.
 
     Constants that the model rejects are skipped. With `refined`, its abstract models must accept them too.
     """

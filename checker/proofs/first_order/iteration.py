@@ -222,11 +222,8 @@ def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environm
         case _:
             return m.value(summarise_map(node), env)
     for generator in generators_of(m, keys):
-        m.fail(
-            exists(
-                generator.variables, conj((generator.condition, neg(within(m, type_.key, generator.value))))
-            )
-        )
+        is_outside = neg(within(m, type_.key, generator.value))
+        m.fail(exists(generator.variables, conj((generator.condition, is_outside))))
     for generator in every(m, type_.key):
         missing = neg(
             disj(
@@ -239,7 +236,7 @@ def _map_comprehension(m: Evaluator, node: nodes.MapComprehension, env: Environm
     return Table(type_.key, _as_function(m, name, node.value, env))
 
 
-# -- aggregates -----------------------------------------------------------------------------------------
+# -- aggregates --
 
 
 def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
@@ -253,7 +250,7 @@ def _aggregate(m: Evaluator, node: nodes.Aggregate, env: Environment) -> Value:
         and constant_value(m.value(node.body, env) if isinstance(node.body, nodes.Literal) else FALSE) != 1
     ):
         return _sum(m, node.qualifiers, node.body, env)
-    bind_qualifiers(m, node.qualifiers, env)
+    bind_qualifiers(m, node.qualifiers, env)  # evaluated now to record stuck conditions
 
     def choices() -> list[MemberGenerator]:
         with m.reevaluating():
@@ -322,7 +319,7 @@ def _extreme_of(m: Evaluator, which: str, is_value: Formula, is_default: Formula
     return Apply(symbol, arguments)
 
 
-# -- loops ------------------------------------------------------------------------------------------------
+# -- loops --
 
 
 def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:

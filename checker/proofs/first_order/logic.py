@@ -136,7 +136,7 @@ TRUE = Junction(True, ())
 FALSE = Junction(False, ())
 
 
-# -- connectives - ---------------------------------------------------------------------------------
+# -- connectives --
 
 
 def conj(parts: Iterable[Formula]) -> Formula:
@@ -242,7 +242,7 @@ def holds(symbol: Symbol, *arguments: Term) -> Formula:
     return Atom(symbol, arguments)
 
 
-# -- quantifiers ----------------------------------------------------------------------------------
+# -- quantifiers --
 
 
 def forall(variables: Iterable[Variable], body: Formula) -> Formula:
@@ -256,7 +256,7 @@ def exists(variables: Iterable[Variable], body: Formula) -> Formula:
     A variable that must equal a term is replaced by that term (the one-point rule), and subformulas that do
     not use a variable are moved out of its scope (miniscoping).
     """
-    used = [entry for entry in variables if entry in body.free]
+    used = [each for each in variables if each in body.free]
     if not used:
         return body
     if isinstance(body, Junction) and not body.every:
@@ -265,8 +265,8 @@ def exists(variables: Iterable[Variable], body: Formula) -> Formula:
     for index, part in enumerate(parts):
         point = _defining_equality(part, used)
         if point is not None:
-            rest = conj(substitute(entry, dict([point])) for entry in (*parts[:index], *parts[index + 1 :]))
-            return exists([entry for entry in used if entry != point[0]], rest)
+            rest = conj(substitute(each, dict([point])) for each in (*parts[:index], *parts[index + 1 :]))
+            return exists([each for each in used if each != point[0]], rest)
     return conj(_bind(group, conj(conjuncts)) for group, conjuncts in _groups(used, parts))
 
 
@@ -288,15 +288,15 @@ def _groups(
     groups: list[tuple[set[Variable], list[Formula]]] = []
     for part in parts:
         own = part.free.intersection(wanted)
-        joined: tuple[set[Variable], list[Formula]] = (set(own), [])
-        for group in [entry for entry in groups if entry[0] & own]:
-            groups.remove(group)
-            joined[0].update(group[0])
-            joined[1].extend(group[1])
-        joined[1].append(part)
-        groups.append(joined)
+        variables, conjuncts = set(own), list[Formula]()
+        for other_variables, other_conjuncts in list(groups):
+            if other_variables & own:
+                groups.remove((other_variables, other_conjuncts))
+                variables |= other_variables
+                conjuncts += other_conjuncts
+        groups.append((variables, [*conjuncts, part]))
     for variables, conjuncts in groups:
-        yield [entry for entry in wanted if entry in variables], conjuncts
+        yield [variable for variable in wanted if variable in variables], conjuncts
 
 
 def _bind(variables: Sequence[Variable], body: Formula) -> Formula:
@@ -367,7 +367,7 @@ def fresh(sort: Sort) -> Variable:
     return Variable(f"?{next(_numbers)}", sort)
 
 
-# -- traversal --------------- -------------------------------------------------------------------------
+# -- traversal --
 
 
 def symbols(formulas: Iterable[Formula]) -> dict[Symbol, None]:

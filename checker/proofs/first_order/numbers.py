@@ -59,8 +59,9 @@ def product(left: Number, right: Number) -> Number:
     """Return `left * right`."""
 
     def multiply(a: Case, b: Case) -> Case:
-        if a[0] is None or b[0] is None:
-            return _linear([(a[1], b) if a[0] is None else (b[1], a)])
+        (a_term, a_offset), (b_term, b_offset) = a, b
+        if a_term is None or b_term is None:
+            return _linear([(a_offset, b) if a_term is None else (b_offset, a)])
         return Apply(TIMES, (_term(a), _term(b))), 0
 
     return _combine(left, right, multiply)
@@ -70,8 +71,9 @@ def quotient(left: Number, right: Number) -> Number:
     """Return `left // right`, which is unspecified unless `right` is positive."""
 
     def divide(a: Case, b: Case) -> Case:
-        if a[0] is None and b[0] is None:
-            return None, a[1] // max(b[1], 1)
+        (a_term, a_offset), (b_term, b_offset) = a, b
+        if a_term is None and b_term is None:
+            return None, a_offset // max(b_offset, 1)
         return Apply(QUOTIENT, (_term(a), _term(b))), 0
 
     return _combine(left, right, divide)
@@ -126,8 +128,9 @@ def _minimum(signature: Signature, case: Case) -> float:
             return min(_minimum(signature, (argument, 0)) for argument in term.arguments)
         return signature.minima.get(term.symbol if isinstance(term, Apply) else term, -inf)
 
-    coefficients, constant = expand([(1, case[0])])
-    return case[1] + constant + sum(c * of_term(term) if c > 0 else -inf for term, c in coefficients.items())
+    base, offset = case
+    coefficients, constant = expand([(1, base)])
+    return offset + constant + sum(c * of_term(term) if c > 0 else -inf for term, c in coefficients.items())
 
 
 def _term(case: Case) -> Term:

@@ -97,9 +97,9 @@ def _solutions(formula: Formula, variable: Variable) -> list[Term] | None:
     known = [terms for part in formula.parts if (terms := _solutions(part, variable)) is not None]
     if formula.every:
         return min(known, key=len, default=None)
-    return (
-        list({term: None for terms in known for term in terms}) if len(known) == len(formula.parts) else None
-    )
+    if len(known) < len(formula.parts):
+        return None
+    return list(dict.fromkeys(term for terms in known for term in terms))
 
 
 def _choose(m: Evaluator, variable: Variable, condition: Formula) -> Term:

@@ -76,9 +76,7 @@ class QuorumSizes:
         )
 
     def min_size(self, quorums: QuorumFamily) -> int:
-        """Return a proved lower bound on the size of a quorum, up to `MAX_MEMBERS`. A majority has at least
-        one member.
-        """
+        """Return a proved lower bound on the size of a quorum, up to `MAX_MEMBERS`. No majority is empty."""
         if not self.conditions:
             return 1
         bound = 0

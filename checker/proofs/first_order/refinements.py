@@ -22,6 +22,7 @@ from checker.proofs.first_order.evaluator import Evaluator, expect
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants
 from checker.proofs.first_order.integers import INTEGER
 from checker.proofs.first_order.logic import (
+    FALSE,
     TRUE,
     Formula,
     Variable,
@@ -54,9 +55,7 @@ class RefinementFormulas:
         self._machine = Evaluator(program, model.machine.free, model.signature, HANDLERS)
 
     def _shared_constants(self, abstract: FreeConstants, concrete: FreeConstants) -> FreeConstants:
-        """Return the free constants of the abstract model. Its other constants take their values from the
-        concrete model.
-        """
+        """Return the free constants of the abstract model. The others get the values of the concrete model."""
         given = dict(self._refinement.given)
         for name, value in given.items():
             sort = abstract.sizes.get(name)
@@ -64,7 +63,7 @@ class RefinementFormulas:
                 continue
             if sort in concrete.sizes.values() or any(free in str(value) for free in concrete.names):
                 raise Unsupported(f"`{name}` of the abstract model, which depends on a free constant,")
-        highest = {
+        upper_bounds = {
             name: concrete.upper_bounds[name]
             for name in abstract.upper_bounds
             if name in concrete.upper_bounds and name not in given
@@ -72,7 +71,7 @@ class RefinementFormulas:
         for constant in self._abstract.constants:
             sort = abstract.sizes.get(constant.name)
             is_same_size = sort is not None and concrete.sizes.get(constant.name) is sort
-            if constant.name in concrete and constant.name not in highest and not is_same_size:
+            if constant.name in concrete and constant.name not in upper_bounds and not is_same_size:
                 raise Unsupported(
                     f"`{constant.name}` of the abstract model, which is free in the concrete model,"
                 )
@@ -80,7 +79,7 @@ class RefinementFormulas:
                 raise Unsupported(
                     f"`{constant.name}` of the abstract model, which stays fixed while its sort grows,"
                 )
-        return FreeConstants(abstract.sizes, highest, values=abstract.values)
+        return FreeConstants(abstract.sizes, upper_bounds, values=abstract.values)
 
     def _require_uniform(self) -> None:
         """Raise `Unsupported` if the abstract program depends on the values of its free constants."""
@@ -100,7 +99,7 @@ class RefinementFormulas:
         The mapping fails if it raises, or if its result exceeds the bounds of the abstract state's types.
         """
         m = self._machine
-        m.stuck = disj(())
+        m.stuck = FALSE
         mapped = m.value_under(TRUE, self._mapping.body, {self._mapping.parameters[0].name: state})
         if mapped is None:
             raise Unsupported("a mapping that always raises")
@@ -136,16 +135,13 @@ class RefinementFormulas:
         self, make_steps: Callable[[], list[Steps]], target: Record, stuck: Formula
     ) -> EncodedPredicate:
         """Encode the predicate that one of the abstract steps leads to `target`, for some values of its parameters."""
-        marker = fresh(INTEGER)
+        marker = fresh(INTEGER)  # the steps are made after it, so their parameters are the newer variables
         matched = []
         for action in make_steps():
             stuck = disj((stuck, _quantify_newer(marker, action.stuck)))
             for step in action.steps:
-                matched.append(
-                    _quantify_newer(
-                        marker, conj((step.taken, self._abstract_model.same(step.successor, target)))
-                    )
-                )
+                reaches = conj((step.taken, self._abstract_model.same(step.successor, target)))
+                matched.append(_quantify_newer(marker, reaches))
         return EncodedPredicate(disj(matched), stuck)
 
 

@@ -74,17 +74,17 @@ CACHE_SIZE = 20_000
 
 @lru_cache(CACHE_SIZE)
 def _rewrite(formula: Formula) -> _Rewritten:
-    relations = _Rewriter()
-    result = relations.rewrite(formula, frozenset())
-    return _Rewritten(result, relations.functions, relations.values)
+    rewriter = _Rewriter()
+    result = rewriter.rewrite(formula, frozenset())
+    return _Rewritten(result, rewriter.functions, rewriter.values)
 
 
 @lru_cache(CACHE_SIZE)
 def _totality_axiom(term: Apply) -> _Rewritten:
     """Return the totality axiom for one ground term."""
-    relations, value = _Rewriter(), fresh(term.sort)
-    equals = relations.rewrite(Atom(None, (term, value)), frozenset())
-    return _Rewritten(exists((value,), equals), relations.functions, {})
+    rewriter, value = _Rewriter(), fresh(term.sort)
+    equals = rewriter.rewrite(Atom(None, (term, value)), frozenset())
+    return _Rewritten(exists((value,), equals), rewriter.functions, {})
 
 
 @define

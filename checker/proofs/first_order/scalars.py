@@ -47,7 +47,7 @@ from checker.proofs.first_order.values import (
     tag_of,
 )
 
-# -- literals, names and control flow -------------------------------------------------------------
+# -- literals, names and control flow --
 
 
 def lift(m: Evaluator, type_: FiniteType, value: Any) -> Value:
@@ -130,7 +130,7 @@ def _call(m: Evaluator, node: nodes.Call, env: Environment) -> Value:
     return m.value(function.body, dict(zip(names, values, strict=True)))
 
 
-# -- Booleans ---- -----------------------------------------------------------------------------------
+# -- Booleans --
 
 
 def _not(m: Evaluator, node: nodes.Not, env: Environment) -> Value:
@@ -183,7 +183,7 @@ def _less(m: Evaluator, node: nodes.Less, env: Environment) -> Value:
     return neg(less_equal(m, right, left)) if node.strict else less_equal(m, left, right)
 
 
-# -- integers -----------------------------------------------------------------------------------------
+# -- integers --
 
 
 def _arithmetic(m: Evaluator, node: nodes.Arithmetic, env: Environment) -> Value:
@@ -235,7 +235,7 @@ def _extreme(m: Evaluator, node: nodes.Extreme, env: Environment) -> Value:
     return best
 
 
-# -- records, unions and tuples -------------------------------------------------------------------------
+# -- records, unions and tuples --
 
 
 def _make_record(m: Evaluator, node: nodes.MakeRecord, env: Environment) -> Value:

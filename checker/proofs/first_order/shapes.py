@@ -86,7 +86,7 @@ def sort_of(type_: SortType) -> Sort:
     return Sort(type_.cls.__name__, type_.cls)
 
 
-# -- every value of a type ------------------------------------------------------------------------
+# -- every value of a type --
 
 
 def every(
@@ -179,7 +179,7 @@ def _combine_generators(generators: tuple[MemberGenerator, ...], value: Value) -
     return MemberGenerator(variables, conj(generator.condition for generator in generators), value)
 
 
-# -- type and bounds checks -------- -----------------------------------------------------------------
+# -- type and bounds checks --
 
 
 def constant(m: Evaluator, name: str) -> Term:
@@ -221,8 +221,7 @@ def within(m: Evaluator, type_: FiniteType, value: Value, ignored: Container[str
     """Return the formula that a value belongs to a type, bounds included.
 
     Bounds that are a constant in `ignored` are skipped; `with_unread` puts none there that is part of an expression.
-    The formula is exact, so it may be negated. Raises
-    `Unsupported` if there is no exact formula.
+    The formula is exact, so it may be negated. Raises `Unsupported` if there is no exact formula.
     """
     return disj(
         conj((condition, _within(m, option, inner, ignored)))
@@ -340,7 +339,7 @@ def require_keys(m: Evaluator, type_: FiniteType, value: Value) -> None:
                     raise Unsupported(f"a map inside `{option}`")
 
 
-# -- values as terms ------------------------------------------------------------------------------
+# -- values as terms --
 
 Label = tuple[Any, ...]
 """The skeleton of a value: its structure and concrete parts, in order. `HOLE` marks where a symbolic term goes."""
@@ -413,7 +412,7 @@ def _add_condition(condition: Formula, case: Decomposition) -> Decomposition:
     return Decomposition(conj((condition, case.condition)), case.label, case.terms)
 
 
-# -- sizes and sums as terms ----------------------------------------------------------------------
+# -- sizes and sums as terms --
 
 
 def as_number(m: Evaluator, value: Value) -> Number:

@@ -93,9 +93,9 @@ class Signature:
         """Add an axiom about a symbol. It must hold in every finite instance."""
         self.symbol_axioms.setdefault(symbol, []).append(axiom)
 
-    def define(self, symbol: Symbol, variables: Iterable[Variable], definition: Formula) -> None:
+    def define(self, symbol: Symbol, variables: tuple[Variable, ...], definition: Formula) -> None:
         """Define a symbol by a formula over its parameters. Every finite instance must have such a function."""
-        self.definitions[symbol] = tuple(variables), definition
+        self.definitions[symbol] = variables, definition
         self.add_axiom(symbol, forall(variables, definition))
 
     def axioms(self, formulas: Iterable[Formula], *, has_arithmetic: bool = False) -> list[Formula]:
@@ -152,7 +152,9 @@ class Signature:
         axioms = [self._intersection_axiom(membership, membership)] if intersect else []
         if family == QuorumFamily(family.members):
             axioms.append(self._two_members_axiom(membership))
-        return [*axioms, *([self._size_axiom(membership, least)] if least > intersect else [])]
+        if least > intersect:  # quorums that intersect have a member anyway
+            axioms.append(self._size_axiom(membership, least))
+        return axioms
 
     def _two_members_axiom(self, membership: Symbol) -> Formula:
         """Return the axiom that a majority has two members if its sort has: a node's own vote is not enough."""
@@ -168,24 +170,16 @@ class Signature:
         """
         members, quorums = membership.arguments
         member, first, second = fresh(members), fresh(quorums), fresh(other.arguments[1])
-        return forall(
-            (first, second),
-            exists((member,), conj((holds(membership, member, first), holds(other, member, second)))),
-        )
+        in_both = conj((holds(membership, member, first), holds(other, member, second)))
+        return forall((first, second), exists((member,), in_both))
 
     def _size_axiom(self, membership: Symbol, count: int) -> Formula:
-        """Return the axiom that each quorum has `count` distinct members. The caller must have proved that
-        lower bound.
-        """
+        """Return the axiom that each quorum has `count` distinct members. The caller must have proved that."""
         members, quorums = membership.arguments
         quorum, witnesses = fresh(quorums), [fresh(members) for _ in range(count)]
         distinct = [neg(same(left, right)) for left, right in combinations(witnesses, 2)]
-        return forall(
-            (quorum,),
-            exists(
-                witnesses, conj([*(holds(membership, witness, quorum) for witness in witnesses), *distinct])
-            ),
-        )
+        inside = [holds(membership, witness, quorum) for witness in witnesses]
+        return forall((quorum,), exists(witnesses, conj([*inside, *distinct])))
 
     def _numeral_axioms(self, used: Iterable[Symbol]) -> list[Formula]:
         """Return axioms that order the numerals, and say that no integer lies between consecutive ones."""

@@ -191,11 +191,8 @@ def split_on_equalities(formulas: Iterable[Formula], splits: int = MAX_SPLITS) -
     update is irrelevant; if they are equal, one constant is eliminated.
     """
     conjuncts = simplify(formulas)
-    equality = (
-        next((literal for part in conjuncts for literal in _equalities(part, part.free)), None)
-        if splits
-        else None
-    )
+    equalities = (literal for part in conjuncts for literal in _equalities(part, part.free))
+    equality = next(equalities, None) if splits else None
     if equality is None:
         return [] if FALSE in conjuncts else [conjuncts]
     return [

@@ -77,13 +77,15 @@ class _Combination:
         self._sorts = sums[0].sorts
         self._is_count = list(factors) == [1] and sums[0].is_count and size is None
         self._constant = 0 if size is None else -1
-        self.parameters = [variable for _, _, given in self._parts for variable in given]
-        totals = [(factor, Apply(part.total, given)) for factor, part, given in self._parts]
+        self.parameters = [variable for _, _, parameters in self._parts for variable in parameters]
+        totals = [(factor, Apply(part.total, parameters)) for factor, part, parameters in self._parts]
         self.total = linear([*totals, (-1, size)])
 
     def at(self, point: Point) -> Term:
         """Return the addend at a point."""
-        addends = [(factor, Apply(part.addend, (*given, *point))) for factor, part, given in self._parts]
+        addends = [
+            (factor, Apply(part.addend, (*parameters, *point))) for factor, part, parameters in self._parts
+        ]
         return linear(addends, self._constant)
 
     def sign_axiom(self, sign: int) -> Formula:

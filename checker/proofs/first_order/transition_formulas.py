@@ -164,7 +164,7 @@ class FormulaModel:
             taken.append(test)
             return TRUE
 
-        merge, m.decide = m.decide, decide
+        outer_decide, m.decide = m.decide, decide
         try:
             for taken in paths:
                 before, m.stuck = m.stuck, FALSE
@@ -172,7 +172,7 @@ class FormulaModel:
                 m.stuck = disj((before, conj((*taken, m.stuck))))
                 outcomes.append((conj(taken), value))
         finally:
-            m.decide = merge
+            m.decide = outer_decide
         return outcomes
 
     def _bind_choice(
