@@ -73,9 +73,7 @@ class VerdictOfCells:
 
     @property
     def caveats(self) -> tuple[str, ...]:
-        """The warnings of a completed search. Empty if the search stopped early, since warnings only apply to
-        a pass.
-        """
+        """The warnings of a completed search. Empty if it stopped early, since warnings only apply to a pass."""
         return () if self.stopped else self.warnings
 
     def __bool__(self) -> bool:

@@ -18,9 +18,7 @@ Places = tuple[tuple[str, Location], ...]
 
 
 def places_of(declaration: Declaration, names: Iterable[str]) -> Places:
-    """Return the locations of the model, the named properties and all actions. Properties without a method
-    are skipped.
-    """
+    """Return the locations of the model, of all actions, and of the named properties that have a method."""
     functions: dict[str, Callable[..., Any]] = {
         **{item.name: item.function for item in (*declaration.properties, *declaration.lemmas)},
         **{item.name: item.function for item in declaration.temporal},

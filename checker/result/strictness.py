@@ -31,9 +31,7 @@ class CommandOutcome(Protocol):
 
 
 def exit_code(outcome: CommandOutcome, *, strict: bool = False, strict_bounds: bool = False) -> int:
-    """Return the exit code. A pass becomes 3 on any warning if `strict`, and on any reached bound if
-    `strict_bounds`.
-    """
+    """Return the exit code. A pass becomes 3 on a warning if `strict`, and on a reached bound if `strict_bounds`."""
     code = outcome.exit_code
     has_caveats = (strict and outcome.warnings) or (strict_bounds and outcome.limits)
     return INCONCLUSIVE if code == 0 and has_caveats else code

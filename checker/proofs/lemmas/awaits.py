@@ -69,7 +69,7 @@ def describe_for_lemmas(declaration: Declaration, state: Any) -> Iterator[str]:
         groups = instance.read(state, instance.process.late).values() if instance.process.late else ()
         calls = [frame for group in groups if group is not ABSENT for frame in group.values()]
         frames += [(f"a late call of {instance.name}", frame) for frame in calls if frame is not ABSENT]
-        for who, frame in frames:
+        for process, frame in frames:
             position = cast(Lowering, view.lowering).positions[type(frame)]
             values = [(name, getattr(frame, field)) for field, name in position.locals.items()]
-            yield f'{who} is at "{position.name}"{format_locals(values)}'
+            yield f'{process} is at "{position.name}"{format_locals(values)}'

@@ -74,9 +74,8 @@ class Grounder:
 
     def _lift_member(self, domain: str, position: int) -> Value:
         type_ = self.translator.domains[domain]
-        return lift(
-            type_, (type_.low or 0) + position if isinstance(type_, IntType) else members(type_)[position]
-        )
+        value = (type_.low or 0) + position if isinstance(type_, IntType) else members(type_)[position]
+        return lift(type_, value)
 
     def _encode_lemma(self, lemma: Lemma) -> Lit:
         return -self.circuit.any(self.circuit.all(lits) for _, lits in self.violations(lemma))
@@ -116,9 +115,8 @@ class Grounder:
         return value.lit if isinstance(value, Truth) else FALSE
 
     def _list_entries(self, collection: Term, positions: Positions) -> list[tuple[Lit, Value]]:
-        return items(
-            self.circuit, self.translator.type_of(collection), self.evaluate(collection, positions)[0]
-        )
+        value, _ = self.evaluate(collection, positions)
+        return items(self.circuit, self.translator.type_of(collection), value)
 
     def _match_entries(
         self, collection: tuple[Term, Positions], test: Term, positions: Positions

@@ -107,9 +107,8 @@ class Instance:
             and any(isinstance(each, ir.Literal) and each.value == 2 for each in (part.left, part.right))
         ]
         if halving:
-            sorts = _sorts_in(
-                [inner for part in halving for inner in iter_subexpressions(part)]
-            ) or _sorts_in(parts)
+            halved = [inner for part in halving for inner in iter_subexpressions(part)]
+            sorts = _sorts_in(halved) or _sorts_in(parts)
             families += [(sort, "") for sort in sorts or self.grounder.sizes]
         return families
 

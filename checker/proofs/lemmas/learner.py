@@ -135,9 +135,8 @@ class Learner:
                 self.unexcluded[failure.conjunct] = failure
             return
         assert failure.update is not None
-        samples = instance.sampler.walk(
-            [self.consecution.decode(failure.assignment, failure.update.values)], BRIEF
-        )
+        successor = self.consecution.decode(failure.assignment, failure.update.values)
+        samples = instance.sampler.walk([successor], BRIEF)
         self._table(language.tier).add(samples)
         self.hypotheses = dict.fromkeys(instance.surviving(list(self.hypotheses), samples))
 

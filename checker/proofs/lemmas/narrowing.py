@@ -153,9 +153,8 @@ def _anchor(groups: Conditions, outer: tuple[Term, ...], depth: int) -> Term | N
     if not any(_is_loose(*group) for group in groups):
         return conjoin(*(test for group in groups for test in group))
     loops = [(loop, guards, rest) for guards, test, rest in _unguarded(groups) if (loop := _as_loop(test))]
-    for (collection, item, tests), guards, rest in sorted(
-        loops, key=lambda each: each[0][0].operator == "range"
-    ):
+    loops.sort(key=lambda each: each[0][0].operator == "range")  # ranges come last
+    for (collection, item, tests), guards, rest in loops:
         if not _is_loose(collection):
             element = Term("element", (collection,), name)
             rest = [*_replace([tests], item, element), *rest]

@@ -94,7 +94,7 @@ class Printer:
             case Term("some", (collection, Term("and", ()))):
                 return f"len({write(collection)}) {'>' if holds else '=='} 0"
             case Term("some", (collection, body)):
-                if item := self._whole(apply("element", collection), list(conjuncts(body))):
+                if item := self._format_whole_item(apply("element", collection), list(conjuncts(body))):
                     return f"{item} {prefix}in {write(collection)}"
                 return f"{prefix}any({write(body)} for {term.label or ELEMENT_NAME} in {write(collection)})"
             case Term("all", (bound, body)):
@@ -190,12 +190,11 @@ class Printer:
 
     def _class_test(self, value: Term, tag: str, prefix: str) -> str:
         option = self._translator.option_of(self._translator.type_of(value), tag)
-        if text := self._about_process(value, option):
+        if text := self._format_frame(value, option):
             return prefix + text
         subject = self.format(value)
-        if value.operator == "get" and isinstance(
-            type_ := self._translator.type_of(value.parts[0]), ty.MapType
-        ):
+        type_ = self._translator.type_of(value.parts[0]) if value.operator == "get" else None
+        if isinstance(type_, ty.MapType):
             table, key = map(self.format, value.parts)
             if tag == Absent.__name__:
                 return f"{key} {'' if prefix else 'not '}in {table}"
@@ -211,7 +210,7 @@ class Printer:
 
     def _field(self, record: Term, name: str) -> str:
         frame = record.parts[0] if record.operator == "as" else record
-        if text := self._about_process(frame, self._translator.type_of(record), name):
+        if text := self._format_frame(frame, self._translator.type_of(record), name):
             return text
         if (
             record is STATE
@@ -221,7 +220,7 @@ class Printer:
             self.is_public = False
         return f"{self.format(record)}.{name}"
 
-    def _about_process(self, frame: Term, type_: ty.FiniteType, local: str = "") -> str | None:
+    def _format_frame(self, frame: Term, type_: ty.FiniteType, local: str = "") -> str | None:
         """If a term is the frame of a process, write the test for its class, or one of its locals."""
         lowering, holder = self._scope.lowering, frame.parts[0] if frame.operator == "get" else frame
         if lowering is None or not isinstance(type_, ty.RecordType) or holder.parts != (STATE,):
@@ -230,7 +229,7 @@ class Printer:
         where = (lowering, STATE_NAME, holder.label, key, python_class(type_.cls))
         return format_local(*where, local) if local else format_await(*where)
 
-    def _whole(self, item: Term, tests: list[Term]) -> str | None:
+    def _format_whole_item(self, item: Term, tests: list[Term]) -> str | None:
         """Write `Vote(a, b)` for tests that fix every field of an item, and do nothing else."""
         text = self._construct(item, tests)
         return None if tests else text
@@ -244,11 +243,9 @@ class Printer:
                 return self.format(test.parts[1])
             if test.operator == "is" and test.parts[0] is term:
                 tests.remove(test)
-                return (
-                    "None"
-                    if test.label == NONE_TAG
-                    else self._construct(Term("as", (term,), test.label), tests)
-                )
+                if test.label == NONE_TAG:
+                    return "None"
+                return self._construct(Term("as", (term,), test.label), tests)
         if isinstance(type_, ty.TupleType):
             parts = [Term("item", (term,), str(at)) for at in range(len(type_.items))]
         elif isinstance(type_, ty.RecordType) and self._scope.takes_fields(type_):
@@ -258,11 +255,9 @@ class Printer:
         values = [text for part in parts if (text := self._construct(part, tests))]
         if len(values) < len(parts):
             return None
-        return (
-            f"{self._class(type_.cls)}({', '.join(values)})"
-            if isinstance(type_, ty.RecordType)
-            else _format_tuple(values)
-        )
+        if isinstance(type_, ty.RecordType):
+            return f"{self._class(type_.cls)}({', '.join(values)})"
+        return _format_tuple(values)
 
 
 def _format_tuple(items: Sequence[str]) -> str:

@@ -129,13 +129,13 @@ class Sampler:
         work = budget.sweeps * (
             sum(each.netlist.size for each in self._actions) + budget.lanes * self._width // 32
         )
+        batches = max(budget.batches // 4, min(budget.batches, budget.work // (work + 1) + 1))
         idle = 0
-        for _ in range(
-            max(budget.batches // 4, min(budget.batches, budget.work // (work + 1) + 1)) if roots else 0
-        ):
+        for _ in range(batches if roots else 0):
             count = len(seen)
             seen.update(dict.fromkeys(self._run_batch(random.choices(starts, k=budget.lanes), budget.sweeps)))
-            if (idle := idle + 1 if len(seen) == count else 0) == MAX_IDLE_BATCHES:
+            idle = idle + 1 if len(seen) == count else 0
+            if idle == MAX_IDLE_BATCHES:
                 break
             known = list(seen)
             starts = self._pick_unusual([*starts, *known[count:]], third)
@@ -150,7 +150,7 @@ class Sampler:
         lanes, columns = len(starts), transpose(starts, self._width)
         # Each walk has its own mix of actions. Otherwise timeouts and crashes would prevent all progress.
         mix = [(action, ~self._some_lanes(lanes, 2)) for action in self._actions]
-        mix = [entry for entry in mix for _ in range(entry[0].attempts)]
+        mix = [(action, allowed) for action, allowed in mix for _ in range(action.attempts)]
         for _ in range(sweeps):
             self._poll()
             self._random.shuffle(mix)

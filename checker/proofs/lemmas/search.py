@@ -166,7 +166,8 @@ class LemmaFinder(ExitStack):
         for index in range(self._language, len(LANGUAGES)):
             before = learner.proved(goals)
             learner.learn(goals, LANGUAGES[index], guesses)
-            self._language = self._language if learner.proved(goals) == before else index
+            if learner.proved(goals) != before:
+                self._language = index
             if learner.proved(goals) == goals:
                 break
         self._best = learner
@@ -220,8 +221,8 @@ class LemmaFinder(ExitStack):
         """Yield the instances with one constant raised. Voters grow by two, since 3 and 4 both tolerate one fault."""
         values = self._constants(free, learner)
         for name in sorted(values, key=values.__getitem__):
-            votes = name in free.sizes and free.sizes[name].__name__ in dict(learner.instance.quorums)
-            value = values[name] + 1 + (votes and values[name] % 2)
+            has_voters = name in free.sizes and free.sizes[name].__name__ in dict(learner.instance.quorums)
+            value = values[name] + 1 + (has_voters and values[name] % 2)
             if value <= max(MAX_SIZE, free.values[name] + 1) and (
                 larger := self._resize(free, {**values, name: value})
             ):
@@ -274,19 +275,17 @@ class LemmaFinder(ExitStack):
         titles = {field: name for position in positions.values() for field, name in position.locals.items()}
         namer = Namer(titles | {frame.__name__: position.name for frame, position in positions.items()})
         translator, taken = Translator(self._program), {*dir(instance.declaration.model), *goals}
-        found, names = [], {}
-        implicit = (
-            [each for each in instance.implicit_lemmas() if each not in self._best.lemmas] if goals else []
-        )
+        candidates, names = [], {}
+        implicit = instance.implicit_lemmas() if goals else []
+        implicit = [each for each in implicit if each not in self._best.lemmas]
         for lemma in merge(self._best.lemmas) + implicit if goals else ():
             with suppress(Untranslatable):
                 if formula := anchor(lemma):
-                    found.append(
-                        candidate := candidate_of(namer.name(lemma, taken), formula, scope, translator)
-                    )
+                    candidate = candidate_of(namer.name(lemma, taken), formula, scope, translator)
+                    candidates.append(candidate)
                     taken.add(candidate.name)
                     names[lemma] = candidate.name
-        search = LemmaSearch(tuple(found), is_narrowed=instance.is_narrowed)
+        search = LemmaSearch(tuple(candidates), is_narrowed=instance.is_narrowed)
         if self._free is not None and goals:
             with suppress(OutOfBudget, TooLarge):
                 return self._add_advice(search, names)

@@ -91,7 +91,8 @@ class Separator:
                 if not narrow[0]:
                     return
                 hits = Counter(atom for mask in narrow for atom in set_bits(mask))
-                cube += (-max((count / self.weights[atom], -atom) for atom, count in hits.items())[1],)
+                _, best = min((-count / self.weights[atom], atom) for atom, count in hits.items())
+                cube += (best,)
             for atom in cube:
                 rest = tuple(other for other in cube if other != atom)
                 cube = cube if self._refute(rest) else rest

@@ -137,11 +137,9 @@ def substitute(term: Term, values: Mapping[Term, Term]) -> Term:
 
 def replace(term: Term, old: Term, new: Term) -> Term:
     """Replace every occurrence of a term."""
-    return (
-        new
-        if term is old
-        else Term(term.operator, tuple(replace(part, old, new) for part in term.parts), term.label)
-    )
+    if term is old:
+        return new
+    return Term(term.operator, tuple(replace(part, old, new) for part in term.parts), term.label)
 
 
 def subterms(term: Term) -> Iterator[Term]:

@@ -110,10 +110,8 @@ class TruthTable:
         choices: list[Iterator[tuple[Point, ...]]] = []
         for domain, size in sorted(self._grounder.sizes.items()):
             if count := sum(name == domain for name, _ in points):
-                values, is_ordered = (
-                    [(domain, at) for at in range(size)],
-                    self._grounder.translator.is_ordered(domain),
-                )
+                values = [(domain, at) for at in range(size)]
+                is_ordered = self._grounder.translator.is_ordered(domain)
                 choices.append(combinations(values, count) if is_ordered else permutations(values, count))
         images = (tuple(point for part in parts for point in part) for parts in product(*choices))
         return [dict(zip(points, image, strict=True)) for image in images if image != points]

@@ -160,10 +160,8 @@ class Vocabulary:
                 case Term("get", (table, Term("variable", domain=domain) as key)) if domain == INTEGERS:
                     keys = getattr(self.translator.type_of(table), "key", None)
                     if isinstance(keys, ty.IntType) and is_guessed(keys) and keys.low == keys.high == 0:
-                        absent, is_zero = (
-                            Term("is", (leaf.term,), Absent.__name__),
-                            apply("==", key, number(0)),
-                        )
+                        absent = Term("is", (leaf.term,), Absent.__name__)
+                        is_zero = apply("==", key, number(0))
                         yield conjoin(*leaf.guards, negate(absent), negate(is_zero))
 
     def missing_keys(self) -> Iterator[Term]:
@@ -246,10 +244,9 @@ class Vocabulary:
         """Yield the leaves below a term."""
         match type_ := self.translator.type_of(term):
             case ty.RecordType(fields=fields):
-                for name in (
-                    name for name, _ in fields if name != ROLES
-                ):  # the class of a node says the same
-                    yield from self.walk(Term("field", (term,), name), guards)
+                for name, _ in fields:
+                    if name != ROLES:  # the class of a node says the same
+                        yield from self.walk(Term("field", (term,), name), guards)
             case ty.TupleType(items=parts):
                 for position in range(len(parts)):
                     yield from self.walk(Term("item", (term,), str(position)), guards)
@@ -287,7 +284,8 @@ class Vocabulary:
         for log, position in product(logs, positions):
             length = apply("len", log.term)
             if self.quantities.are_related(length, position.term) and not log.guards:
-                index = (position := _with_owners_of(log, position)).term
+                position = _with_owners_of(log, position)
+                index = position.term
                 exists = apply("<=", number(0), index), negate(apply("<=", length, index))
                 yield from self.walk(apply("index", log.term, index), (*position.guards, *exists))
 

@@ -61,9 +61,7 @@ class Z3Solver:
         self._pending.append(lit)
 
     def check(self, assumptions: Sequence[Lit] = (), timeout_s: float | None = None) -> Answer:
-        """Check whether the required literals are satisfiable under the assumptions. Unsat cores need not be
-        minimal.
-        """
+        """Check whether the required literals are satisfiable under the assumptions. A core need not be minimal."""
         if not self._context:
             raise InternalError("the solver was used after it was closed")
         if self._thread and self._thread.running:

@@ -87,9 +87,7 @@ def remove(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Numbe
 
 
 def _take_copies(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple[Number, Number]:
-    """Remove as many of the wanted copies as possible from one entry. Return the copies left and the copies
-    still wanted.
-    """
+    """Take as many wanted copies as possible from one entry. Return those left and those still wanted."""
     if matches == FALSE:
         return available, wanted
     taken = integers.extreme(c, "min", [available, wanted])

@@ -30,11 +30,9 @@ from checker.proofs.symbolic.values import BagOf, Cases, Product, Seq, Table, Un
 def bind(c: Circuit, type_: FiniteType, new: Value, given: Value) -> Lit:
     """Return a satisfiable constraint that makes the fresh value `new` equal to `given`."""
     handler = HANDLERS.get(type(new))
-    return (
-        equal(c, type_, new, given)
-        if handler is None or type(given) is not type(new)
-        else handler(c, type_, new, given)
-    )
+    if handler is None or type(given) is not type(new):
+        return equal(c, type_, new, given)
+    return handler(c, type_, new, given)
 
 
 def _cases(c: Circuit, type_: FiniteType, new: Cases, given: Cases) -> Lit:

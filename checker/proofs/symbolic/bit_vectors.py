@@ -63,9 +63,7 @@ def invert_if(c: Circuit, test: Lit, word: Iterable[Lit]) -> Word:
 
 
 def weighted_bits(word: Word, factor: int = 1) -> list[Term]:
-    """Return a word as weighted bits, scaled by `factor` (plus or minus a power of two). The sign bit weighs
-    negative.
-    """
+    """Return a word as weighted bits, scaled by plus or minus a power of two. The sign bit weighs negative."""
     terms = [(factor << index, bit) for index, bit in enumerate(word)]
     terms[-1] = (-terms[-1][0], word[-1])
     return terms
@@ -150,9 +148,8 @@ def divide(c: Circuit, left: Word, right: Word) -> tuple[Word, Word]:
     quotient, remainder = _long_division(c, invert_if(c, negative, dividend[:-1]), divisor[:-1])
     remainder = (*remainder, FALSE)
     mirrored = sum_bits(c, weighted_bits(divisor) + weighted_bits(remainder, -1), len(divisor), -1)
-    return invert_if(c, negative, (*quotient, FALSE)), _negate_if(
-        c, flip, choose(c, negative, mirrored, remainder)
-    )
+    quotient = invert_if(c, negative, (*quotient, FALSE))
+    return quotient, _negate_if(c, flip, choose(c, negative, mirrored, remainder))
 
 
 def _negate_if(c: Circuit, test: Lit, word: Word) -> Word:
@@ -169,9 +166,8 @@ def _long_division(c: Circuit, dividend: Sequence[Lit], divisor: Sequence[Lit]) 
         shifted = [bit, *remainder]
         lower, borrow = _difference(c, shifted, [*divisor, FALSE])
         quotient.append(-borrow)
-        remainder = [c.ite(borrow, kept, less) for kept, less in zip(shifted, lower, strict=True)][
-            : len(divisor)
-        ]
+        restored = [c.ite(borrow, kept, less) for kept, less in zip(shifted, lower, strict=True)]
+        remainder = restored[: len(divisor)]
     return tuple(reversed(quotient)), tuple(remainder)
 
 

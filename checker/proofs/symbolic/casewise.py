@@ -53,9 +53,7 @@ def is_one_of(c: Circuit, number: Cases, wanted: Collection[int]) -> Lit:
 def combine(
     c: Circuit, left: Cases, right: Cases, operation: Callable[[int, int], R], most: int = MAX_CASES
 ) -> dict[R, Lit] | None:
-    """Apply an operation to every pair of cases. Return each result with its condition, or None if there are
-    too many.
-    """
+    """Apply an operation to each pair of cases. Return each result with its condition; None if too many."""
     groups = _rectangles(left, right, operation, most)
     if groups is None:
         return None
@@ -76,10 +74,10 @@ def _rectangles(
         return None
     groups: dict[R, Rectangles] = {}
     for left_value in left.cases:
-        handler: dict[R, list[int]] = {}
+        by_result: dict[R, list[int]] = {}
         for right_value in (left_value,) if identical else right.cases:
-            handler.setdefault(operation(left_value, right_value), []).append(right_value)
-        for result, right_values in handler.items():
+            by_result.setdefault(operation(left_value, right_value), []).append(right_value)
+        for result, right_values in by_result.items():
             groups.setdefault(result, {}).setdefault(frozenset(right_values), []).append(left_value)
         if len(groups) > most:
             return None

@@ -153,18 +153,17 @@ class Circuit:
             pairs = [(lits[i], lits[j]) for i in range(len(lits)) for j in range(i)]
             return self.any(lits), self.all(-self.both(left, right) for left, right in pairs)
         middle = len(lits) // 2
-        left, right = self._cardinality_one(lits[:middle]), self._cardinality_one(lits[middle:])
-        at_least_one = self.either(left[0], right[0])
-        return at_least_one, self.all((left[1], right[1], -self.both(left[0], right[0])))
+        some_left, one_left = self._cardinality_one(lits[:middle])
+        some_right, one_right = self._cardinality_one(lits[middle:])
+        at_least_one = self.either(some_left, some_right)
+        return at_least_one, self.all((one_left, one_right, -self.both(some_left, some_right)))
 
     def at_least(self, count: int, lits: Iterable[Lit]) -> Lit:
         """Return the condition that at least `count` of the literals hold."""
         return self.unary_count(lits, count)[count - 1] if count > 0 else TRUE
 
     def unary_count(self, lits: Iterable[Lit], most: int | None = None) -> list[Lit]:
-        """Return a unary counter: item i is the condition that more than i literals hold. It has `most` items
-        if given.
-        """
+        """Return a unary counter of `most` items: item i is the condition that more than i literals hold."""
         inputs = list(lits)
         most = len(inputs) if most is None else most
         counter: list[Lit] = []

@@ -51,7 +51,7 @@ def item_type_of(type_: FiniteType) -> FiniteType:
     return type_.key if isinstance(type_, MapType) else cast(SetType, type_).item
 
 
-# -- sequences ------------------------------------------------------------------------------------
+# -- sequences --
 
 
 def _make_seq(_: Evaluator, __: nodes.MakeSeq, *items: Value) -> Value:
@@ -75,9 +75,7 @@ def _slice(m: Evaluator, _: nodes.Slice, sequence: Seq, low: Number | None, high
 
 
 def _range(m: Evaluator, node: nodes.Range, low: Number, high: Number) -> Value:
-    """Unroll a range. If its start is symbolic and the step is not 1 or -1, each possible start is unrolled
-    separately.
-    """
+    """Unroll a range. Unless the step is 1 or -1, each possible start is unrolled separately."""
     if not isinstance(low, Cases) or not isinstance(high, Cases):
         raise TooLarge("a bound of a range has more than 64 possible values")
     c, step = m.circuit, node.step
@@ -131,7 +129,7 @@ def _enumerate(m: Evaluator, node: nodes.Enumerate, sequence: Seq) -> Value:
     )
 
 
-# -- all collections ------------------------------------------------------------------------------
+# -- all collections --
 
 
 def _length(m: Evaluator, node: nodes.Length, collection: Value) -> Value:
@@ -162,7 +160,7 @@ def _member(m: Evaluator, node: nodes.Member, item: Value, collection: Value) ->
             return Truth(c.any(lit for _, lit in key_indices(c, cast(MapType, node.collection.type), item)))
 
 
-# -- sets -----------------------------------------------------------------------------------------
+# -- sets --
 
 
 def _every(_: Evaluator, node: nodes.Every) -> Value:
@@ -181,10 +179,8 @@ def _set_operation(m: Evaluator, node: nodes.SetOperation, left: SetOf, right: S
         return filter_members(m, item, left, right, inside=True)
     if node.operator == "-":
         return filter_members(m, item, left, right, inside=False)
-    only_left, only_right = (
-        filter_members(m, item, left, right, inside=False),
-        filter_members(m, item, right, left, inside=False),
-    )
+    only_left = filter_members(m, item, left, right, inside=False)
+    only_right = filter_members(m, item, right, left, inside=False)
     return build_set(
         c, item, only_left.symbolic + only_right.symbolic, [only_left.concrete, only_right.concrete]
     )
@@ -195,12 +191,12 @@ def filter_members(m: Evaluator, item: FiniteType, left: SetOf, right: SetOf, *,
     c = m.circuit
     known = {}
     for value, lit in left.concrete.items():
-        only_right = member(c, item, lift(item, value), right)
-        known[value] = c.both(lit, only_right if inside else -only_right)
+        is_in_right = member(c, item, lift(item, value), right)
+        known[value] = c.both(lit, is_in_right if inside else -is_in_right)
     symbolic = []
     for lit, inner in left.symbolic:
-        only_right = member(c, item, inner, right)
-        symbolic.append((c.both(lit, only_right if inside else -only_right), inner))
+        is_in_right = member(c, item, inner, right)
+        symbolic.append((c.both(lit, is_in_right if inside else -is_in_right), inner))
     return SetOf(
         {value: lit for value, lit in known.items() if lit != FALSE},
         tuple(entry for entry in symbolic if entry[0] != FALSE),
@@ -254,7 +250,7 @@ def _symbolic_subsets(m: Evaluator, inner: FiniteType, base: SetOf, size: Number
     return SetOf({}, tuple(symbolic))
 
 
-# -- maps -----------------------------------------------------------------------------------------
+# -- maps --
 
 
 def _fill(_: Evaluator, node: nodes.Fill, value: Value) -> Value:
@@ -282,7 +278,7 @@ def _keys(_: Evaluator, node: nodes.Keys, __: Table) -> Value:
     return SetOf(dict.fromkeys(members(cast(MapType, node.map.type).key), TRUE))
 
 
-# -- bags -----------------------------------------------------------------------------------------
+# -- bags --
 
 
 def _count_of(m: Evaluator, node: nodes.CountOf, bag: BagOf, item: Value) -> Value:

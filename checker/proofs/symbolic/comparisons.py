@@ -42,7 +42,7 @@ from checker.proofs.symbolic.values import (
 Compare = Callable[[Circuit, Any, Any, Any], Lit]
 
 
-# -- equality -------------------------------------------------------------------------------------
+# -- equality --
 
 
 def equal(c: Circuit, type_: FiniteType, left: Value, right: Value) -> Lit:
@@ -174,7 +174,7 @@ EQUALITIES: dict[type[Any], Compare] = {
 }
 
 
-# -- order ----------------------------------------------------------------------------------------
+# -- order --
 
 
 def less(c: Circuit, type_: FiniteType, left: Value, right: Value, *, strict: bool) -> Lit:
@@ -206,7 +206,7 @@ def _less_product(
 
 
 def _less_sequence(c: Circuit, item: FiniteType, left: Seq, right: Seq, *, strict: bool) -> Lit:
-    left_entries, right_entries = list(compact(c, left).entries), list(compact(c, right).entries)
+    left_entries, right_entries = compact(c, left).entries, compact(c, right).entries
     result = FALSE if strict else TRUE
     for index in reversed(range(max(len(left_entries), len(right_entries)))):
         left_present, left_item = left_entries[index] if index < len(left_entries) else (FALSE, None)
@@ -223,7 +223,7 @@ def _less_sequence(c: Circuit, item: FiniteType, left: Seq, right: Seq, *, stric
     return result
 
 
-# -- bounds ---------------------------------------------------------------------------------------
+# -- bounds --
 
 
 def within(c: Circuit, type_: FiniteType, value: Value) -> Lit:
@@ -274,9 +274,8 @@ def distinct_members(c: Circuit, item: FiniteType, collection: SetOf) -> list[Li
 
 
 def _bag_within(c: Circuit, type_: BagType, value: BagOf) -> Lit:
-    entries = [(lift(type_.item, known), copies) for known, copies in value.concrete.items()] + list(
-        value.symbolic
-    )
+    entries = [(lift(type_.item, known), copies) for known, copies in value.concrete.items()]
+    entries += value.symbolic
     zero = integers.constant(0)
     items = [
         c.implies(-integers.equal(c, copies, zero), within(c, type_.item, inner)) for inner, copies in entries

@@ -66,9 +66,7 @@ class Evaluator:
         self.stuck = self.circuit.either(self.stuck, self.circuit.both(self.path, condition))
 
     def call(self, function: str, arguments: tuple[Value, ...]) -> Value:
-        """Return the result of a function call. Results are cached by arguments, independently of the path
-        condition.
-        """
+        """Return the result of a call. It is cached by its arguments, whatever the path condition."""
         if any(isinstance(argument, Undefined) for argument in arguments):
             return UNDEFINED
         result = self._call_cache.get((function, arguments))
@@ -77,13 +75,12 @@ class Evaluator:
             names = [parameter.name for parameter in definition.parameters]
             result = self.evaluate_isolated(definition.body, dict(zip(names, arguments, strict=True)))
             self._call_cache[function, arguments] = result
-        self.fail(result[1])
-        return result[0]
+        value, stuck = result
+        self.fail(stuck)
+        return value
 
     def evaluate_isolated(self, node: Expr, env: Environment) -> tuple[Value, Lit]:
-        """Evaluate an expression, ignoring the current path condition. Return its value and the condition
-        that it fails.
-        """
+        """Evaluate an expression, ignoring the path condition. Return its value and when it fails."""
         path, stuck = self.path, self.stuck
         self.path, self.stuck = TRUE, FALSE
         try:

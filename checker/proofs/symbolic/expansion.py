@@ -126,9 +126,9 @@ def _set(c: Circuit, type_: FiniteType, value: SetOf, limit: int) -> Expansion |
             return None
         subsets = [
             (members, both)
-            for prefix, given in subsets
+            for prefix, so_far in subsets
             for members, condition in (((*prefix, known), lit), (prefix, -lit))
-            if (both := c.both(given, condition)) != FALSE
+            if (both := c.both(so_far, condition)) != FALSE
         ]
     return {frozenset(members): lit for members, lit in subsets}
 

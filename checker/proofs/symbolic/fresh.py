@@ -53,9 +53,7 @@ MAX_KEYS = 4096
 
 
 def fresh(c: Circuit, type_: FiniteType, name: str) -> tuple[Value, Lit]:
-    """Return an unconstrained value of a type and its validity condition. `name` prefixes the names of its
-    variables.
-    """
+    """Return an unconstrained value of a type and its validity condition. `name` prefixes its variables."""
     match type_:
         case BoolType():
             return Truth(c.variable(name)), TRUE

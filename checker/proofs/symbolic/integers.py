@@ -79,7 +79,7 @@ def _by_cases(c: Circuit, left: Number, right: Number, operation: Operation) -> 
     return None if cases is None else casewise.from_cases(cases)
 
 
-# -- sums and products ----------------------------------------------------------------------------
+# -- sums and products --
 
 
 def add(c: Circuit, left: Number, right: Number) -> Number:
@@ -149,7 +149,7 @@ def count(c: Circuit, lits: Sequence[Lit]) -> Number:
     return _narrow(bit_vectors.sum_bits(c, terms, bit_vectors.width(*results), true_count), results)
 
 
-# -- quotients and powers -------------------------------------------------------------------------
+# -- quotients and powers --
 
 
 def floor_divide(c: Circuit, left: Number, right: Number) -> tuple[Number, Lit]:
@@ -221,7 +221,7 @@ def _powers(c: Circuit, base: Number, exponent: Cases) -> list[tuple[Lit, Number
     return powers
 
 
-# -- comparisons ----------------------------------------------------------------------------------
+# -- comparisons --
 
 
 def equal(c: Circuit, left: Number, right: Number) -> Lit:
@@ -275,7 +275,7 @@ def extreme(c: Circuit, which: Literal["min", "max"], numbers: Sequence[Number])
     return _narrow(best, results)
 
 
-# -- choice ---------------------------------------------------------------------------------------
+# -- choice --
 
 
 def select(c: Circuit, options: Sequence[tuple[Lit, Number]]) -> Number:
@@ -328,7 +328,7 @@ def cases_of(c: Circuit, number: Number, low: int, high: int) -> dict[int, Lit]:
     return {value: conditions.get(value, FALSE) for value in range(low, high + 1)}
 
 
-# -- variables ------------------------------------------------------------------------------------
+# -- variables --
 
 
 def fresh(c: Circuit, low: int, high: int, name: str) -> tuple[Number, Lit]:

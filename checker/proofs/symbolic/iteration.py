@@ -286,11 +286,9 @@ def _fold(m: Evaluator, node: nodes.Fold, env: Environment) -> Value:
                 select(c, [(iteration, new), (-iteration, old)])
                 for new, old in zip(after.parts, accumulators, strict=True)
             ]
-    return (
-        UNDEFINED
-        if any(isinstance(value, Undefined) for value in accumulators)
-        else Product(tuple(accumulators))
-    )
+    if any(isinstance(value, Undefined) for value in accumulators):
+        return UNDEFINED
+    return Product(tuple(accumulators))
 
 
 ITERATION: dict[type[Any], Handler] = {

@@ -40,7 +40,7 @@ from checker.proofs.symbolic.values import (
     Value,
 )
 
-# -- concrete values ------------------------------------------------------------------------------
+# -- concrete values --
 
 
 @lru_cache(maxsize=200_000)
@@ -103,7 +103,7 @@ def cardinality(type_: FiniteType) -> int:
         return 1 << 62
 
 
-# -- values under an assignment -------------------------------------------------------------------
+# -- values under an assignment --
 
 
 def decode(values: Mapping[int, bool], type_: FiniteType, value: Value) -> Any:

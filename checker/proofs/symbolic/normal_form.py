@@ -135,7 +135,9 @@ def _merge_duplicates(c: Circuit, item: FiniteType, slots: list[Copies]) -> list
 
 def _expand_bag(c: Circuit, type_: BagType, value: BagOf, symbolic: dict[Value, Any]) -> Value:
     """Convert a bag over a small universe to one count per concrete member."""
-    parts: dict[Any, list[tuple[Lit, Any]]] = {item: [(1, copies)] for item, copies in value.concrete.items()}
+    parts: dict[Any, list[tuple[Lit, Any]]] = {
+        item: [(TRUE, copies)] for item, copies in value.concrete.items()
+    }
     for inner, copies in symbolic.items():
         expanded = expand(c, type_.item, inner, MAX_UNIVERSE)
         if expanded is None:

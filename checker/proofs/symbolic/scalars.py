@@ -17,7 +17,7 @@ from checker.proofs.symbolic.selection import choose
 from checker.proofs.symbolic.strict import operand_fields, strict
 from checker.proofs.symbolic.values import UNDEFINED, Number, Product, Truth, Undefined, Union, Value
 
-# -- literals, names and control flow -------------------------------------------------------------
+# -- literals, names and control flow --
 
 
 def _literal(_: Evaluator, node: nodes.Literal, __: Environment) -> Value:
@@ -55,7 +55,7 @@ def _call(m: Evaluator, node: nodes.Call, env: Environment) -> Value:
     return m.call(node.function, tuple([m.value(argument, env) for argument in node.arguments]))
 
 
-# -- Booleans and integers ---- --------------------------------------------------------------------
+# -- Booleans and integers --
 
 
 def _not(_: Evaluator, __: nodes.Not, operand: Truth) -> Value:
@@ -98,8 +98,8 @@ def _arithmetic(m: Evaluator, node: nodes.Arithmetic, left: Number, right: Numbe
             return integers.subtract(m.circuit, left, right)
         case "*":
             return integers.multiply(m.circuit, left, right)
-    partial = {"//": integers.floor_divide, "%": integers.modulo, "**": integers.power}[node.operator]
-    result, stuck = partial(m.circuit, left, right)
+    operation = {"//": integers.floor_divide, "%": integers.modulo, "**": integers.power}[node.operator]
+    result, stuck = operation(m.circuit, left, right)
     m.fail(stuck)
     return UNDEFINED if stuck == TRUE else result
 
@@ -114,7 +114,7 @@ def _extreme(m: Evaluator, node: nodes.Extreme, *operands: Value) -> Value:
     return best
 
 
-# -- records and unions ---------------------------------------------------------------------------
+# -- records and unions --
 
 
 def _make_product(_: Evaluator, __: Any, *parts: Value) -> Value:

@@ -111,12 +111,8 @@ def _select_sequence(c: Circuit, options: Options) -> Value:
         alternatives = [(lit, value.entries[index]) for lit, value in options if index < len(value.entries)]
         missing = [(lit, FALSE) for lit, value in options if index >= len(value.entries)]
         is_present = pick(c, [(lit, present) for lit, (present, _) in alternatives] + missing)
-        entries.append(
-            (
-                is_present,
-                select(c, [(lit, value) for lit, (present, value) in alternatives if present != FALSE]),
-            )
-        )
+        item = select(c, [(lit, value) for lit, (present, value) in alternatives if present != FALSE])
+        entries.append((is_present, item))
     return Seq(
         tuple(entry for entry in entries if entry[0] != FALSE), all(value.dense for _, value in options)
     )

@@ -47,9 +47,7 @@ def length(c: Circuit, seq: Seq) -> Number:
 
 
 def item_at(c: Circuit, seq: Seq, index: Number) -> tuple[Value, Lit]:
-    """Return the item at an index, and the condition that the index is in range. Negative indices count from
-    the end.
-    """
+    """Return the item at an index, which may be negative, and the condition that the index is in range."""
     dense = compact(c, seq)
     offset = normalise_index(c, dense, index)
     lits = integers.cases_of(c, offset, 0, len(dense.entries) - 1) if dense.entries else {}

@@ -25,8 +25,8 @@ from attrs import field, frozen
 from checker.proofs.symbolic.circuit import Lit
 
 
-def _items(given: dict[Any, Any]) -> frozenset[Any]:
-    return frozenset(given.items())
+def _items(table: dict[Any, Any]) -> frozenset[Any]:
+    return frozenset(table.items())
 
 
 @frozen(cache_hash=True)
