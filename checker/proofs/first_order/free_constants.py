@@ -13,7 +13,7 @@ from __future__ import annotations
 
 import ast
 import re
-from collections.abc import Container, Iterable, Iterator, Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Any
 
 from attrs import evolve, field, frozen
@@ -30,6 +30,7 @@ from checker.lang.bounds import Provided, SizeOf
 from checker.lang.errors import SpecError
 from checker.lang.hints import Place, field_hints
 from checker.lang.model import Model, constants_of
+from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, Guess, IntType, MapType, SeqType, SetType
 from checker.lang.values import Sort
 from checker.proofs.first_order.errors import CODE, Unsupported
@@ -119,7 +120,9 @@ def free_constants(declaration: Declaration) -> FreeConstants:
         if isinstance(mark, SizeOf)
     }
     types = {constant.name: constant.type for constant in declaration.constants}
-    used = [type_ for type_ in _types(declaration) if isinstance(type_, IntType | SeqType | SetType)]
+    actions = (*declaration.initial, *declaration.actions)
+    roots = [declaration.state, *(parameter.type for action in actions for parameter in action.parameters)]
+    used = [type_ for type_ in all_parts(*roots) if isinstance(type_, IntType | SeqType | SetType)]
     in_conditions = {
         name for _, role in marked_methods(cls).values() for name in identifiers_in(role.when or "")
     }
@@ -164,7 +167,7 @@ def with_unread(free: FreeConstants, declaration: Declaration, program: Program)
     # A type is read where its values are enumerated: parameters, `every`, keys of maps, other constants.
     enumerated = [each.type for each in choices if each.domain is None]
     enumerated += [each.type for each in declaration.constants]
-    stored = list(_nested_types([program.state]))
+    stored = list(all_parts(program.state))
     enumerated += [type_.key for type_ in stored if isinstance(type_, MapType)]
     texts = [
         *free.conditions,
@@ -187,13 +190,13 @@ def _constants_read(program: Program, bodies: Iterable[nodes.Expr]) -> set[str]:
                 called.add(node.function)
                 pending.append(program.function(node.function).body)
     enumerated = [node.type for node in expressions if isinstance(node, nodes.Every)]
-    types = _nested_types(node.type for node in expressions)
+    types = all_parts(*(node.type for node in expressions))
     enumerated += [type_.key for type_ in types if isinstance(type_, MapType)]
     return {node.name for node in expressions if isinstance(node, nodes.Constant)} | _constants_in(enumerated)
 
 
 def _constants_in(types: Iterable[FiniteType]) -> set[str]:
-    return {name for type_ in _nested_types(types) for name in identifiers_in(getattr(type_, "text", ""))}
+    return {name for type_ in all_parts(*types) for name in identifiers_in(getattr(type_, "text", ""))}
 
 
 def _minimum(type_: IntType, constants: Container[str]) -> int | None:
@@ -297,39 +300,9 @@ def _parse_bound(text: str) -> BoundOf | None:
     return None
 
 
-def _types(declaration: Declaration) -> Iterator[FiniteType]:
-    """Yield all types that occur in the state and in action parameters."""
-    actions = (*declaration.initial, *declaration.actions)
-    return _nested_types(
-        [declaration.state, *(parameter.type for action in actions for parameter in action.parameters)]
-    )
-
-
 def contains(type_: FiniteType, *classes: type[Any]) -> bool:
     """True if the type, or any type nested in it, is an instance of one of the classes."""
-    return any(isinstance(nested, classes) for nested in _nested_types([type_]))
-
-
-def _nested_types(types: Iterable[FiniteType]) -> Iterator[FiniteType]:
-    """Yield the given types and all types nested in them."""
-    stack = list(types)
-    seen: set[int] = set()
-    while stack:
-        type_ = stack.pop()
-        if id(type_) in seen:
-            continue
-        seen.add(id(type_))
-        yield type_
-        stack += parts_of(type_)
-
-
-def parts_of(type_: FiniteType) -> list[FiniteType]:
-    """Return the types directly nested in a type."""
-    parts: list[FiniteType] = []
-    for name in ("options", "items", "fields"):
-        for part in getattr(type_, name, ()):
-            parts.append(part[1] if name == "fields" else part)
-    return parts + [getattr(type_, name) for name in ("item", "key", "value") if hasattr(type_, name)]
+    return any(isinstance(nested, classes) for nested in all_parts(type_))
 
 
 def _require_same_actions(declaration: Declaration, free: FreeConstants) -> None:

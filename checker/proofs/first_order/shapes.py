@@ -15,7 +15,7 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.lang.type_parts import all_parts
+from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import (
     BagType,
     BoolType,
@@ -35,7 +35,7 @@ from checker.lang.types import (
 from checker.proofs.first_order import numbers
 from checker.proofs.first_order.errors import Unsupported
 from checker.proofs.first_order.evaluator import Evaluator, expect
-from checker.proofs.first_order.free_constants import BoundOf, contains, parts_of
+from checker.proofs.first_order.free_constants import BoundOf, contains
 from checker.proofs.first_order.integers import INTEGER, at_most, constant_term
 from checker.proofs.first_order.logic import (
     FALSE,
@@ -308,7 +308,7 @@ def domain_of(m: Evaluator, type_: FiniteType) -> Any:
     """Return a key for comparing types. Types with equal keys have the same values in every instance of the model."""
     if isinstance(type_, IntType):
         return m.free.bounds(type_)
-    parts = [domain_of(m, part) for part in parts_of(type_)]
+    parts = [domain_of(m, part) for part in direct_parts(type_)]
     if isinstance(type_, SeqType | SetType):
         parts.append(type_.text or m.free.max_length(type_))
     return frozenset(parts) if isinstance(type_, UnionType) else (tag_of(type_), *parts)
