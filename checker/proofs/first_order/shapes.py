@@ -387,7 +387,8 @@ def _decompose(m: Evaluator, value: Value) -> Iterator[Decomposition]:
             yield Decomposition(TRUE, (None,), ())
         case Options(cases=options):
             for condition, inner in options:
-                yield from (_add_condition(condition, part) for part in _decompose(m, inner))
+                for case in _decompose(m, inner):
+                    yield evolve(case, condition=conj((condition, case.condition)))
         case Record(cls=cls, fields=fields):
             yield from _decompose_product(m, (cls,), tuple(inner for _, inner in fields))
         case Items(items=items):
@@ -406,10 +407,6 @@ def _decompose_product(m: Evaluator, label: Label, values: tuple[Value, ...]) ->
             yield Decomposition(
                 condition, (*label, *labels), tuple(term for case in combination for term in case.terms)
             )
-
-
-def _add_condition(condition: Formula, case: Decomposition) -> Decomposition:
-    return Decomposition(conj((condition, case.condition)), case.label, case.terms)
 
 
 # -- sizes and sums as terms --
