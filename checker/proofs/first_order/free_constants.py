@@ -113,12 +113,7 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     Raises SpecError if the set of actions depends on them.
     """
     cls = type(declaration.model)
-    sizes = {
-        name: mark.sort
-        for name, hint in field_hints(cls).items()
-        for mark in getattr(hint, "__metadata__", ())
-        if isinstance(mark, SizeOf)
-    }
+    sizes = size_constants(cls)
     types = {constant.name: constant.type for constant in declaration.constants}
     actions = (*declaration.initial, *declaration.actions)
     roots = [declaration.state, *(parameter.type for action in actions for parameter in action.parameters)]
@@ -149,6 +144,16 @@ def free_constants(declaration: Declaration) -> FreeConstants:
     constants = FreeConstants(sizes, upper_bounds, quorums, texts, QuorumSizes(texts, minima, fixed), values)
     _require_same_actions(declaration, constants)
     return constants
+
+
+def size_constants(cls: type[Any]) -> dict[str, type[Sort]]:
+    """Return the sort of each constant that is the size of one."""
+    return {
+        name: mark.sort
+        for name, hint in field_hints(cls).items()
+        for mark in getattr(hint, "__metadata__", ())
+        if isinstance(mark, SizeOf)
+    }
 
 
 def with_unread(free: FreeConstants, declaration: Declaration, program: Program) -> FreeConstants:

@@ -14,12 +14,10 @@ from checker.compiler.ir.traversal import iter_subexpressions
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import Declaration
-from checker.lang.bounds import SizeOf
 from checker.lang.errors import SpecError
-from checker.lang.hints import field_hints
 from checker.lang.plain import is_guessed
 from checker.lang.types import MapType, SetType, SortType
-from checker.proofs.first_order.free_constants import free_constants
+from checker.proofs.first_order.free_constants import free_constants, size_constants
 from checker.proofs.guessed_types import without_widening
 from checker.proofs.lemmas.consecution import Conjunct, Consecution
 from checker.proofs.lemmas.grounding import Grounder
@@ -47,10 +45,11 @@ class Instance:
         max_gates: int | None,
     ) -> None:
         self.declaration, self.session, narrowed = declaration, session, program
+        self._sizes = list(size_constants(type(declaration.model)))
         if is_guessed(program.state):
             with suppress(SpecError), without_widening(declaration):
                 initial = list(islice(ReferenceSystem(declaration, poll=self.poll).initial(), 1))
-                narrowed = narrow(program, _size_constants(declaration), initial)
+                narrowed = narrow(program, self._sizes, initial)
         begins = initial_conditions(declaration, program)
         theory = Theory(narrowed, begins=begins, goals=goals, poll=session.out_of_budget, max_gates=max_gates)
         theory.circuit.limit = MAX_GATES
@@ -80,7 +79,7 @@ class Instance:
     @cached_property
     def vocabulary(self) -> Vocabulary:
         """The source of templates."""
-        return Vocabulary(self.grounder, self.quorums, _size_constants(self.declaration), self.scope.can_call)
+        return Vocabulary(self.grounder, self.quorums, self._sizes, self.scope.can_call)
 
     @cached_property
     def sums(self) -> list[Template]:
@@ -156,16 +155,6 @@ class Instance:
         return [
             each for each, lanes in zip(conjuncts, samples.evaluate(violations), strict=True) if not lanes
         ]
-
-
-def _size_constants(declaration: Declaration) -> list[str]:
-    hints = field_hints(type(declaration.model))
-    return [
-        name
-        for name, hint in hints.items()
-        for mark in getattr(hint, "__metadata__", ())
-        if isinstance(mark, SizeOf)
-    ]
 
 
 def _sorts_in(parts: Sequence[ir.Expr]) -> list[str]:
