@@ -160,21 +160,12 @@ def _select_truth(_: Evaluator, choices: Sequence[Choice]) -> Value:
 
 
 def _select_member(_: Evaluator, choices: Sequence[Choice]) -> Value:
-    return Member(_merge_terms([(condition, cast(Member, value).cases) for condition, value in choices]))
-
-
-def _merge_terms(
-    choices: Sequence[tuple[Formula, tuple[tuple[Formula, Term], ...]]],
-) -> tuple[tuple[Formula, Term], ...]:
     conditions_by_term: dict[Term, list[Formula]] = {}
-    for condition, cases in choices:
-        for inner, term in cases:
+    for condition, value in choices:
+        for inner, term in cast(Member, value).cases:
             conditions_by_term.setdefault(term, []).append(conj((condition, inner)))
-    return tuple(
-        (either, term)
-        for term, conditions in conditions_by_term.items()
-        if (either := disj(conditions)) != FALSE
-    )
+    merged = [(disj(conditions), term) for term, conditions in conditions_by_term.items()]
+    return Member(tuple(case for case in merged if case[0] != FALSE))
 
 
 def _select_number(m: Evaluator, choices: Sequence[Choice]) -> Value:
