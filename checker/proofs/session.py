@@ -16,6 +16,7 @@ import psutil
 from attrs import define, evolve, field, frozen
 
 from checker.engine.search.budget import INTERRUPTED, out_of_share, out_of_time
+from checker.engine.search.system import OutOfBudget
 from checker.proofs.solvers.solver import Answer
 from checker.proofs.solvers.z3_solver import Z3Solver
 from checker.proofs.symbolic.circuit import Circuit, Lit
@@ -97,6 +98,11 @@ class Session:
         if self.timeout_s is not None and self.seconds >= self.timeout_s:
             return out_of_time(self.timeout_s)
         return next((each.reason for each in self._deadlines if each.seconds_left(self.seconds) <= 0), "")
+
+    def poll(self) -> None:
+        """Raise OutOfBudget if a limit was reached, or the user has interrupted the proof."""
+        if reason := self.out_of_budget():
+            raise OutOfBudget(reason)
 
     def time_limit(self, seconds: float | None, what: str) -> AbstractContextManager[None]:
         """Limit the block to `seconds` of work. Time that other programs take does not count.

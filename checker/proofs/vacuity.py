@@ -33,13 +33,7 @@ class Vacuity:
 
 def check_vacuity(declaration: Declaration, session: Session) -> Vacuity:
     """Check that the model has an initial state within the boundary, and a step from such a state."""
-
-    def poll() -> None:
-        reason = session.out_of_budget()
-        if reason:
-            raise OutOfBudget(reason)
-
-    system = ReferenceSystem(declaration, poll=poll)
+    system = ReferenceSystem(declaration, poll=session.poll)
     inside_count = 0
     try:
         for state in system.initial():

@@ -12,7 +12,6 @@ from checker.compiler.ir import nodes as ir
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.traversal import iter_subexpressions
 from checker.engine.reference.system import ReferenceSystem
-from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import Declaration
 from checker.lang.errors import SpecError
 from checker.lang.plain import is_guessed
@@ -48,7 +47,7 @@ class Instance:
         self._sizes = list(size_constants(type(declaration.model)))
         if is_guessed(program.state):
             with suppress(SpecError), without_widening(declaration):
-                initial = list(islice(ReferenceSystem(declaration, poll=self.poll).initial(), 1))
+                initial = list(islice(ReferenceSystem(declaration, poll=session.poll).initial(), 1))
                 narrowed = narrow(program, self._sizes, initial)
         begins = initial_conditions(declaration, program)
         theory = Theory(narrowed, begins=begins, goals=goals, poll=session.out_of_budget, max_gates=max_gates)
@@ -61,15 +60,10 @@ class Instance:
         self.grounder = Grounder(theory)
         self.consecution = Consecution(self.transitions, self.grounder, session)
 
-    def poll(self) -> None:
-        """Raise OutOfBudget if the time is up, or the user has interrupted the proof."""
-        if reason := self.session.out_of_budget():
-            raise OutOfBudget(reason)
-
     @cached_property
     def sampler(self) -> Sampler:
         """The generator of random walks."""
-        return Sampler(self.transitions, self.random, self.poll)
+        return Sampler(self.transitions, self.random, self.session.poll)
 
     @cached_property
     def reachable(self) -> Samples:

@@ -144,7 +144,7 @@ class Learner:
         """Return a lemma that excludes the first state of a CTI, if possible one that is inductive already."""
         instance = self.instance
         state = self.consecution.decode(failure.assignment, instance.transitions.variables)
-        separator = Separator(self._table(language.tier), state, instance.random, instance.poll)
+        separator = Separator(self._table(language.tier), state, instance.random, instance.session.poll)
         generalise = cache(partial(self._generalise, separator))
         cubes = separator.lightest(language.heaviest, lambda cube: self._accepts(generalise(cube)))
         if not cubes and language.greedy:

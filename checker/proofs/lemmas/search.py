@@ -251,7 +251,7 @@ class LemmaFinder(ExitStack):
                 if any(each.name in self._selected for each in own):
                     program = with_refinements(program, evolve(declaration, refinements=own))
                 return self._build_learner(declaration, program, LARGER_GATES)
-        self._base.instance.poll()
+        self._session.poll()
         return None
 
     def _carries_over(self, learner: Learner, goals: Sequence[str]) -> bool:
@@ -264,7 +264,7 @@ class LemmaFinder(ExitStack):
             return True  # adders are hard for a SAT solver, and easy for the first-order prover
         with suppress(OutOfBudget, TooLarge), self._session.time_limit(NEIGHBOUR_S, "testing lemmas"):
             return not isinstance(learner.consecution.closure(goals, [*own, *lemmas]), Counterexample)
-        learner.instance.poll()
+        self._session.poll()
         return True
 
     # -- the result --
