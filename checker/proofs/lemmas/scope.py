@@ -19,19 +19,13 @@ from checker.lang.types import EnumType, IntType, RecordType
 from checker.lang.wrappers import as_written
 
 
-def written_class(cls: type[Any]) -> type[Any]:
-    """Return the user's own class for a model with processes, and any other model class unchanged."""
-    lowering = lowering_of(cls)
-    return cls if lowering is None else lowering.original
-
-
 class Scope:
     """The names that are visible in the module of a model, or in the module of one of its base classes."""
 
     def __init__(self, declaration: Declaration) -> None:
         self._declaration = declaration
-        self.cls = written_class(type(declaration.model))
         self.lowering = lowering_of(declaration.model)
+        self.cls: type[Any] = type(declaration.model) if self.lowering is None else self.lowering.original
         self.enums = {
             each.cls.__name__: each.cls for each in all_parts(declaration.state) if isinstance(each, EnumType)
         }
