@@ -149,13 +149,13 @@ class Sampler:
         """Yield the states of one walk from each start."""
         lanes, columns = len(starts), transpose(starts, self._width)
         # Each walk has its own mix of actions. Otherwise timeouts and crashes would prevent all progress.
-        mix = [(action, ~self._some_lanes(lanes, 2)) for action in self._actions]
+        mix = [(action, ~self._quarter_of(lanes)) for action in self._actions]
         mix = [(action, allowed) for action, allowed in mix for _ in range(action.attempts)]
         for _ in range(sweeps):
             self._poll()
             self._random.shuffle(mix)
             for action, allowed in mix:
-                action.attempt(columns, lanes, allowed & ~self._some_lanes(lanes, 2), self._random)
+                action.attempt(columns, lanes, allowed & ~self._quarter_of(lanes), self._random)
             yield from transpose(columns, lanes)
 
     def _pick_unusual(self, states: Sequence[State], count: int) -> list[State]:
@@ -172,6 +172,5 @@ class Sampler:
             picked.append(states[_restrict(lanes, before_cut).bit_length() - 1])
         return picked
 
-    def _some_lanes(self, lanes: int, halvings: int) -> int:
-        mask = self._random.getrandbits(lanes)
-        return mask if halvings == 1 else mask & self._some_lanes(lanes, halvings - 1)
+    def _quarter_of(self, lanes: int) -> int:
+        return self._random.getrandbits(lanes) & self._random.getrandbits(lanes)
