@@ -68,6 +68,11 @@ class Leaf:
     type: ty.FiniteType
     guards: tuple[Term, ...] = ()
 
+    def rename(self, names: dict[Term, Term]) -> Leaf:
+        """Replace variables in the term and in its guards."""
+        guards = tuple(substitute(guard, names) for guard in self.guards)
+        return Leaf(substitute(self.term, names), self.type, guards)
+
 
 @frozen
 class Fact:
@@ -291,10 +296,7 @@ class Vocabulary:
 
     def _apart(self, leaf: Leaf) -> Leaf:
         """Return a leaf with new variables."""
-        names = {each: self._fresh(each.domain) for each in leaf.term.free}
-        return Leaf(
-            substitute(leaf.term, names), leaf.type, tuple(substitute(each, names) for each in leaf.guards)
-        )
+        return leaf.rename({each: self._fresh(each.domain) for each in leaf.term.free})
 
     # -- facts about one leaf --
 
@@ -519,9 +521,7 @@ class Vocabulary:
 def _with_owners_of(owner: Leaf, leaf: Leaf) -> Leaf:
     """Return a leaf of the same node or process as another, as far as their variables have the same domains."""
     names = {a: b for a, b in zip(leaf.term.free, owner.term.free, strict=False) if a.domain == b.domain}
-    return Leaf(
-        substitute(leaf.term, names), leaf.type, tuple(substitute(each, names) for each in leaf.guards)
-    )
+    return leaf.rename(names)
 
 
 def _lowest(type_: ty.IntType) -> int:
