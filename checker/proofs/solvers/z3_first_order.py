@@ -7,7 +7,7 @@ answers. A timeout can also end a query, and is then reported as the reason.
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 from attrs import frozen
@@ -16,9 +16,6 @@ from checker.lang.errors import InternalError
 from checker.proofs.solvers.deadlines import SolverThread, Stopwatch
 from checker.proofs.solvers.solver import Status
 from checker.proofs.solvers.z3_library import Address, Z3Error, library
-
-Options = Mapping[str, bool | int]
-"""Z3 solver parameters, by name."""
 
 
 @frozen
@@ -53,21 +50,14 @@ class FirstOrderQuery:
     ) -> None:
         z3 = self._z3 = library()
         self._watch = Stopwatch(timeout_s, stopped)
-        config = z3.mk_config()
-        context = self._context = z3.mk_context(config)
-        z3.del_config(config)
-        z3.set_error_handler(context, None)
+        context = self._context = z3.new_context()
         self._solver: Address = z3.mk_simple_solver(context)
         z3.solver_inc_ref(context, self._solver)
         self._thread = SolverThread(self._check, lambda: z3.interrupt(context))
         self._refused: FirstOrderAnswer | None = None
         try:
-            _set_options(
-                z3,
-                context,
-                self._solver,
-                {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb, "mbqi": model_based},
-            )
+            options = {"random_seed": seed, "rlimit": steps, "max_memory": memory_mb, "mbqi": model_based}
+            z3.set_options(context, self._solver, **options, ctrl_c=False)
             z3.solver_from_string(context, self._solver, text.encode())
             z3.raise_error(context)
             self._terms = {_bool_constant(z3, context, name): name for name in assumed}
@@ -88,7 +78,8 @@ class FirstOrderQuery:
                 return self._refused
             (code, seconds), reason = self._thread.result(self._watch)
             if code:
-                core = _core(z3, context, solver, self._terms) if code < 0 else frozenset()
+                terms = z3.unsat_core(context, solver) if code < 0 else []
+                core = frozenset(self._terms[term] for term in terms)
                 return FirstOrderAnswer("sat" if code > 0 else "unsat", seconds, core=core)
             message = z3.solver_get_reason_unknown(context, solver).decode(errors="replace")
             return FirstOrderAnswer("unknown", seconds, reason or f"Z3 gave up: {message}")
@@ -117,33 +108,8 @@ class FirstOrderQuery:
         return FirstOrderAnswer("unknown", self._watch.seconds, f"Z3 gave up: {error}")
 
 
-def _set_options(z3: Any, context: Address, solver: Address, options: Options) -> None:
-    params = z3.mk_params(context)
-    z3.params_inc_ref(context, params)
-    for name, value in options.items():
-        symbol = z3.mk_string_symbol(context, name.encode())
-        if isinstance(value, bool):
-            z3.params_set_bool(context, params, symbol, value)
-        else:
-            z3.params_set_uint(context, params, symbol, value)
-    z3.params_set_bool(context, params, z3.mk_string_symbol(context, b"ctrl_c"), False)
-    z3.solver_set_params(context, solver, params)
-    z3.raise_error(context)
-    z3.params_dec_ref(context, params)
-
-
 def _bool_constant(z3: Any, context: Address, name: str) -> Address:
     """Return the Boolean constant that the script declares under the given name."""
     symbol = z3.mk_string_symbol(context, name.encode())
     constant: Address = z3.mk_const(context, symbol, z3.mk_bool_sort(context))
     return constant
-
-
-def _core(z3: Any, context: Address, solver: Address, terms: Mapping[Address, str]) -> frozenset[str]:
-    vector = z3.solver_get_unsat_core(context, solver)
-    z3.raise_error(context)
-    z3.ast_vector_inc_ref(context, vector)
-    indices = range(z3.ast_vector_size(context, vector))
-    names = frozenset(terms[z3.ast_vector_get(context, vector, index)] for index in indices)
-    z3.ast_vector_dec_ref(context, vector)
-    return names

@@ -25,9 +25,9 @@ _C_TYPES: dict[str, Any] = {
 _SIGNATURES = {
     # name: result type, then argument types (p: pointer, i: int, u: unsigned, b: bool, q: uint64, s: string,
     # -: void)
-    "mk_config": "p", "del_config": "-p", "set_param_value": "-pss", "mk_context": "pp", "del_context": "-p",
+    "mk_config": "p", "del_config": "-p", "mk_context": "pp", "del_context": "-p",
     "set_error_handler": "-pp", "get_error_code": "ip", "get_error_msg": "spi", "interrupt": "-p",
-    "global_param_set": "-ss", "get_full_version": "s", "get_estimated_alloc_size": "q",
+    "get_full_version": "s", "get_estimated_alloc_size": "q",
     "mk_string_symbol": "pps", "mk_int_symbol": "ppi", "mk_bool_sort": "pp", "mk_true": "pp", "mk_false": "pp",
     "mk_const": "pppp", "mk_not": "ppp", "mk_eq": "pppp", "mk_ite": "ppppp", "mk_and": "ppup",
     "mk_implies": "pppp", "get_app_decl": "ppp",
@@ -65,6 +65,42 @@ class Library:
         code = self.get_error_code(context)
         if code:
             raise Z3Error(self.get_error_msg(context, code).decode(errors="replace"))
+
+    def new_context(self) -> Address:
+        """Create a context that does not count references to terms, and that reports errors as codes."""
+        config = self.mk_config()
+        context: Address = self.mk_context(config)
+        self.del_config(config)
+        self.set_error_handler(context, None)
+        return context
+
+    def set_options(self, context: Address, solver: Address, **options: bool | int) -> None:
+        """Set parameters of a solver."""
+        params = self.mk_params(context)
+        self.params_inc_ref(context, params)
+        for name, value in options.items():
+            set_value = self.params_set_bool if isinstance(value, bool) else self.params_set_uint
+            set_value(context, params, self.mk_string_symbol(context, name.encode()), value)
+        self.solver_set_params(context, solver, params)
+        self.raise_error(context)
+        self.params_dec_ref(context, params)
+
+    def new_finite_solver(self, context: Address, **options: bool | int) -> Address:
+        """Create a solver for finite domains, which the caller must release."""
+        solver: Address = self.mk_solver_for_logic(context, self.mk_string_symbol(context, b"QF_FD"))
+        self.solver_inc_ref(context, solver)
+        self.set_options(context, solver, **options)
+        return solver
+
+    def unsat_core(self, context: Address, solver: Address) -> list[Address]:
+        """Return the assumptions that the last check needed."""
+        vector = self.solver_get_unsat_core(context, solver)
+        self.raise_error(context)
+        self.ast_vector_inc_ref(context, vector)
+        size = self.ast_vector_size(context, vector)
+        core = [self.ast_vector_get(context, vector, index) for index in range(size)]
+        self.ast_vector_dec_ref(context, vector)
+        return core
 
 
 def _address(function: Any) -> int:
@@ -105,15 +141,8 @@ def version() -> str:
 def answer(text: str, seed: int) -> str:
     """Run Z3 on an SMT-LIB script. Return "sat", "unsat", or "unknown" followed by the reason."""
     z3 = library()
-    config = z3.mk_config()
-    context = z3.mk_context(config)
-    z3.set_error_handler(context, None)
-    solver = z3.mk_solver_for_logic(context, z3.mk_string_symbol(context, b"QF_FD"))
-    z3.solver_inc_ref(context, solver)
-    params = z3.mk_params(context)
-    z3.params_inc_ref(context, params)
-    z3.params_set_uint(context, params, z3.mk_string_symbol(context, b"random_seed"), seed)
-    z3.solver_set_params(context, solver, params)
+    context = z3.new_context()
+    solver = z3.new_finite_solver(context, random_seed=seed)
     z3.solver_from_string(context, solver, text.encode())
     z3.raise_error(context)
     code: int = z3.solver_check_assumptions(context, solver, 0, None)

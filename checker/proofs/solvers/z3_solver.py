@@ -49,9 +49,11 @@ class Z3Solver:
         self._memory_mb = memory_mb
         self._stopped = stopped
         self._z3 = library()
-        self._context: Address = _new_context(self._z3)
+        self._context = self._z3.new_context()
         self._terms = _Terms(self._z3, self._context, circuit)
-        self._solver: Address = _new_solver(self._z3, self._context, seed, memory_mb)
+        self._solver = self._z3.new_finite_solver(
+            self._context, random_seed=seed, max_memory=memory_mb, ctrl_c=False
+        )
         self._pending: list[Lit] = []
         self._proxies: dict[Lit, Address] = {}
         self._thread: SolverThread[int] | None = None
@@ -152,7 +154,8 @@ class Z3Solver:
         if code == _SAT:
             return Answer("sat", watch.seconds, assignment=self._assignment())
         if code == _UNSAT:
-            return Answer("unsat", watch.seconds, core=self._core(proxies))
+            core = sorted(proxies[term] for term in self._z3.unsat_core(self._context, self._solver))
+            return Answer("unsat", watch.seconds, core=tuple(core))
         if not reason:
             message = self._z3.solver_get_reason_unknown(self._context, self._solver)
             reason = self._format_reason(message.decode(errors="replace"))
@@ -175,16 +178,6 @@ class Z3Solver:
                 assignment[number] = z3.get_bool_value(context, value) == _SAT
         z3.model_dec_ref(context, model)
         return assignment
-
-    def _core(self, proxies: dict[Address, Lit]) -> tuple[Lit, ...]:
-        z3, context = self._z3, self._context
-        vector = z3.solver_get_unsat_core(context, self._solver)
-        z3.raise_error(context)
-        z3.ast_vector_inc_ref(context, vector)
-        size = z3.ast_vector_size(context, vector)
-        core = [proxies[z3.ast_vector_get(context, vector, index)] for index in range(size)]
-        z3.ast_vector_dec_ref(context, vector)
-        return tuple(sorted(core))
 
 
 class _Terms:
@@ -246,26 +239,3 @@ class _Terms:
             make, arguments = self._z3.mk_eq, inputs
         address: Address = make(self._context, *arguments)
         return address
-
-
-def _new_context(z3: Any) -> Address:
-    """Create a context that does not count references to terms, and that reports errors as codes."""
-    config = z3.mk_config()
-    context: Address = z3.mk_context(config)
-    z3.del_config(config)
-    z3.set_error_handler(context, None)
-    return context
-
-
-def _new_solver(z3: Any, context: Address, seed: int, memory_mb: int) -> Address:
-    solver: Address = z3.mk_solver_for_logic(context, z3.mk_string_symbol(context, b"QF_FD"))
-    z3.solver_inc_ref(context, solver)
-    params = z3.mk_params(context)
-    z3.params_inc_ref(context, params)
-    for name, value in (("random_seed", seed), ("max_memory", memory_mb)):
-        z3.params_set_uint(context, params, z3.mk_string_symbol(context, name.encode()), value)
-    z3.params_set_bool(context, params, z3.mk_string_symbol(context, b"ctrl_c"), False)
-    z3.solver_set_params(context, solver, params)
-    z3.raise_error(context)
-    z3.params_dec_ref(context, params)
-    return solver
