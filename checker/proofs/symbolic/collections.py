@@ -6,7 +6,6 @@ from itertools import combinations
 from typing import Any, cast
 
 from checker.compiler.ir import nodes
-from checker.compiler.ir.nodes import Expr
 from checker.lang.types import FiniteType, MapType, SetType
 from checker.proofs.symbolic import bags, integers, sequences
 from checker.proofs.symbolic.bags import count_distinct, support
@@ -317,10 +316,6 @@ def _support(m: Evaluator, _: nodes.Support, bag: BagOf) -> Value:
     return support(m.circuit, bag)
 
 
-def _no_operands(_: Any) -> tuple[Expr | None, ...]:
-    return ()
-
-
 COLLECTIONS: dict[type[Any], Handler] = {
     nodes.MakeSeq: strict(operand_fields("items"), _make_seq),
     nodes.Concat: strict(operand_fields("parts"), _concat),
@@ -331,7 +326,7 @@ COLLECTIONS: dict[type[Any], Handler] = {
     nodes.Enumerate: strict(operand_fields("sequence"), _enumerate),
     nodes.Length: strict(operand_fields("collection"), _length),
     nodes.Member: strict(operand_fields("item", "collection"), _member),
-    nodes.Every: strict(_no_operands, _every),
+    nodes.Every: strict(operand_fields(), _every),
     nodes.MakeSet: strict(operand_fields("items"), _make_set),
     nodes.SetOperation: strict(operand_fields("left", "right"), _set_operation),
     nodes.Subset: strict(operand_fields("left", "right"), _subset),
