@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
 
 from checker.lang.types import FiniteType
@@ -45,28 +46,24 @@ def add(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Number) 
     limit = 1 if bag.symbolic or cardinality(type_) > MAX_UNIVERSE // 4 else MAX_EXPANSION
     expanded = expand(c, type_, item, limit)
     if expanded is None:
-        return _merge(c, bag, BagOf({}, ((item, copies),)))
+        return sum_of(c, bag, BagOf({}, ((item, copies),)))
     table = {value: integers.total(c, [(lit, copies)]) for value, lit in expanded.items()}
-    return _merge(c, bag, BagOf(table))
+    return sum_of(c, bag, BagOf(table))
 
 
-def sum_of(c: Circuit, _: FiniteType, left: BagOf, right: BagOf) -> BagOf:
+def sum_of(c: Circuit, left: BagOf, right: BagOf) -> BagOf:
     """Return the sum of two bags."""
-    return _merge(c, left, right)
-
-
-def _merge(c: Circuit, left: BagOf, right: BagOf) -> BagOf:
     known = dict(left.concrete)
     for item, copies in right.concrete.items():
         known[item] = integers.add(c, known[item], copies) if item in known else copies
     symbolic = symbolic_counts(c, BagOf({}, left.symbolic + right.symbolic))
-    return _drop_empty(known, symbolic)
+    return _drop_empty(known, symbolic.items())
 
 
-def _drop_empty(known: dict[Any, Number], symbolic: dict[Value, Number]) -> BagOf:
+def _drop_empty(known: dict[Any, Number], symbolic: Iterable[tuple[Value, Number]]) -> BagOf:
     return BagOf(
         {item: copies for item, copies in known.items() if copies != ZERO},
-        tuple((member, copies) for member, copies in symbolic.items() if copies != ZERO),
+        tuple((member, copies) for member, copies in symbolic if copies != ZERO),
     )
 
 
@@ -80,10 +77,7 @@ def remove(c: Circuit, type_: FiniteType, bag: BagOf, item: Value, copies: Numbe
     for value, count in bag.symbolic:
         remaining, wanted = _take_copies(c, equal(c, type_, item, value), count, wanted)
         symbolic.append((value, remaining))
-    return BagOf(
-        {value: count for value, count in known.items() if count != ZERO},
-        tuple((value, count) for value, count in symbolic if count != ZERO),
-    )
+    return _drop_empty(known, symbolic)
 
 
 def _take_copies(c: Circuit, matches: Lit, available: Number, wanted: Number) -> tuple[Number, Number]:

@@ -300,8 +300,9 @@ def _bag_remove(m: Evaluator, node: nodes.BagRemove, bag: BagOf, item: Value, co
 
 
 def _bag_operation(m: Evaluator, node: nodes.BagOperation, left: BagOf, right: BagOf) -> Value:
-    combine = bags.sum_of if node.operator == "+" else bags.difference
-    return combine(m.circuit, item_type_of(node.type), left, right)
+    if node.operator == "+":
+        return bags.sum_of(m.circuit, left, right)
+    return bags.difference(m.circuit, item_type_of(node.type), left, right)
 
 
 def _bag_included(m: Evaluator, node: nodes.BagIncluded, left: BagOf, right: BagOf) -> Value:
