@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import FiniteType, MapType, RecordType, SeqType, TupleType, UnionType
 from checker.lang.values import Map
 from checker.proofs.symbolic import integers
@@ -66,16 +67,10 @@ def _expand_parts(
 
 
 def _product(c: Circuit, type_: RecordType | TupleType, value: Product, limit: int) -> Expansion | None:
-    if isinstance(type_, TupleType):
-        combinations = _expand_parts(c, zip(type_.items, value.parts, strict=True), limit)
-        return None if combinations is None else merge_conditions(c, combinations)
-    types = [part for _, part in type_.fields]
-    combinations = _expand_parts(c, zip(types, value.parts, strict=True), limit)
-    return (
-        None
-        if combinations is None
-        else merge_conditions(c, ((build_record(type_, parts), lit) for parts, lit in combinations))
-    )
+    combinations = _expand_parts(c, zip(direct_parts(type_), value.parts, strict=True), limit)
+    if combinations is not None and isinstance(type_, RecordType):
+        combinations = [(build_record(type_, parts), lit) for parts, lit in combinations]
+    return None if combinations is None else merge_conditions(c, combinations)
 
 
 def _union(c: Circuit, type_: UnionType, value: Union, limit: int) -> Expansion | None:
