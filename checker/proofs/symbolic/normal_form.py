@@ -73,16 +73,8 @@ def _set(c: Circuit, type_: SetType, value: SetOf) -> Value:
     entries = entries_of(type_.item, value)
     if len(lits) != len(entries):
         return value
-    slots = _compact_members(c, list(zip(lits, (inner for _, inner in entries), strict=True)), type_.capacity)
-    return SetOf({}, slots)
-
-
-def _compact_members(
-    c: Circuit, entries: list[tuple[Lit, Value]], capacity: int
-) -> tuple[tuple[Lit, Value], ...]:
-    return compact(c, Seq(tuple(entry for entry in entries if entry[0] != FALSE), dense=False)).entries[
-        :capacity
-    ]
+    present = tuple((lit, inner) for lit, (_, inner) in zip(lits, entries, strict=True) if lit != FALSE)
+    return SetOf({}, compact(c, Seq(present, dense=False)).entries[: type_.capacity])
 
 
 def _bag(c: Circuit, type_: BagType, value: BagOf) -> Value:
