@@ -30,11 +30,6 @@ from checker.proofs.symbolic.values import (
 )
 
 
-def option_index(type_: UnionType, option: FiniteType) -> int:
-    """Return the index of a member type in a union type."""
-    return type_.options.index(option)
-
-
 def coerce(c: Circuit, value: Value, source: FiniteType, target: FiniteType) -> Value:
     """Coerce a value from one type to another. Concrete members of sets and bags need no conversion."""
     if source == target or isinstance(value, Undefined):

@@ -9,7 +9,7 @@ from checker.compiler.ir.nodes import Expr
 from checker.lang.types import IntType, RecordType, UnionType
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE
-from checker.proofs.symbolic.coercion import coerce, option_index
+from checker.proofs.symbolic.coercion import coerce
 from checker.proofs.symbolic.comparisons import equal, less
 from checker.proofs.symbolic.evaluator import Environment, Evaluator, Handler
 from checker.proofs.symbolic.lifting import lift
@@ -144,13 +144,14 @@ def _update_operands(node: nodes.Update) -> tuple[Expr | None, ...]:
 def _is(_: Evaluator, node: nodes.Is, value: Value) -> Value:
     if not isinstance(value, Union):
         return Truth(TRUE)
-    return Truth(value.options[option_index(cast(UnionType, node.value.type), node.option)][0])
+    lit, _inner = value.options[cast(UnionType, node.value.type).options.index(node.option)]
+    return Truth(lit)
 
 
 def _as(m: Evaluator, node: nodes.As, value: Value) -> Value:
     if not isinstance(value, Union):
         return value
-    lit, inner = value.options[option_index(cast(UnionType, node.value.type), node.type)]
+    lit, inner = value.options[cast(UnionType, node.value.type).options.index(node.type)]
     m.fail(-lit)
     return UNDEFINED if lit == FALSE else inner
 
