@@ -34,14 +34,19 @@ from checker.teaching.grades import Check
 from checker.teaching.grades import Grade as Grade
 from checker.teaching.limits import DEFAULT_LIMITS, Limits
 from checker.teaching.programs import Program, read_program
-from checker.teaching.traces import build_given_trace, build_simulator, parse_answer_trace, parse_steps
+from checker.teaching.traces import (
+    QUOTES,
+    build_given_trace,
+    build_simulator,
+    parse_answer_trace,
+    parse_steps,
+)
 from checker.teaching.visibility import parse_path
 from checker.tools.assumptions.audit import audit
 
 MAX_VALUE_LENGTH = 4000
 """Maximum number of characters in an answer that is a value or numbers."""
 
-QUOTES = "\"'`\u2018\u2019“”"
 _LITERAL_NODES = ast.Name | ast.Constant | ast.Set | ast.Dict | ast.List | ast.Tuple | ast.Call | ast.USub
 
 HAS_PROCESSES = sys.platform not in ("emscripten", "wasi")
@@ -114,7 +119,7 @@ def _grade_prediction(exercise: Exercise, answer: str) -> Grade:
         raise CallError(
             "exercise/no-value" if answer else "exercise/no-answer",
             f"`{answer[:40]}` cannot be read as a value of `{exercise.asks}`",
-            instead="Give only the value, written as in the trace, with its brackets.",
+            instead="Give only the value, with its brackets, as the trace writes it under `changes`.",
         )
     return Grade(False, f"{exercise.asks} is something else after the step")
 
@@ -272,9 +277,9 @@ def _grade_assumptions(exercise: Exercise, answer: str) -> Grade:
     """Compare the answer's assumption numbers with the assumptions that the property depends on."""
     rows = _audit_assumptions(exercise.spec, tuple(exercise.assignments), exercise.goal)
     needed = {number for number, (_, is_needed) in enumerate(rows, start=1) if is_needed}
-    chosen = set(map(int, re.findall(r"\d+", answer)))
-    unknown = sorted(number for number in chosen if not 1 <= number <= len(rows))
-    if unknown or not (chosen or _strip_prose(answer, "assumptions").lower() == "none"):
+    chosen = _parse_numbers(_strip_prose(answer, "assumptions"))
+    unknown = sorted(number for number in chosen or () if not 1 <= number <= len(rows))
+    if unknown or chosen is None:
         raise CallError(
             "exercise/no-assumption",
             f"there is no assumption {', '.join(map(str, unknown)) or f'`{answer[:40]}`'}",
@@ -284,6 +289,14 @@ def _grade_assumptions(exercise: Exercise, answer: str) -> Grade:
     if chosen == needed:
         return Grade(True, f"without each of them, `{exercise.goal}` fails")
     return Grade(False, f"that is not the set of assumptions that `{exercise.goal}` depends on")
+
+
+def _parse_numbers(text: str) -> set[int] | None:
+    """Read a list such as `1, 2 and 4`, or `none`. Return None for other text, which may negate or span numbers."""
+    words = [word for word in re.split(r"[\s,;&\uff0c、()\[\]{}]", text.lower()) if word not in ("", "and")]
+    if words == ["none"]:
+        return set()
+    return set(map(int, words)) if words and all(map(str.isdecimal, words)) else None
 
 
 @lru_cache(maxsize=4)

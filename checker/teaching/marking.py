@@ -31,7 +31,7 @@ from checker.tools.parallel_map import side_by_side
 
 _PROGRAM_KINDS = ("fix", "lab")
 _TEXT_SUFFIXES = (".txt", ".json")
-_UNREADABLE = ("exercise/no-value", "exercise/no-number", "exercise/no-assumption")
+_UNREADABLE = ("exercise/no-value", "exercise/no-number", "exercise/no-assumption", "exercise/no-run")
 
 
 @frozen

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from checker.checking.drawn_trace import trace_of
 from checker.engine.search.system import State
@@ -22,10 +22,15 @@ from checker.result.trace import Trace
 from checker.teaching.exercise import Exercise
 from checker.tools.replay.recorded import RecordedTrace, parse, read_trace
 
-STEP = re.compile(r"\s*+(?:\d++\s++)?([a-z_]\w*+\(.*\)|\w++(?:\([^()]*+\))?: .+)\s*+", re.IGNORECASE)
+STEP = re.compile(
+    r"\s*+(?:\d++[.):]\s*+|(?:\d++|[-*•])\s++)?([a-z_]\w*+\(.*\)|\w++(?:\([^()]*+\))?: .+)[\s.,;]*+",
+    re.IGNORECASE,
+)
 """Matches a step as a counterexample prints it, "3  rm_prepares(rm1)", or as the explorer labels it, "n1:
-election timeout".
+election timeout". It may be an item of a numbered or bulleted list.
 """
+
+QUOTES = "\"'`\u2018\u2019“”"
 
 MAX_LISTED_STEPS = 6
 MAX_ANSWER_BYTES = 4 << 20
@@ -78,9 +83,8 @@ def parse_steps(
     """
     moments = list(after or game.follow(()).states)
     for number, text in enumerate(texts, start=1):
-        wanted = _normalise(text)
         enabled = _label_steps(game, moments[-1].state)
-        matches = [(names, step) for names, step in enabled if wanted in map(_normalise, names)]
+        matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
             raise CallError(
                 "exercise/no-step",
@@ -123,8 +127,18 @@ def _label_steps(game: Simulator, state: State) -> list[tuple[list[str], NamedSt
     return steps
 
 
+def _match_steps(
+    text: str, steps: list[tuple[list[str], NamedStep]], normalise: Callable[[str], str]
+) -> list[tuple[list[str], NamedStep]]:
+    return [(names, step) for names, step in steps if normalise(text) in map(normalise, names)]
+
+
 def _normalise(text: str) -> str:
     return "".join(text.split()).replace("`", "")
+
+
+def _normalise_loosely(text: str) -> str:
+    return re.sub(f"[{QUOTES}]", "", _normalise(text)).rstrip(".,;").lower()
 
 
 def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
@@ -155,7 +169,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
     steps = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
     if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(
-            "exercise/no-run",
+            "exercise/no-run" if text.strip() else "exercise/no-answer",
             f"the file `{answer}` contains {f'more than {MAX_ANSWER_STEPS:,}' if steps else 'no'} steps",
             instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
         )

@@ -50,3 +50,36 @@ def test_a_spreadsheet_and_an_unreadable_answer_are_not_graded(tmp_path):
     marks = {mark["student"]: mark["result"] for mark in json.loads(run.stdout)["submissions"]}
     assert marks == {"ada": "right", "bo": "wrong", "cy": "not graded", "all": "not graded"}
     assert run.exit_code == 3
+
+
+def test_assumptions_are_not_picked_out_of_a_sentence():
+    exercise = find_exercise("what-it-rests-on")
+    for answer in ("1, 2 and 3.", "{3, 2, 1}", "Assumptions: 1 2 3"):
+        assert grade_answer(exercise, answer).right, answer
+    for answer in ("1; 2", "None."):
+        assert not grade_answer(exercise, answer).right, answer
+    for answer in ("1, but not 2 or 3", "not 1, 2, 3", "1-3", "and"):
+        with pytest.raises(CallError, match="there is no assumption"):
+            grade_answer(exercise, answer)
+
+
+def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
+    steps = find_exercise("lost-update").solution.strip().splitlines()
+    forms = {
+        "numbered": [f"{number}. {step}" for number, step in enumerate(steps, 1)],
+        "bullets": [f"- {step}." for step in steps],
+        "capitals": [step.capitalize() for step in steps],
+        "quotes": [step.replace("(", '("').replace(")", '")') for step in steps],
+        "short": [f"- {step}" for step in steps[:-1]],
+        "prose": ["both clients read, and then both write"],
+        "blank": [""],
+    }
+    for name, lines in forms.items():
+        (tmp_path / f"{name}.txt").write_text("\n".join(lines))
+    run = quorate("grade", "lost-update", tmp_path, "--format=json", "--jobs=1")
+    marks = {mark["student"]: mark["result"] for mark in json.loads(run.stdout)["submissions"]}
+    assert marks == dict.fromkeys(forms, "right") | {
+        "short": "wrong",
+        "blank": "wrong",
+        "prose": "not graded",
+    }
