@@ -62,7 +62,7 @@ def evaluate_bound(bound: Bound, constants: Mapping[str, Any], place: Place) -> 
     """Evaluate a bound to an integer under the given constants."""
     if isinstance(bound, int):
         return bound
-    value = _evaluate(bound, constants, place)
+    value = evaluate_constant(bound, constants, place)
     if type(value) is bool or not isinstance(value, int):
         raise _invalid_bound_error(bound, place, ValueError(f"it is {value!r}, not an integer"))
     return value
@@ -70,15 +70,11 @@ def evaluate_bound(bound: Bound, constants: Mapping[str, Any], place: Place) -> 
 
 def evaluate_condition(condition: str, constants: Mapping[str, Any], place: Place) -> bool:
     """Evaluate a Boolean expression over the constants."""
-    return bool(_evaluate(condition, constants, place))
+    return bool(evaluate_constant(condition, constants, place))
 
 
 def evaluate_constant(text: str, constants: Mapping[str, Any], place: Place) -> Any:
     """Evaluate an expression over the constants. A bare name may be a constant of any type."""
-    return _evaluate(text, constants, place)
-
-
-def _evaluate(text: str, constants: Mapping[str, Any], place: Place) -> Any:
     try:
         return _evaluate_node(ast.parse(text, mode="eval").body, constants)
     except KeyError as error:
