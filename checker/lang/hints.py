@@ -229,9 +229,6 @@ def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> 
     return NoneType if value is None else substitute(value, given)
 
 
-_durable: dict[Any, dict[str, bool]] = {}
-
-
 # -- type arguments --
 
 
@@ -411,21 +408,17 @@ PYTHON_CLASS = "__quorate_python_class__"
 """The attribute in which a generated record class stores the user's class, which has the annotations."""
 
 
+@memoize
 def durability(cls: type[Any]) -> dict[str, bool]:
     """Map each field of a node's state to True if it is durable and False if it is volatile. Unmarked fields
     are omitted.
     """
-    cls = getattr(cls, PYTHON_CLASS, cls)
-    if cls in _durable:
-        return _durable[cls]
-    is_durable = {
+    return {
         name: mark.durable
-        for name, hint in field_hints(cls).items()
+        for name, hint in field_hints(getattr(cls, PYTHON_CLASS, cls)).items()
         for mark in getattr(hint, "__metadata__", ())
         if isinstance(mark, Durability)
     }
-    _durable[cls] = is_durable
-    return is_durable
 
 
 def sort_sizes(cls: type[Any], constants: Mapping[str, Any]) -> dict[type[Sort], int]:
