@@ -21,7 +21,7 @@ from checker.frontend.classes import user_classes
 from checker.frontend.owners import is_generated, is_trusted_module, is_user_class, is_user_function
 from checker.frontend.walker import Origin, Walker
 from checker.lang import source
-from checker.lang.hints import field_hints, members
+from checker.lang.hints import field_hints, members, strip_annotated
 from checker.lang.introspection import is_record_class
 from checker.lang.plain import field_names, is_mutable_value
 from checker.lang.shared import NO_DEFAULT, Each, FieldOfClass, Shared, default_of, each
@@ -55,8 +55,7 @@ def factories_of(cls: type[Any], name: str) -> Iterator[Any]:
     elif declared is not None and declared.default_factory is not dataclasses.MISSING:
         yield declared.default_factory
     elif issubclass(cls, Shared) and default_of(cls, name) is NO_DEFAULT:
-        hint = field_hints(cls).get(name)
-        bare = getattr(hint, "__origin__", None) if hasattr(hint, "__metadata__") else hint
+        bare = strip_annotated(field_hints(cls).get(name))
         if len(members(bare)) == 1 and isinstance(empty := get_origin(bare) or bare, type):
             yield empty
 

@@ -408,6 +408,11 @@ PYTHON_CLASS = "__quorate_python_class__"
 """The attribute in which a generated record class stores the user's class, which has the annotations."""
 
 
+def strip_annotated(hint: Any) -> Any:
+    """Return `T` for `Annotated[T, ...]`, and any other annotation unchanged."""
+    return hint.__origin__ if get_origin(hint) is Annotated else hint
+
+
 @memoize
 def durability(cls: type[Any]) -> dict[str, bool]:
     """Map each field of a node's state to True if it is durable and False if it is volatile. Unmarked fields

@@ -11,12 +11,12 @@ from collections.abc import Callable, Hashable, Iterable
 from functools import wraps
 from operator import is_
 from types import NoneType
-from typing import Annotated, Any, TypeVar, get_args, get_origin
+from typing import Any, TypeVar, get_args, get_origin
 
 import attrs
 
 from checker.lang import records
-from checker.lang.hints import field_hints_of, members, memoize, type_arguments
+from checker.lang.hints import field_hints_of, members, memoize, strip_annotated, type_arguments
 from checker.lang.plain import build, hints_in, is_mutable_hint, is_mutable_value, record_fields
 from checker.lang.protocol import HANDLERS, C, CancelTimer, M, NodeProtocol, R, Reply, S, Send, SetTimer
 from checker.lang.shared import Each
@@ -92,8 +92,7 @@ def as_declared(value: Any, hint: Any, every: Callable[[Any], Iterable[Any]]) ->
     if not _may_convert(hint):
         return value
     cls = class_of(value)
-    for option in members(hint.__origin__ if get_origin(hint) is Annotated else hint):
-        bare = option.__origin__ if get_origin(option) is Annotated else option
+    for bare in map(strip_annotated, members(strip_annotated(hint))):
         declared, parts = get_origin(bare) or bare, get_args(bare)
         if declared is set and cls in (set, frozenset):
             return set(value)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar, dataclass_tr
 import attrs
 
 from checker.lang.errors import nearest
-from checker.lang.hints import field_hints, members
+from checker.lang.hints import field_hints, members, strip_annotated
 from checker.lang.introspection import is_named_tuple, own_annotations
 
 T = TypeVar("T")
@@ -151,8 +151,7 @@ def initial_value(cls: type[Any], name: str) -> Any:
     default = default_of(cls, name)
     if default is not NO_DEFAULT:
         return copy.deepcopy(default)
-    hint = field_hints(cls)[name]
-    bare = hint.__origin__ if hasattr(hint, "__metadata__") else hint
+    bare = strip_annotated(field_hints(cls)[name])
     try:
         return None if type(None) in members(bare) else (get_origin(bare) or bare)()
     except TypeError as error:

@@ -9,7 +9,7 @@ import ast
 import inspect
 from collections.abc import Iterator
 from types import FunctionType
-from typing import Annotated, Any, get_origin
+from typing import Any
 
 import attrs
 
@@ -20,7 +20,7 @@ from checker.lang import source
 from checker.lang.bounds import Durability
 from checker.lang.errors import SpecError
 from checker.lang.extensions import extended_types, is_larger_record
-from checker.lang.hints import extends, field_hints
+from checker.lang.hints import extends, field_hints, strip_annotated
 from checker.lang.introspection import signature
 from checker.lang.model import ROLE, Role
 from checker.lang.node_class import BaseNode
@@ -44,7 +44,7 @@ def _check_fields(old: type[Any], new: type[Any]) -> None:
         new_hint = after[name]
         if new_hint == hint or (
             (issubclass(new, BaseNode) or _durability_marks(new_hint) == _durability_marks(hint))
-            and extends(_strip_annotated(new_hint), _strip_annotated(hint))
+            and extends(strip_annotated(new_hint), strip_annotated(hint))
         ):
             continue
         raise SpecError(
@@ -62,13 +62,9 @@ def _durability_marks(hint: Any) -> tuple[Any, ...]:
     return tuple(mark for mark in getattr(hint, "__metadata__", ()) if isinstance(mark, Durability))
 
 
-def _strip_annotated(hint: Any) -> Any:
-    return hint.__origin__ if get_origin(hint) is Annotated else hint
-
-
 def _format_field_type(hint: Any) -> str:
     mark = next((("Durable" if marker.durable else "Volatile") for marker in _durability_marks(hint)), None)
-    type_name = format_annotation(_strip_annotated(hint))
+    type_name = format_annotation(strip_annotated(hint))
     return type_name if mark is None else f"{mark}[{type_name}]"
 
 

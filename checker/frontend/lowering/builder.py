@@ -15,7 +15,7 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from inspect import iscoroutinefunction, ismemberdescriptor
 from types import FunctionType
-from typing import Annotated, Any, get_origin
+from typing import Any, get_origin
 
 from attrs import define, evolve, field, frozen
 
@@ -68,7 +68,7 @@ from checker.frontend.lowering.reachable import Reachable
 from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
-from checker.lang.hints import field_hints
+from checker.lang.hints import field_hints, strip_annotated
 
 IMPLICIT = (KeyError, IndexError, ValueError, ZeroDivisionError, StopIteration)
 """The exceptions of built-in operations that a process can catch, by naming them or a base below `Exception`."""
@@ -525,8 +525,7 @@ class Builder(ABC):
             case ast.Name(name):
                 return isinstance(self.globals.namespace.get(name), list | set | dict)
             case ast.Attribute(ast.Name("self"), name):
-                hint: Any = field_hints(self.setting.model).get(name)
-                hint = hint.__origin__ if get_origin(hint) is Annotated else hint
+                hint = strip_annotated(field_hints(self.setting.model).get(name))
                 return (get_origin(hint) or hint) not in (int, float, str, tuple, frozenset)
         return isinstance(node, ast.Attribute)
 

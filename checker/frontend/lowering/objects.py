@@ -7,7 +7,7 @@ import dataclasses
 import inspect
 from enum import Enum
 from types import FunctionType, ModuleType
-from typing import Annotated, Any, get_args, get_origin
+from typing import Any, get_args, get_origin
 
 import attrs
 
@@ -31,7 +31,7 @@ from checker.frontend.lowering.builder import Builder
 from checker.frontend.owners import is_user_class
 from checker.frontend.references import MISSING, lookup
 from checker.lang.errors import SpecError, nearest
-from checker.lang.hints import field_hints_of
+from checker.lang.hints import field_hints_of, strip_annotated
 from checker.lang.processes import Service
 from checker.lang.shared import Each, default_of
 from checker.lang.values import Sort
@@ -39,14 +39,14 @@ from checker.lang.values import Sort
 
 def class_of(hint: Any) -> type[Any] | None:
     """Return the class that an annotation names, without its arguments; None for a union or another special form."""
-    bare = hint.__origin__ if get_origin(hint) is Annotated else hint
+    bare = strip_annotated(hint)
     cls = get_origin(bare) or bare
     return cls if isinstance(cls, type) and cls.__module__ not in ("types", "typing") else None
 
 
 def type_arguments(hint: Any) -> tuple[Any, ...]:
     """Return the arguments of a generic annotation, ignoring `Annotated`."""
-    return get_args(hint.__origin__ if get_origin(hint) is Annotated else hint)
+    return get_args(strip_annotated(hint))
 
 
 def is_service(hint: Any) -> bool:
