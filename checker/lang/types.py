@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from itertools import combinations, product
-from math import comb
+from math import comb, prod
 from typing import Any
 
 import attrs
@@ -188,10 +188,7 @@ class RecordType:
         return None
 
     def count(self) -> int:
-        total = 1
-        for _, kind in self.fields:
-            total *= kind.count()
-        return total
+        return prod(kind.count() for _, kind in self.fields)
 
     def members(self) -> Iterator[Any]:
         names = [attribute.alias or attribute.name for attribute in attrs.fields(self.cls)]
@@ -265,10 +262,7 @@ class TupleType:
         return None
 
     def count(self) -> int:
-        total = 1
-        for kind in self.items:
-            total *= kind.count()
-        return total
+        return prod(kind.count() for kind in self.items)
 
     def members(self) -> Iterator[Any]:
         return product(*[list(kind.members()) for kind in self.items])
