@@ -446,9 +446,6 @@ class BagType:
     def _counts(self, length: int) -> Iterator[tuple[int, ...]]:
         """Yield every tuple of copy counts for `length` members that respects the bounds."""
         capacity = self.capacity if self.capacity is not None else _require_limit(self.max_count) * length
-        if length == 0:
-            yield ()
-            return
 
         def extend(remaining: int, left: int) -> Iterator[tuple[int, ...]]:
             if remaining == 0:
