@@ -129,8 +129,7 @@ def is_mutable(kind: FiniteType) -> bool:
     """True if the Python value of a type can itself be changed in place, whatever its parts are."""
     if isinstance(kind, RecordType):
         cls = python_class(kind.cls)
-        is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
-        return not (cls is kind.cls or is_frozen or issubclass(cls, tuple | BaseException))
+        return cls is not kind.cls and is_mutable_record(cls)
     return isinstance(kind, SeqType | SetType | MapType) and kind.mutable
 
 
