@@ -26,10 +26,6 @@ class Scope:
     """A lexical scope. `known` holds its own bindings, and `outer` is the enclosing scope."""
 
     function: Any  # a FunctionType, which type checkers would treat as a method
-    owner: type[Any] | None
-    """The class that the function is a method of, if it is one."""
-    given: Mapping[Any, Any]
-    """The substitution for type parameters."""
     known: Mapping[str, tuple[TypeThunk, ...]] = field(factory=dict)
     outer: Scope | None = None
     types: dict[str, Hint] = field(factory=dict)

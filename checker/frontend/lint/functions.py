@@ -147,18 +147,11 @@ def make_target(
     definition = source.function_node(function)
     if definition is None:
         return None
-    node = definition[1]
-    names = Scope(function, owner, substitutions)
-    self_type = None if owner is None or static else owner
-    code = function.__code__
-    scope = _with_locals(
-        node, names, _hints(function, substitutions), self_type, (*code.co_varnames, *code.co_cellvars)
-    )
+    _, node = definition
+    hints = {name: substitute(hint, substitutions) for name, hint in readable_hints(function).items()}
+    local_names = (*function.__code__.co_varnames, *function.__code__.co_cellvars)
+    scope = _with_locals(node, Scope(function), hints, None if static else owner, local_names)
     return LintTarget(function, node, scope, state)
-
-
-def _hints(function: FunctionType, substitutions: dict[Any, Any]) -> dict[str, Hint]:
-    return {name: substitute(hint, substitutions) for name, hint in readable_hints(function).items()}
 
 
 def _with_locals(
