@@ -27,7 +27,7 @@ class Finding:
         return Problem(f"lint/{self.code}", self.what, self.why, self.instead, at, severity=self.severity)
 
 
-def quote_source(node: ast.AST, max_length: int = 60) -> str:
-    """Format a syntax node as source text in backticks, truncated to `max_length` characters."""
+def quote_source(node: ast.AST) -> str:
+    """Format a syntax node as source text in backticks, truncated to 60 characters."""
     text = " ".join(ast.unparse(node).split())
-    return f"`{text}`" if len(text) <= max_length else f"`{text[: max_length - 3]}...`"
+    return f"`{text}`" if len(text) <= 60 else f"`{text[:57]}...`"
