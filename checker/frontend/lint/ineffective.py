@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from types import BuiltinFunctionType
 
@@ -167,28 +168,25 @@ class _Read:
 
 def check_exhausted_generators(node: source.Definition, names: Scope) -> Iterator[Finding]:
     """Report a variable that holds a generator and is read again after the generator is exhausted."""
-    assignments: dict[str, list[ast.expr | None]] = {}
+    stores: Counter[str] = Counter()
+    values: dict[str, ast.expr] = {}
     for child in ast.walk(node):
-        if isinstance(child, ast.Name) and isinstance(child.ctx, ast.Store):
-            assignments.setdefault(child.id, []).append(None)
-        if (
-            isinstance(child, ast.Assign)
-            and len(child.targets) == 1
-            and isinstance(child.targets[0], ast.Name)
-        ):
-            assignments.setdefault(child.targets[0].id, []).append(child.value)
-    for name, values in assignments.items():
-        assigned = [value for value in values if value is not None]
-        if len(values) != 2 or len(assigned) != 1 or not _is_iterator(assigned[0], names):
+        match child:
+            case ast.Name(name, ast.Store()):
+                stores[name] += 1
+            case ast.Assign([ast.Name(name)], value):
+                values[name] = value
+    for name, value in values.items():
+        if stores[name] > 1 or not _is_iterator(value, names):
             continue
-        reads = [read for read in _reads(node.body, name, ()) if read.node.id == name]
+        reads = list(_reads(node.body, name, ()))
         second_read = next((b for i, b in enumerate(reads) for a in reads[:i] if not a.excludes(b)), None)
         if second_read is not None:
             yield Finding(
                 second_read.node,
                 "exhausted-generator",
                 f"`{name}` is already exhausted when it is read again",
-                f"{quote_source(assigned[0])} yields each item only once.",
+                f"{quote_source(value)} yields each item only once.",
                 "Write tuple(...) around it.",
             )
 
