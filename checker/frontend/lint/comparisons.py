@@ -90,10 +90,9 @@ def _check_membership(
     if _classes(container) == {Map}:
         why = f"`in` searches the keys of a map, and they are {_format_alternatives(item)}."
         instead = f"Write {ast.unparse(right)}.values() to search its values."
-        yield Finding(node, "incompatible-types", f"{quote_source(node)} is always {answer}", why, instead)
-        return
-    example = right.elts[0] if isinstance(right, ast.Tuple | ast.List | ast.Set) else right
-    why, instead = _explain_mismatch(left, value, example, item)
+    else:
+        example = right.elts[0] if isinstance(right, ast.Tuple | ast.List | ast.Set) else right
+        why, instead = _explain_mismatch(left, value, example, item)
     yield Finding(node, "incompatible-types", f"{quote_source(node)} is always {answer}", why, instead)
 
 
