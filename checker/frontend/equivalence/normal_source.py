@@ -24,19 +24,13 @@ from typing import Any, Optional, get_origin
 
 from attrs import frozen
 
-from checker.frontend.equivalence.variables import (
-    COMPREHENSIONS,
-    Variables,
-    list_loads,
-    list_stores,
-    rebuild,
-    resolve_names,
-)
+from checker.frontend.equivalence.variables import Variables, list_loads, list_stores, rebuild, resolve_names
 from checker.frontend.equivalence.whole_program import BINDERS, WholeProgram, is_plain_function
 from checker.frontend.references import MISSING, lookup, member
 from checker.lang import source
 from checker.lang.hints import field_hints
 from checker.lang.introspection import is_record_class, signature
+from checker.lang.loops import COMPREHENSIONS, LOOPS
 from checker.lang.node_class import HANDLES, BaseNode
 from checker.lang.processes import Service
 from checker.lang.records import is_frozen
@@ -46,7 +40,6 @@ Block = list[Any]
 _LEVELS = ("debug", "info", "warning", "error", "exception", "critical")
 _SCALARS = (bool, int, float, str, bytes, type(None))
 _JUMPS = (ast.Return, ast.Raise, ast.Break, ast.Continue)
-_LOOPS = (ast.While, ast.For, ast.AsyncFor)
 _WITHS = (ast.With, ast.AsyncWith)
 _OPERATORS = (ast.BinOp, ast.UnaryOp, ast.BoolOp, ast.Compare, ast.IfExp, ast.Subscript, ast.Slice, ast.Tuple,
               ast.List, ast.Set, ast.Dict, ast.JoinedStr, ast.FormattedValue, ast.Name, ast.Constant)  # fmt: skip
@@ -178,7 +171,7 @@ class _Rewriter:
                 return True
         for index, node in enumerate(block):
             for inner, is_last in _list_blocks(node):
-                is_loop = isinstance(node, _LOOPS) and inner is node.body
+                is_loop = isinstance(node, LOOPS) and inner is node.body
                 is_def = isinstance(node, source.Definition)
                 ending = jump if is_last and index == len(block) - 1 else None
                 ending = ast.Continue if is_loop else ast.Return if is_def else ending
@@ -542,7 +535,7 @@ def _list_jumps(block: Block, kind: type[ast.stmt]) -> Iterator[Any]:
         if isinstance(node, kind):
             yield node
         for inner, _ in () if isinstance(node, source.Definition) else _list_blocks(node):
-            if not (kind is ast.Break and isinstance(node, _LOOPS) and inner is node.body):
+            if not (kind is ast.Break and isinstance(node, LOOPS) and inner is node.body):
                 yield from _list_jumps(inner, kind)
 
 
@@ -573,7 +566,7 @@ def _assign_result(block: Block, result: str, *, in_loop: bool = False) -> Block
     node, rest = rebuild(block[index]), block[index + 1 :]
     if isinstance(node, ast.Return):
         return [*block[:index], *give(node.value or _NONE), *[ast.Break()] * in_loop]
-    is_loop = isinstance(node, _LOOPS)
+    is_loop = isinstance(node, LOOPS)
     if is_loop and not in_loop and not any(_list_jumps(node.body, ast.Break)):
         node.orelse, rest = node.orelse + rest, []
     elif is_loop or (rest and not in_loop):

@@ -9,10 +9,8 @@ from typing import Any
 
 from checker.frontend.equivalence.whole_program import BINDERS, list_bound
 from checker.lang import source
+from checker.lang.loops import COMPREHENSIONS, FUNCTIONS
 
-COMPREHENSIONS = (ast.ListComp, ast.SetComp, ast.DictComp, ast.GeneratorExp)
-
-_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)
 _CONSUMERS = (all, any, sum, min, max, sorted, tuple, list, set, frozenset, dict)
 """Functions that are done with a generator or a `key` when they return."""
 
@@ -65,7 +63,7 @@ def resolve_names(
         if isinstance(node, ast.Name) and node.id not in scope:
             return outer(node.id)
         fields, inner = dict(ast.iter_fields(node)), scope
-        if isinstance(node, _FUNCTIONS):
+        if isinstance(node, FUNCTIONS):
             inner = enter(scope, _list_locals(node))
         elif isinstance(node, COMPREHENSIONS):
             inner = enter(scope, [name for each in node.generators for name in list_stores(each.target)])
@@ -77,7 +75,7 @@ def resolve_names(
         # These parts belong to the scope around the node.
         if isinstance(node, COMPREHENSIONS):
             copy.generators[0].iter = visit(node.generators[0].iter, scope)
-        elif isinstance(node, _FUNCTIONS):
+        elif isinstance(node, FUNCTIONS):
             for old, new, name in ((node.args, copy.args, "defaults"), (node.args, copy.args, "kw_defaults"),
                                    (node, copy, "decorator_list")):  # fmt: skip
                 setattr(new, name, [] if node is root else visit(getattr(old, name, []), scope))
@@ -96,7 +94,7 @@ def _list_locals(function: source.Definition | ast.Lambda) -> list[str]:
     pending: list[ast.AST] = [*function.body] if isinstance(function.body, list) else [function.body]
     for node in pending:
         names += list_bound(node)
-        if isinstance(node, _FUNCTIONS):
+        if isinstance(node, FUNCTIONS):
             pending += [
                 *node.args.defaults,
                 *filter(None, node.args.kw_defaults),
@@ -144,11 +142,7 @@ class Variables:
                         consumed.update(k.value for k in keywords if k.arg == "key" and callee is not dict)
                 case ast.Name(name, ast.Del()) | ast.NamedExpr(ast.Name(name)):
                     self.unbound.add(name)
-            if (
-                isinstance(node, (*_FUNCTIONS, ast.GeneratorExp))
-                and node is not root
-                and node not in consumed
-            ):
+            if isinstance(node, (*FUNCTIONS, ast.GeneratorExp)) and node is not root and node not in consumed:
                 self.captured |= {*list_loads(node)} - {*list_stores(node)}
         self._visit(root, frozenset())
 
