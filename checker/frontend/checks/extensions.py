@@ -103,18 +103,14 @@ def _record_constructions(function: FunctionType) -> Iterator[tuple[ast.Call, ty
 def _lost_fields_error(
     cls: type[Any], name: str, function: FunctionType, node: ast.Call, old: type[Any], new: type[Any]
 ) -> SpecError:
-    added = [
-        item.name
-        for item in attrs.fields(new)
-        if item.name not in {added_field.name for added_field in attrs.fields(old)}
-    ]
+    added = [field for field in attrs.fields_dict(new) if field not in attrs.fields_dict(old)]
     owner = next(item for item in cls.__mro__ if function in vars(item).values())
-    values = ", ".join(f"{added_field}=..." for added_field in added)
+    values = ", ".join(f"{field}=..." for field in added)
     arguments = ", ".join(list(signature(function).parameters)[1:])
     return SpecError(
         "protocol/lost-fields",
         f"`{name}` of `{owner.__name__}` builds a `{old.__name__}`, and `{cls.__name__}` replaces that with `{new.__name__}`",
-        why=f"The new record would lack {', '.join(f'`{added_field}`' for added_field in added)}.",
+        why=f"The new record would lack {', '.join(f'`{field}`' for field in added)}.",
         instead=f"Override it, and return extend(super().{name}({arguments}), {new.__name__}, {values}); or let "
         f"`{owner.__name__}` update the existing record with evolve(...).",
         at=source.at_node(function.__code__.co_filename, node),
