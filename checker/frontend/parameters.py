@@ -118,8 +118,9 @@ def _parameter(
     signature: Signature, name: str, hint: Any, default: Any, earlier: tuple[str, ...], types: Resolver
 ) -> Parameter:
     place = Place(signature.describe(name), partial(source.at_parameter, signature.function, name))
-    has_domain = isinstance(default, Choice)
-    if not has_domain and default is not inspect.Parameter.empty:
+    if default is inspect.Parameter.empty:
+        return Parameter(name, types.resolve(hint, place))
+    if not isinstance(default, Choice):
         raise SpecError(
             "action/default",
             f"{signature.describe(name)} has a default that is neither one_of(...) nor subset_of(...)",
@@ -127,8 +128,6 @@ def _parameter(
             instead=f"Write {name}: ... = one_of(State.field), or omit the default to range over the whole type.",
             at=signature.at(name),
         )
-    if not has_domain:
-        return Parameter(name, types.resolve(hint, place))
     assert types.guesses is not None
     if (field := field_of_choice(default)) is not None:  # sharing the field's guesses saves restarts
         observed = types.guesses.at(python_class(signature.state.cls), field).part(ITEM)
@@ -210,10 +209,8 @@ def _domain_arguments(
 ) -> tuple[str, ...]:
     """Return the names of the arguments that a domain function takes after `self`; "" means the state."""
     hints = method_hints(signature.cls, domain)
-    names, state = (
-        list(introspection.signature(domain).parameters),
-        list(introspection.signature(signature.function).parameters)[1:2],
-    )
+    names = list(introspection.signature(domain).parameters)
+    state = list(introspection.signature(signature.function).parameters)[1:2]
     if names[:1] == state and not signature.initial:
         raise SpecError(
             "action/domain-parameter",
@@ -223,7 +220,7 @@ def _domain_arguments(
             at=signature.at(name),
         )
     arguments = []
-    for index, parameter in enumerate(list(introspection.signature(domain).parameters)[1:]):
+    for index, parameter in enumerate(names[1:]):
         hint = hints.get(parameter)
         if (get_origin(hint) or hint) is python_class(signature.state.cls) or (hint is None and index == 0):
             _require_state(signature, name)
