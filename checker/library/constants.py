@@ -172,7 +172,7 @@ def instantiate_recorded(
 
 
 def _split_assignment(cls: type[Any], names: Sequence[str], text: str) -> tuple[str, str]:
-    name, equals, _ = text.partition("=")
+    name, equals, value = text.partition("=")
     name = name.strip()
     if not equals or not name:
         raise CallError(
@@ -181,6 +181,7 @@ def _split_assignment(cls: type[Any], names: Sequence[str], text: str) -> tuple[
             instead="Write -c NAME=VALUE, as in -c nodes=3.",
             at=on_command_line(f"-c {text}", 3),
         )
+    at = on_command_line(f"-c {text}", 3, 3 + len(name))
     if name not in names:
         raise CallError(
             "constant/unknown",
@@ -188,9 +189,9 @@ def _split_assignment(cls: type[Any], names: Sequence[str], text: str) -> tuple[
             instead=f"`{name}` has no type in the class: write {name}: int = ..., or whichever type it has."
             if name in _untyped(cls)
             else suggestion(name, names),
-            at=on_command_line(f"-c {text}", 3, 3 + len(name)),
+            at=at,
         )
-    _check_digits(name, text.partition("=")[2], on_command_line(f"-c {text}", 3, 3 + len(name)))
+    _check_digits(name, value, at)
     return name, text
 
 
