@@ -18,6 +18,7 @@ from checker.frontend.inference.assignments import find_assignments
 from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import lookup, static_value
+from checker.frontend.traversal import reach
 from checker.lang.source import function_node
 
 LIMIT_FUNCTIONS = {"range", "min", "max", "len"}
@@ -38,10 +39,8 @@ def written_constants(cls: type[Any]) -> frozenset[str]:
             function = member.fget if isinstance(member, property) else member
             if isinstance(function, FunctionType) and not name.startswith("__") and name not in hooks:
                 flow.add_function(function, 0, name)
-    written: list[_Variable] = [_STATE]
-    for variable in written:
-        written += flow.sources[variable].difference(written)
-    return frozenset(name for name in written[1:] if isinstance(name, str))
+    written = reach(flow.sources[_STATE], lambda variable: flow.sources[variable])
+    return frozenset(name for name in written if isinstance(name, str))
 
 
 class _DataFlow:

@@ -1,11 +1,14 @@
-"""Traverses a graph whose nodes are numbers."""
+"""Traverses a graph that is given by its successor function."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from typing import TypeVar
+
+T = TypeVar("T")
 
 
-def reach(starts: Iterable[int], successors: Callable[[int], Iterable[int]]) -> set[int]:
+def reach(starts: Iterable[T], successors: Callable[[T], Iterable[T]]) -> set[T]:
     """Return the nodes that are reachable from `starts`, including these."""
     reached, pending = set(), list(starts)
     while pending:

@@ -25,6 +25,7 @@ from checker.frontend.lowering.lowered import (
     ProcessStep,
     lowering_of,
 )
+from checker.frontend.traversal import reach
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.plain import ABSENT, build, options_of, python_class, record_class
@@ -251,11 +252,9 @@ class ProcessView:
         uses = {name: set(map(_callee, calls)) for name, calls in self._calls.items()}
         normal = {name: step.start for name, step in self.steps.items() if step.start and not step.outcome}
         uses |= {point.frame.__name__: {name} for name, point in normal.items()}
-        reached: set[str] = set()
-        pending = [initial.name for initial in self._declaration.initial]
-        while pending:
-            reached.add(name := pending.pop())
-            pending += uses.get(name, set()) - reached
+        reached = reach(
+            [initial.name for initial in self._declaration.initial], lambda name: uses.get(name, ())
+        )
         passed = {(point.at, point.kind) for name, point in normal.items() if name not in untaken}
         expected = {
             name

@@ -232,9 +232,9 @@ class Analysis:
         operations = [self.operations[index] for index in self.graph.reachable]
         copies = [op for op in operations if isinstance(op, Assign) and op.code in self._builder.variables]
         pairs = [{op.variable, op.code} for op in copies]
-        names = {name}
-        while more := {other for pair in pairs if pair & names for other in pair} - names:
-            names |= more
+        names = reach(
+            [name], lambda variable: [other for pair in pairs if variable in pair for other in pair]
+        )
         copy = self._builder.globals.code(snapshot)
         for operation in (op for op in operations if op not in copies and not isinstance(op, Check)):
             for variable in names.intersection(writes(operation)):
@@ -364,9 +364,7 @@ class Analysis:
         """Return the variables that refer to a part of the state on some path. The facts cover only all paths."""
         assignments = [op for op in self.operations if isinstance(op, Assign)]
         references = {op.variable for op in assignments if op.value.path is not None}
-        while copies := {op.variable for op in assignments if op.code in references} - references:
-            references |= copies
-        return references
+        return reach(references, lambda name: [op.variable for op in assignments if op.code == name])
 
 
 def _only_reads(node: ast.AST, names: set[str], copy: str) -> bool:

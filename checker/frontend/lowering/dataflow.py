@@ -10,6 +10,7 @@ from types import FunctionType
 from checker.frontend.lowering.builder import Builder
 from checker.frontend.lowering.graph import Assign, Operation, names_in, writes
 from checker.frontend.owners import is_user_function
+from checker.frontend.traversal import reach
 from checker.lang.processes import snapshot
 
 _READERS = frozenset({*dir(tuple), *dir(frozenset), *dir(str), "every", "get", "items", "keys", "values"})
@@ -35,10 +36,7 @@ class Dataflow:
 
     def origins(self, names: Iterable[str]) -> set[str]:
         """Return some variables, and all from which they may have got an object."""
-        found = set(names)
-        while more := {origin for name in found for origin in self._inputs[name]} - found:
-            found |= more
-        return found
+        return reach(names, lambda name: self._inputs[name])
 
     def targets(self, operation: Operation) -> set[str]:
         """Return the variables through which an operation may change an object."""
