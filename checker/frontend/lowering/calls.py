@@ -134,12 +134,12 @@ def _unpack(b: Builder, node: ast.Call, values: list[Binding]) -> tuple[list[Bin
         else:
             arguments += value.items if isinstance(value, Group) else [Value(f"*{b.value(value).code}")]
     for keyword, value in zip(node.keywords, values[len(node.args) :], strict=True):
-        if keyword.arg is None and not isinstance(value, Keywords) and "**" in named:
+        if keyword.arg is None and isinstance(value, Keywords):
+            named.update(value.items)
+            continue
+        if keyword.arg is None and "**" in named:
             b.give_up("this call unpacks two dicts")
-        is_fixed = keyword.arg is None and isinstance(value, Keywords)
-        named |= (
-            dict(value.items) if is_fixed and isinstance(value, Keywords) else {keyword.arg or "**": value}
-        )
+        named[keyword.arg or "**"] = value
     return arguments, named
 
 
