@@ -208,7 +208,7 @@ def bind_arguments(
 
 def _local_names(node: Definition) -> frozenset[str]:
     """Return the names that are local to a function."""
-    parts = [part for child in _as_list(node.body) for part in _own_nodes(child)]
+    parts = [part for child in _statements(node) for part in _own_nodes(child)]
     names = {argument.arg for argument in ast.walk(node.args) if isinstance(argument, ast.arg)}
     names |= {part.id for part in parts if isinstance(part, ast.Name) and not isinstance(part.ctx, ast.Load)}
     names |= {
@@ -216,10 +216,6 @@ def _local_names(node: Definition) -> frozenset[str]:
     }
     outer = {name for part in parts if isinstance(part, ast.Nonlocal | ast.Global) for name in part.names}
     return frozenset(names - outer) | {RESULT}
-
-
-def _as_list(body: list[ast.stmt] | ast.expr) -> Sequence[ast.AST]:
-    return body if isinstance(body, list) else [body]
 
 
 def _own_nodes(node: ast.AST) -> Iterator[ast.AST]:
