@@ -304,8 +304,8 @@ def _import(name: str, globals: Any = None, locals: Any = None, fromlist: Any = 
     load = functools.partial(_IMPORT, name, globals, locals, fromlist, level)
     if active.host is None:
         return load()
-    module = "." * level + name
-    return _load(resolve_name(module, globals.get("__package__")) if level else name, fromlist or (), load)
+    module = resolve_name("." * level + name, globals.get("__package__")) if level else name
+    return _load(module, fromlist or (), load)
 
 
 def _import_module(name: str, package: str | None = None) -> Any:

@@ -134,7 +134,7 @@ def type_of_value(value: object, depth: int = 3) -> Hint:
 
 def element(hint: Hint) -> Hint:
     """Return the type of the items that iterating over a value yields. A map yields its keys."""
-    return _map_options(hint, lambda option: _element(option))
+    return _map_options(hint, _element)
 
 
 def _element(option: Hint) -> Hint:

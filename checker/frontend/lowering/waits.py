@@ -164,7 +164,7 @@ def pause(b: Builder, kind: WaitKind, label: Binding = NONE, condition: Binding 
 
 def _is_at_start_of_call(b: Builder) -> bool:
     """True if the service's method has done nothing so far but pass on its arguments."""
-    for operation in reversed(b.operations[b.service_start :]):
+    for operation in b.operations[b.service_start :]:
         is_copy = isinstance(operation, Assign) and operation.code in b.variables
         if not (is_copy or isinstance(operation, Note | Mark | Guard)):
             return False
