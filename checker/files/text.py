@@ -164,11 +164,11 @@ def make_locator(text: str, name: str) -> Callable[[int], Location]:
     line_starts = array("I", [0])
     line_starts.extend(match.end() for match in re.finditer("\n", text))
 
-    def where(position: int) -> Location:
+    def locate(position: int) -> Location:
         line = bisect_right(line_starts, position)
         return Location(name, line, position - line_starts[line - 1] + 1)
 
-    return where
+    return locate
 
 
 def _detect_encoding(content: bytes) -> tuple[str, int]:

@@ -121,9 +121,8 @@ def _instantiate(cls: type[Model[Any]], assignments: Sequence[str]) -> Model[Any
 
 def _construct(cls: type[Model[Any]], constants: Mapping[str, Any]) -> Model[Any]:
     """Create the model. Raises CallError if a sort is too large, or if `__attrs_post_init__` rejects the constants."""
-    for sort, size in sort_sizes(
-        cls, dict.fromkeys(attrs.fields_dict(cast(Any, cls)), 1) | dict(constants)
-    ).items():
+    placeholders = dict.fromkeys(attrs.fields_dict(cast(Any, cls)), 1)
+    for sort, size in sort_sizes(cls, placeholders | dict(constants)).items():
         if size > MAX_SIZE:
             raise CallError(
                 "constant/bad-value",
@@ -244,7 +243,7 @@ def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
     """Parse `text`, which starts at `offset` in the assignment, as a value of the given type."""
     word = text.strip()
     start = offset + (len(text) - len(text.lstrip()) if word else 0)
-    fail = _ParseError(kind, start, start + len(word))
+    mismatch = _ParseError(kind, start, start + len(word))
     match kind:
         case IntType():
             if re.fullmatch(r"[-+]?\d+(_\d+)*", word):
@@ -271,25 +270,23 @@ def _parse_value(text: str, offset: int, kind: FiniteType) -> Any:
                     continue
         case SetType(item=item):
             if word.startswith("{") and word.endswith("}"):
-                members = (_parse_value(t, o, item) for t, o in _split_items(word, start, "{}"))
+                members = (_parse_value(*part, item) for part in _split_items(word, start, "{}"))
                 return set(members) if kind.mutable else frozenset(members)
         case SeqType(item=item):
             brackets = "[]" if word.startswith("[") else "()"
-            values = (_parse_value(t, o, item) for t, o in _split_items(word, start, brackets))
+            values = (_parse_value(*part, item) for part in _split_items(word, start, brackets))
             return list(values) if kind.mutable else tuple(values)
         case MapType(key=key, value=value) if is_partial(kind):
-            entries = [_split_items(t, o, "{}", ":") for t, o in _split_items(word, start, "{}")]
+            entries = [_split_items(*part, "{}", ":") for part in _split_items(word, start, "{}")]
             if word.startswith("{") and all(len(entry) == 2 for entry in entries):
                 return {_parse_value(*left, key): _parse_value(*right, value) for left, right in entries}
         case TupleType(items=items):
             parts = _split_items(word, start, "()")
             if len(parts) == len(items):
-                return tuple(
-                    _parse_value(t, o, item_type) for (t, o), item_type in zip(parts, items, strict=True)
-                )
+                return tuple(_parse_value(*part, item) for part, item in zip(parts, items, strict=True))
         case _:
             pass
-    raise fail
+    raise mismatch
 
 
 def _split_items(word: str, start: int, brackets: str, separator: str = ",") -> list[tuple[str, int]]:
@@ -297,14 +294,14 @@ def _split_items(word: str, start: int, brackets: str, separator: str = ",") -> 
     if word[:1] == brackets[0] and word[-1:] == brackets[1]:
         word, start = word[1:-1], start + 1
     items: list[tuple[str, int]] = []
-    depth = begin = 0
+    depth = item_start = 0
     for index, letter in enumerate(re.sub(_QUOTED, lambda string: "_" * len(string[0]), word)):
         depth += (letter in "([{") - (letter in ")]}")
         if letter == separator and depth == 0:
-            items.append((word[begin:index], start + begin))
-            begin = index + 1
-    if word[begin:].strip():
-        items.append((word[begin:], start + begin))
+            items.append((word[item_start:index], start + item_start))
+            item_start = index + 1
+    if word[item_start:].strip():
+        items.append((word[item_start:], start + item_start))
     return items
 
 

@@ -197,9 +197,8 @@ def _audit(event: str, args: tuple[Any, ...]) -> None:
     if not _active or event.startswith(HARMLESS_EVENTS):
         return
     dependencies, caller = _active[-1], sys._getframe().f_back
-    if (
-        event == "quorate.fork"
-    ):  # spec code runs in a guest, which reports only the user's files that it reads
+    if event == "quorate.fork":
+        # Spec code runs in a guest, which reports only the user's files that it reads.
         dependencies.volatile.add(event)
         for path in args:
             dependencies.add(Aspect.CONTENT, path)

@@ -76,7 +76,6 @@ def _advise_shadowed(file: str | None) -> str:
 
 
 def _advise_undefined_name(name: str) -> str:
-    """Suggest a fix for an undefined name."""
     if name in lang.__all__:  # not all public names: an undefined `Node` is probably the spec's own sort
         return f"Write `from quorate import {name}` at the top."
     if name in _STANDARD_NAMES:

@@ -93,16 +93,16 @@ def instantiate_protocol(cls: type[Any], assignments: Sequence[str], nodes: int)
             instead="Write class Node(Sort), pass it as the first type argument, and add nodes: Size[Node] = 3.",
         )
     size = sizes[0]
-    given = [text for text in assignments if name_in(text) == size]
+    overrides = [text for text in assignments if name_in(text) == size]
     protocol = instantiate(
-        with_copied_states(cls), assignments if given else [*assignments, f"{size}={nodes}"]
+        with_copied_states(cls), assignments if overrides else [*assignments, f"{size}={nodes}"]
     )
     if getattr(protocol, size) != nodes:
         raise CallError(
             "call/contradiction",
             f"`{size}` is set to {getattr(protocol, size)}, but the number of nodes is {nodes}",
             why=f"The size of `{sort.__name__}` follows the number of nodes.",
-            instead=f"Leave out -c {given[-1]}, and set the number with --nodes.",
+            instead=f"Leave out -c {overrides[-1]}, and set the number with --nodes.",
         )
     return protocol
 

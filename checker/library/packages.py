@@ -60,11 +60,10 @@ def _describe(name: str, module: ModuleType) -> Package:
     with suppress(OSError, IndexError):
         root = path.parents[name.count(".")]
         entry = f"\n{file.relative_to(root).as_posix()},"
-        records = (
-            each
-            for each in root.glob("*.dist-info/RECORD")
-            if entry in "\n" + each.read_text("utf-8", "replace")
-        )
-        versions = [record.parent.stem.rpartition("-")[2] for record in records]
+        versions = [
+            record.parent.stem.rpartition("-")[2]
+            for record in root.glob("*.dist-info/RECORD")
+            if entry in "\n" + record.read_text("utf-8", "replace")
+        ]
     version = versions[0] if len(versions) == 1 else vars(module).get("__version__")
     return Package(name, str(path), version if isinstance(version, str) else None)

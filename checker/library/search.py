@@ -117,7 +117,6 @@ def _is_variant_of(entry: Entry, original: type[Model[Any]]) -> bool:
 
 
 def _searchable_text(entry: Entry) -> str:
-    """Return the searchable text of an entry."""
     return f"{entry.id} {entry.family} {description(entry)}"
 
 

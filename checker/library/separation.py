@@ -27,12 +27,8 @@ def separate_modules() -> Iterator[Dependencies]:
     packages may not survive a second import.
     """
     library_finder, dependencies = finder(), Dependencies()
-    modules, folders, path, neighbours = (
-        set(sys.modules),
-        list(library_finder.folders),
-        list(sys.path),
-        set(spec_folders),
-    )
+    modules, path = set(sys.modules), list(sys.path)
+    folders, neighbours = list(library_finder.folders), set(spec_folders)
     try:
         yield dependencies
     finally:
