@@ -108,10 +108,8 @@ class _Capturer:
     def _capture_function(self, function: FunctionType) -> FunctionType:
         names, cells = function.__code__.co_freevars, function.__closure__ or ()
         fixed = [name == OWN_CLASS or _is_empty(cell) for name, cell in zip(names, cells, strict=True)]
-        snapshots, defaults = (
-            tuple(_take_snapshots(function)),
-            (function.__defaults__, function.__kwdefaults__),
-        )
+        snapshots = tuple(_take_snapshots(function))
+        defaults = function.__defaults__, function.__kwdefaults__
         if all(fixed) and not snapshots and self.capture(defaults) is defaults:
             return function
         closure = tuple(cell if is_fixed else CellType() for cell, is_fixed in zip(cells, fixed, strict=True))

@@ -64,12 +64,11 @@ def _find_extensions(cls: type[Any], owner: type[Any]) -> Iterator[tuple[Any, An
         for parameter, old in before.items():
             if old != after[parameter] and is_specific_type(old):
                 yield old, after[parameter]
-                replaced = [each for each in members(old) if each not in members(after[parameter])]
-                for each, new in product(
-                    replaced if len(members(old)) > 1 else (), members(after[parameter])
-                ):
-                    if is_larger_record(each, new) and issubclass(new, each):  # one role of several
-                        yield each, new
+                new_members = members(after[parameter])
+                replaced = [member for member in members(old) if member not in new_members]
+                for member, new in product(replaced if len(members(old)) > 1 else (), new_members):
+                    if is_larger_record(member, new) and issubclass(new, member):  # one role of several
+                        yield member, new
         for form in vars(generic).get(FORMS, ()):
             old, new = substitute(form, before), substitute(form, after)
             if old != new and not getattr(old, "__parameters__", ()):

@@ -111,10 +111,11 @@ def _name_of(cls: type[Any]) -> str:
 
 def _class_named(name: str) -> Any:
     """Return the class with a name from `_name_of`, or None if its module has not been loaded or lacks it."""
-    if f"quorate.{name.partition(':')[0]}" in sys.modules and name.partition(":")[0] not in sys.modules:
-        name = f"quorate.{name}"  # searches of earlier releases call the library `specs`
+    module = name.partition(":")[0]
+    if module not in sys.modules:  # searches of earlier releases call the library `specs`
+        module, name = f"quorate.{module}", f"quorate.{name}"
     with suppress(AttributeError, ValueError):
-        return resolve_name(name) if name.partition(":")[0] in sys.modules else None
+        return resolve_name(name) if module in sys.modules else None
     return None
 
 
@@ -133,9 +134,7 @@ class Guesses:
         self.needs_probe = True
         self.frontier: Any = None
         self.unnamed = Observed()
-        self.samples: frozenset[str] = (
-            frozenset()
-        )  # a place that holds one of these is expected to hold them all
+        self.samples: frozenset[str] = frozenset()  # a field that holds one is expected to hold them all
         self._places: dict[tuple[Any, str], Observed] = {}
         self.max_integer = MAX_INTEGER
         self._max_items = MAX_ITEMS

@@ -220,13 +220,13 @@ def _expand(hint: Any, names: Mapping[str, Any], expanding: tuple[Any, ...]) -> 
             f"`{alias.__name__}` is given {len(arguments)} type arguments, but takes {len(parameters)}"
         )
     own_names = {**module_names(alias), **type_parameters_in_scope(alias)}
-    given = bind_parameters(
+    substitutions = bind_parameters(
         parameters,
         [_evaluate(argument, names, expanding) for argument in arguments],
         lambda default: _evaluate(default, own_names, (*expanding, alias)),
     )
     value = _evaluate(alias.__value__, own_names, (*expanding, alias))
-    return NoneType if value is None else substitute(value, given)
+    return NoneType if value is None else substitute(value, substitutions)
 
 
 # -- type arguments --
@@ -236,14 +236,14 @@ def bind_parameters(
     parameters: Sequence[Any], arguments: Sequence[Any], evaluate: Callable[[Any], Any]
 ) -> dict[Any, Any]:
     """Pair type parameters with arguments. The remaining ones get their defaults, which may name earlier ones."""
-    given: dict[Any, Any] = {}
+    substitutions: dict[Any, Any] = {}
     for parameter, argument in zip_longest(parameters, arguments[: len(parameters)], fillvalue=_OMITTED):
         default = default_of(parameter)
         # `typing` fills in a default without substituting in it.
         if argument is _OMITTED or argument is default:
-            argument = substitute(evaluate(default), given)
-        given[parameter] = argument
-    return given
+            argument = substitute(evaluate(default), substitutions)
+        substitutions[parameter] = argument
+    return substitutions
 
 
 _OMITTED = object()
@@ -293,10 +293,10 @@ def type_arguments_in(cls: type[Any], generic: type[Any]) -> dict[Any, Any]:
         return {parameter: parameter for parameter in getattr(cls, "__parameters__", ())}
     own = getattr(cls, "__parameters__", ())
     arguments: dict[Any, Any] = {}
-    for origin, given in bases_with_arguments(cls):
+    for origin, passed in bases_with_arguments(cls):
         if issubclass(origin, generic):
             for parameter, argument in type_arguments_in(origin, generic).items():
-                new = substitute(argument, given)
+                new = substitute(argument, passed)
                 old = arguments.setdefault(parameter, new)
                 is_unbound = isinstance(old, TypeVar) and old not in own
                 if is_unbound or (extends(new, old) and not extends(old, new)):
@@ -311,11 +311,8 @@ def bases_with_arguments(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, 
         origin = get_origin(base) or base
         if isinstance(origin, type) and origin is not Generic:
             place = Place(f"the base `{origin.__name__}` of `{cls.__name__}`", partial(source.at_class, cls))
-            names = (
-                {**module_names(cls), **type_parameters_in_scope(cls)}
-                if _has_forward_reference(base)
-                else None
-            )
+            is_quoted = _has_forward_reference(base)
+            names = {**module_names(cls), **type_parameters_in_scope(cls)} if is_quoted else None
             yield origin, own_arguments(evaluate_hint(base, place, names))
 
 
@@ -362,14 +359,14 @@ def substitute(hint: Any, given: Given) -> Any:
     return hint.copy_with(new) if hasattr(hint, "copy_with") else origin[new]
 
 
-def _substitute_union(hint: Any, given: Given) -> Any:
+def _substitute_union(hint: Any, substitutions: Given) -> Any:
     """Apply a substitution to a union. A rule for `A | B` also applies inside `A | B | C`."""
     options = dict.fromkeys(get_args(hint))
-    for old, new in given.items():
+    for old, new in substitutions.items():
         old_members = members(old)
         if len(old_members) > 1 and options.keys() >= set(old_members):
             options.update(dict.fromkeys(members(new)))
-    flat = dict.fromkeys(member for part in options for member in members(substitute(part, given)))
+    flat = dict.fromkeys(member for part in options for member in members(substitute(part, substitutions)))
     if tuple(flat) == get_args(hint):
         return hint
     return Union[tuple(flat)] if flat else Never  # noqa: UP007 - a computed type
@@ -395,10 +392,7 @@ def extends(new: Any, old: Any) -> bool:
         return issubclass(new, base) and type_arguments(new, base) == own_arguments(old)
     if get_origin(new) is None or get_origin(new) is not get_origin(old) or len(members(new)) > 1:
         return False
-    pairs = zip(get_args(new), get_args(old), strict=False)
-    return len(get_args(new)) == len(get_args(old)) and all(
-        extends(new_argument, old_argument) for new_argument, old_argument in pairs
-    )
+    return len(get_args(new)) == len(get_args(old)) and all(map(extends, get_args(new), get_args(old)))
 
 
 # -- markers in `Annotated` --

@@ -204,8 +204,7 @@ class LoggedNode(Generic[N, S]):
 
     def compare(self, ours: Event, logged: Event, what: str = "the state") -> None:
         """Raise NotExplained unless `logged` has the same value as `ours` for every key of `ours`."""
-        if any(name not in logged or logged[name] != value for name, value in ours.items()):
-            wrong = [name for name, value in ours.items() if name not in logged or logged[name] != value]
+        if wrong := [name for name, value in ours.items() if name not in logged or logged[name] != value]:
             raise NotExplained(
                 f"{what} differs from what the protocol computes",
                 {name: ours[name] for name in wrong},
@@ -262,10 +261,10 @@ class LoggedNode(Generic[N, S]):
         """
         self.turn += 1
         self.written = [self.written[-1], (self.turn, self.state)]
-        for said, message, promise in self.outbox:
-            previous = self.together.sent.get(said)
+        for key, message, promise in self.outbox:
+            previous = self.together.sent.get(key)
             if previous is None or previous.turn in previous.sender.lost:
-                self.together.sent[said] = Sent(message, self, self.turn, promise)
+                self.together.sent[key] = Sent(message, self, self.turn, promise)
         self.outbox.clear()
         self.effects = ()
 

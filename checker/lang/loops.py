@@ -155,15 +155,9 @@ def _assigned(node: ast.AST) -> set[str]:
     if isinstance(node, COMPREHENSIONS):
         return {name for item in node.generators for name in _stored(item.target)}
     if isinstance(node, FUNCTIONS):
-        arguments = node.args
-        variadic = [item for item in (arguments.vararg, arguments.kwarg) if item is not None]
-        names = {
-            item.arg for item in (*arguments.posonlyargs, *arguments.args, *arguments.kwonlyargs, *variadic)
-        }
-        body: Any = node.body
-        return names | {
-            name for part in (body if isinstance(body, list) else [body]) for name in _stored(part)
-        }
+        parameters = {item.arg for item in ast.iter_child_nodes(node.args) if isinstance(item, ast.arg)}
+        body: list[Any] = node.body if isinstance(node.body, list) else [node.body]
+        return parameters.union(*map(_stored, body))
     return set(_stored(node))
 
 

@@ -317,12 +317,12 @@ def _read_handler(cls: type[BaseNode], name: str, kind: EventKind) -> Handler:
         problem = f"does not name the class of its {kind}"
     else:
         return Handler(name, kind, _require_frozen(types, cls), len(parameters) == 2)
+    ending = (
+        "." if kind == "timer" else ", where Type is a frozen dataclass of this file, or a union of them."
+    )
     raise node_error(
         f"the handler `{name}` of `{cls.__name__}` {problem}",
-        f"Write def {name}({_SIGNATURES[kind]})"
-        + (
-            "." if kind == "timer" else ", where Type is a frozen dataclass of this file, or a union of them."
-        ),
+        f"Write def {name}({_SIGNATURES[kind]}){ending}",
         source.at_function(method) or source.at_class(cls),
     )
 
@@ -337,13 +337,13 @@ def replies_of(cls: type[BaseNode]) -> tuple[type[Any], ...]:
     return () if cls.__quorate_replies__ is None else _require_frozen(members(cls.__quorate_replies__), cls)
 
 
-def _require_frozen(classes: tuple[Any, ...], user: type[BaseNode]) -> tuple[type[Any], ...]:
+def _require_frozen(classes: tuple[Any, ...], node_class: type[BaseNode]) -> tuple[type[Any], ...]:
     for cls in classes:
         if not is_record_class(cls) or is_mutable_record(cls):
             raise node_error(
-                f"`{getattr(cls, '__name__', cls)}` is sent or received by `{user.__name__}`, and is not a frozen dataclass",
+                f"`{getattr(cls, '__name__', cls)}` is sent or received by `{node_class.__name__}`, and is not a frozen dataclass",
                 "Write @dataclass(frozen=True) above the class of each message, request and reply.",
-                (source.at_class(cls) if is_record_class(cls) else None) or source.at_class(user),
+                (source.at_class(cls) if is_record_class(cls) else None) or source.at_class(node_class),
             )
     return classes
 

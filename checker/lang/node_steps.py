@@ -145,9 +145,8 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
                 return as_declared(result, types[S], model.every)
             match accept_step(result):
                 case (state, tuple(effects)):
-                    return as_declared(state, types[S], model.every), tuple(
-                        convert(model, e) for e in effects
-                    )
+                    state = as_declared(state, types[S], model.every)
+                    return state, tuple(convert(model, effect) for effect in effects)
             return result
 
         return handle

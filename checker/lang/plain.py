@@ -107,7 +107,7 @@ copyreg.pickle(_RecordMeta, lambda cls: (cast(Any, record_class), (python_class(
 copyreg.pickle(_TextMeta, lambda cls: (text_class, ([member.value for member in cast(Any, cls)],)))
 
 
-# -- questions about types --
+# -- properties of types --
 
 
 def options_of(kind: FiniteType) -> tuple[FiniteType, ...]:
@@ -236,12 +236,10 @@ def _assigned_attributes(owner: type[Any], method: str) -> Iterable[str]:
     definition = source.function_node(vars(owner)[method]) if method in vars(owner) else None
     if definition is None:
         return
-    arguments = definition[1].args
-    receivers = [argument.arg for argument in (*arguments.posonlyargs, *arguments.args)][:1]
+    _, tree = definition
+    receivers = [argument.arg for argument in (*tree.args.posonlyargs, *tree.args.args)][:1]
     targets = [
-        node
-        for node in ast.walk(definition[1])
-        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
+        node for node in ast.walk(tree) if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
     ]
     for node in sorted(targets, key=lambda node: (node.lineno, node.col_offset)):
         if isinstance(node.value, ast.Name) and node.value.id in receivers:

@@ -227,9 +227,8 @@ class Resolver:
             return self._bag(hint, marks, use)
         if origin is Map:
             key, value = self._arguments(hint, 2, "Map[Node, int]", use)
-            return MapType(
-                self._member(key, _Use(use.place, None, True)), self._resolve(value, use.part(VALUE))
-            )
+            key_type = self._member(key, _Use(use.place, seen=None, bounded=True))
+            return MapType(key_type, self._resolve(value, use.part(VALUE)))
         if origin is dict:
             return self._dict(hint, use)
         return self._class(hint, origin, use)
@@ -258,9 +257,8 @@ class Resolver:
         for cls in sorted(classes, key=lambda cls: (cls.__qualname__, cls.__module__)):
             parameters = getattr(cls, "__parameters__", ())
             is_generic = parameters and cls is not Map
-            options.append(
-                self._resolve(cast(Any, cls)[(Any,) * len(parameters)] if is_generic else cls, use)
-            )
+            option = cast(Any, cls)[(Any,) * len(parameters)] if is_generic else cls
+            options.append(self._resolve(option, use))
         return self._union(options, use) if options else UnionType((), Guess.OPEN)
 
     def _sort(self, sort: type[Sort], place: Place) -> SortType:
@@ -309,9 +307,8 @@ class Resolver:
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
             )
         strings = use.seen.strings
-        return EnumType(
-            text_class(strings or [""]), Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
-        )
+        guess = Guess.OPEN if len(strings) < MAX_STRINGS else Guess.CAPPED
+        return EnumType(text_class(strings or [""]), guess)
 
     def _literal(self, values: tuple[Any, ...], use: _Use) -> FiniteType:
         options: list[FiniteType] = []
@@ -388,9 +385,8 @@ class Resolver:
     def _dict(self, hint: Any, use: _Use) -> MapType:
         key_hint, value_hint = self._arguments(hint, 2, "dict[Node, int]", use)
         if isinstance(default := use.default(), Each):
-            key = self._member(
-                key_hint, _Use(Place(f"the key of {use.place.what}", use.place.where), None, True)
-            )
+            place = Place(f"the key of {use.place.what}", use.place.where)
+            key = self._member(key_hint, _Use(place, seen=None, bounded=True))
             value = self._resolve(value_hint, use.part(VALUE, default=lambda: default.value))
         else:
             key = self._member(key_hint, use.part(ITEM, bounded=True, is_key=True))
@@ -427,9 +423,9 @@ class Resolver:
             strings = (member.value for kind in texts for member in kind.cls)
             guess = next((kind.guess for kind in texts if kind.guess is not Guess.NONE), Guess.NONE)
             flat = [EnumType(text_class(strings), guess), *(kind for kind in flat if not is_text(kind))]
-        seen: dict[Any, FiniteType] = {}
+        by_shape: dict[Any, FiniteType] = {}
         for kind in flat:
-            other = seen.setdefault(shape_of(kind), kind)
+            other = by_shape.setdefault(shape_of(kind), kind)
             if other != kind or is_mutable(other) != is_mutable(kind):
                 first, second = (
                     describe(part) if use.inferred or other == kind else part for part in (other, kind)
@@ -447,7 +443,7 @@ class Resolver:
                     instead=instead,
                     at=use.place.where(),
                 )
-        unique = tuple(seen.values())
+        unique = tuple(by_shape.values())
         guess = Guess.OPEN if not unique and is_guessed(*options) else Guess.NONE
         return unique[0] if len(unique) == 1 else UnionType(unique, guess)
 

@@ -19,7 +19,6 @@ from checker.lang.values import Map, order
 Site = tuple[CodeType, int, int]
 """Where code iterates: its code object, the instruction and the line."""
 
-
 Arrange = Callable[[list[Any]], list[Any]]
 
 OTHER_ORDERS: tuple[Arrange, ...] = (
