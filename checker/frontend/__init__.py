@@ -1,6 +1,6 @@
 """The front end for user code: reads a model's classes and functions, inside and outside the compiled subset.
 
-    declarations   what a model declares; `checks` has the rules that run whenever a model is declared
+    reader         builds the `Declaration` of a model; `checks` has the rules that run whenever it does
     adapter        the wrappers for functions that use plain types; `probe` makes the first guesses for them, and
                    `touched_fields`, `drafts` and `memo` make their calls cheap
     definitions    the source of a function

@@ -55,9 +55,10 @@ class _DataFlow:
         definition = function_node(function)
         if definition is not None and (function, position, result) not in self._added:
             self._added.add((function, position, result))
-            parameters = [*definition[1].args.posonlyargs, *definition[1].args.args]
+            _, tree = definition
+            parameters = [*tree.args.posonlyargs, *tree.args.args]
             for model in parameters[position : position + 1]:
-                for node in ast.walk(definition[1]):
+                for node in ast.walk(tree):
                     for variable, value in _find_writes(function, node, result):
                         self._add_sources(function, model.arg, variable, value)
 

@@ -88,10 +88,11 @@ class Reference:
         steps = _instructions(self.code)
         span, parent = _span(steps[self.index]), _parent(steps, self.index)
         call = None if parent is None else _span(steps[parent])
-        if span is None or call is None or span[0] != call[0] or call[0][0] != call[1][0]:
+        if span is None or call is None or span[0] != call[0]:
             return ""
-        line = source.line_text(self.code.co_filename, call[0][0]).encode()
-        return line[call[0][1] : call[1][1]].decode(errors="replace")
+        (line, start), (end_line, end) = call
+        text = source.line_text(self.code.co_filename, line).encode()  # columns count bytes
+        return text[start:end].decode(errors="replace") if line == end_line else ""
 
 
 @frozen

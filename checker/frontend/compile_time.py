@@ -108,7 +108,7 @@ class _Purity(Walker):
             return
         code = function.__code__
         definition = source.code_node(code)
-        new = code.co_varnames[0] if code.co_name in _CONSTRUCTORS else None
+        new_object = code.co_varnames[0] if code.co_name in _CONSTRUCTORS else None
         self.is_known &= definition is not None
         for node in ast.walk(definition or ast.Pass()):
             match node:
@@ -117,7 +117,7 @@ class _Purity(Walker):
                 case ast.Attribute(owner, _, ast.Store() | ast.Del()) | ast.Call(
                     ast.Attribute(_, "__setattr__"), [owner, *_]
                 ):
-                    self.is_known &= isinstance(owner, ast.Name) and owner.id == new
+                    self.is_known &= isinstance(owner, ast.Name) and owner.id == new_object
                 case ast.Attribute(_, name):
                     self.is_known &= not name.endswith("__") or name in (*_CONSTRUCTORS, "__setattr__")
                     self.mutates |= name in MUTATORS
@@ -129,15 +129,8 @@ class _Purity(Walker):
         self.is_known &= find_class_hook(cls) is None
         self.add_class(cls)
         if issubclass(cls, Enum):
-            for name in (
-                "__format__",
-                "__repr__",
-                "__str__",
-                "_missing_",
-                "name",
-                "value",
-                *vars(str).keys() - {"__new__"},
-            ):
+            hooks = ("__format__", "__repr__", "__str__", "_missing_", "name", "value")
+            for name in (*hooks, *vars(str).keys() - {"__new__"}):
                 self.follow(self.find_attribute(cls, name), origin)
             self.follow((member._value_ for member in cls), origin)
         elif is_record_class(cls):

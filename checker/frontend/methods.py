@@ -69,7 +69,7 @@ def calls_in(cls: type[Any], method: Method) -> Iterator[tuple[ast.AST, Method]]
     if node is None or me is None:
         return
     for inner in source.nodes_in(node, ast.Attribute):
-        if (target := _named(cls, method, inner, me)) is not None:
+        if (target := _resolve_attribute(cls, method, inner, me)) is not None:
             yield inner, target
 
 
@@ -108,7 +108,7 @@ def passes_self(method: Method) -> bool:
     return any(isinstance(child, ast.Name) and child.id == me and id(child) not in plain for child in inner)
 
 
-def _named(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Method | None:
+def _resolve_attribute(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Method | None:
     match node.value:
         case ast.Name(id=name) if name == me:
             return find_method(cls, mangled(node.attr, method.owner.__name__))
@@ -117,11 +117,11 @@ def _named(cls: type[Any], method: Method, node: ast.Attribute, me: str) -> Meth
         case ast.Name(id=name):
             owner = lookup(method.function, name)
             if isinstance(owner, type) and owner in cls.__mro__ and owner is not object:
-                return find_method(cls, node.attr, _before(cls, owner))
+                return find_method(cls, node.attr, _class_before(cls, owner))
     return None
 
 
-def _before(cls: type[Any], owner: type[Any]) -> type[Any] | None:
+def _class_before(cls: type[Any], owner: type[Any]) -> type[Any] | None:
     """Return the class just before `owner` in the MRO of `cls`, or None.
 
     A `super()` lookup from there starts at `owner`, which is how `Raft.merge` resolves even if `merge` is

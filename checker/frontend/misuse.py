@@ -47,13 +47,12 @@ def _at_attribute(function: Function, names: list[str], *, is_ranked: bool = Tru
     definition = source.function_node(function)
     if definition is None or not is_spec_file(definition[0]):
         return None
-    uses = [
-        node for node in ast.walk(definition[1]) if isinstance(node, ast.Attribute) and node.attr in names
-    ]
+    file, tree = definition
+    uses = [node for node in ast.walk(tree) if isinstance(node, ast.Attribute) and node.attr in names]
     uses.sort(
         key=lambda node: (is_ranked and names.index(node.attr), isinstance(node.ctx, ast.Load), node.lineno)
     )
-    return source.at_node(definition[0], uses[0]) if uses else source.at_function(function)
+    return source.at_node(file, uses[0]) if uses else source.at_function(function)
 
 
 def at_declaration(kind: RecordType, path: str) -> Location | None:
@@ -245,10 +244,10 @@ def changed_outside(function: Function, place: str, at: Location | None) -> Misu
 
 def depends_on_change(function: Function, writer: Function, place: str, at: Location | None) -> MisuseError:
     """Return the error for a function whose result differs once `writer` has changed a place outside the state."""
-    who = "it" if writer is function else _describe(writer)
+    subject = "it" if writer is function else _describe(writer)
     return _error(
         _code_of_impurity(function, "process/global"),
-        f"{_describe(function)} gives another result after {who} has changed {place}, which is not part of the state",
+        f"{_describe(function)} gives another result after {subject} has changed {place}, which is not part of the state",
         "All states share a global, a default argument, and a class attribute that has no annotation.",
         "Make it an annotated field of the state.",
         at or _locate(function),

@@ -22,7 +22,9 @@ def proof_fields_in(cls: type[Any], name: str) -> frozenset[str]:
     reached = [] if lemma is None else [(lemma, state) for state in _parameters(lemma)[:1]]
     for method, state in reached:
         assert method.node is not None
-        fields.update(part.attr for part in nodes_in(method.node, ast.Attribute) if _is(part.value, state))
+        fields.update(
+            part.attr for part in nodes_in(method.node, ast.Attribute) if _is_name(part.value, state)
+        )
         callees = dict(calls_in(cls, method))
         for call in nodes_in(method.node, ast.Call):
             if callee := callees.get(call.func):
@@ -35,14 +37,14 @@ def _receivers(call: ast.Call, caller: Method, callee: Method, state: str) -> li
     """Return the parameters of the callee to which a call may pass the variable `state`."""
     parameters, arguments, me = _parameters(callee), call.args, name_of_model(caller)
     is_on_class = name_of_model(callee) and not ast.unparse(call.func).startswith((f"{me}.", "super()."))
-    if is_on_class and arguments and _is(arguments[0], me):  # `Base.helper(self, w)`
+    if is_on_class and arguments and _is_name(arguments[0], me):  # `Base.helper(self, w)`
         arguments = arguments[1:]
     if any(isinstance(each, ast.Starred) for each in arguments) or not all(
         each.arg for each in call.keywords
     ):
-        return parameters if any(_is(part, state) for part in ast.walk(call)) else []
-    given = dict(zip(parameters, arguments, strict=False)) | {each.arg: each.value for each in call.keywords}
-    return [name for name in parameters if _is(given.get(name), state)]
+        return parameters if any(_is_name(part, state) for part in ast.walk(call)) else []
+    passed = dict(zip(parameters, arguments, strict=False)) | {each.arg: each.value for each in call.keywords}
+    return [name for name in parameters if _is_name(passed.get(name), state)]
 
 
 def _parameters(method: Method) -> list[str]:
@@ -53,5 +55,5 @@ def _parameters(method: Method) -> list[str]:
     return [name for name in names if name != name_of_model(method)]
 
 
-def _is(node: ast.AST | None, name: str | None) -> bool:
+def _is_name(node: ast.AST | None, name: str | None) -> bool:
     return isinstance(node, ast.Name) and node.id == name

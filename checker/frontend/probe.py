@@ -64,14 +64,14 @@ def probe(declaration: Declaration, guesses: Guesses, read: Callable[[], Declara
     scale = 2 ** min(guesses.misses, MAX_DOUBLINGS)
     run, left = _Probe(Random(guesses.misses)), float(MAX_CALLS * scale)
     while left > 0:
-        run.budget = given = min(CALLS * scale, left)
+        run.budget = granted = min(CALLS * scale, left)
         assert declaration.adapter is not None
         try:
             with declaration.adapter.probing():
                 run.explore(declaration, guesses.frontier)
             break
         except Outgrown:
-            left -= given - run.budget + WIDENING
+            left -= granted - run.budget + WIDENING
             declaration = read()
     guesses.needs_probe, guesses.frontier = False, None
     assert declaration.adapter is not None

@@ -47,19 +47,17 @@ def find_touched_fields(
         return None
     touched: set[str] = set()
     uses: list[_Use] = [(function, position, True)]
-    for index, (caller, place, has_model) in enumerate(uses):
+    for index, (caller, parameter, has_model) in enumerate(uses):
         if type(caller) is not FunctionType or hasattr(caller, "__wrapped__"):
             return None
-        found = _scan(caller.__code__, place, field_names(state), has_model, may_return and not index)
-        if found is None:
+        scanned = _scan(caller.__code__, parameter, field_names(state), has_model, may_return and not index)
+        if scanned is None:
             return None
-        touched |= found[0]
-        for scope, name, inner in found[1]:
-            callee = (
-                lookup(caller, name)
-                if scope == "global"
-                else _member(model if scope == "model" else state, name)
-            )
+        fields, callees = scanned
+        touched |= fields
+        for scope, name, inner in callees:
+            owner = model if scope == "model" else state
+            callee = lookup(caller, name) if scope == "global" else _member(owner, name)
             if scope == "property":  # a bound method would give access to its object
                 callee = callee.fget if type(callee) is property else None
             if callee is function and may_return:  # its result would be another name for the state

@@ -83,7 +83,6 @@ def _names_read(statement: ast.stmt) -> Iterator[str]:
 
 
 def _is_overload(statement: ast.stmt) -> bool:
-    """True if a definition is decorated with `@overload`."""
     decorators = getattr(statement, "decorator_list", [])
     return any(ast.unparse(decorator).rpartition(".")[2] == "overload" for decorator in decorators)
 

@@ -37,8 +37,7 @@ def _find_definition(cls: type[Any], name: str) -> Location | None:
     if definition := source.class_node(owner):
         file, node = definition
         for statement in node.body:
-            if any(
-                getattr(part, "id", None) == name for part in ast.iter_child_nodes(statement)
-            ) or name == getattr(statement, "name", None):
+            targets = (getattr(part, "id", None) for part in ast.iter_child_nodes(statement))
+            if name in targets or name == getattr(statement, "name", None):
                 return source.at_name(file, statement, name)
     return None

@@ -33,10 +33,8 @@ def check_goals(cls: type[Any]) -> None:
         if not issubclass(cls, Cluster):
             what, instead = f"`{cls.__name__}` is not a cluster of nodes", "Write a @temporal property."
         elif unknown := [each for each in goal.requests if not _is_request(cls, each)]:
-            what, instead = (
-                f"`{unknown[0].__name__}` is not a request",
-                "A condition on the reply is `where=`.",
-            )
+            what = f"`{unknown[0].__name__}` is not a request"
+            instead = "A condition on the reply is `where=`."
         else:
             continue
         raise SpecError(

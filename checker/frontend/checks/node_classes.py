@@ -154,14 +154,12 @@ def _check_method(
         yield node_error(f"`{name}` can be suspended", "Write a plain def, and set a timer to wait.", at, why)
     if is_handler or name in mentioned or not _is_written(method):
         return
-    hints = [readable_hints(method).get(each) for each in list(signature(method).parameters)[1:2]]
-    if (
-        any(map(is_record_class, members(hints[0])))
-        if hints
-        else get_close_matches(name, ["start"], cutoff=0.7)
-    ):
-        instead = "Write @on_message or @on_request above it." if hints else "Name it `start`."
-        yield node_error(f"nothing calls `{name}` of `{code.__name__}`", instead, at)
+    what = f"nothing calls `{name}` of `{code.__name__}`"
+    if parameters := list(signature(method).parameters)[1:]:
+        if any(map(is_record_class, members(readable_hints(method).get(parameters[0])))):
+            yield node_error(what, "Write @on_message or @on_request above it.", at)
+    elif get_close_matches(name, ["start"], cutoff=0.7):
+        yield node_error(what, "Name it `start`.", at)
 
 
 def _check_body(

@@ -101,8 +101,9 @@ def _check_handler(cls: type[Any], name: str, types: tuple[TypeVar, ...]) -> Non
         ]
         if not wrong:
             return
-        what = f"takes only `{format_annotation(wrong[0][0])}` where `{format_annotation(wrong[0][1])}` may be passed"
-        if wrong[0][0] in expected:
+        accepted, passed = wrong[0]
+        what = f"takes only `{format_annotation(accepted)}` where `{format_annotation(passed)}` may be passed"
+        if accepted in expected:
             what = "takes its parameters in the wrong order"
     names = {N: "me", S: "node", M: "message", T: "timer", C: "command"}
     words = [names[parameter] for parameter in types]
@@ -158,7 +159,6 @@ def _conflicting_types_error(
 ) -> SpecError:
     """Build the error for two base classes whose type arguments are incompatible: neither extends the other."""
     other_base = next(candidate for candidate, types in _protocol_bases(owner) if types[parameter] == other)
-    why = "The methods of each base use that base's type, so the combined type must extend both."
     union = " | ".join(dict.fromkeys(format_annotation(part) for part in (*members(kind), *members(other))))
     instead = f"Give {owner.__name__} a type with the members of both: {union}."
     if parameter is S:
@@ -168,7 +168,7 @@ def _conflicting_types_error(
         "protocol/type-arguments",
         f"`{owner.__name__}` has two types for {_NAMES[parameter]}: `{base.__name__}` has `{format_annotation(kind)}`, and "
         f"`{other_base.__name__}` has `{format_annotation(other)}`, which does not extend it",
-        why=why,
+        why="The methods of each base use that base's type, so the combined type must extend both.",
         instead=instead,
         at=source.at_class(owner),
     )
@@ -198,9 +198,9 @@ def _cluster_types_error(
 def _protocol_bases(cls: type[Any]) -> Iterator[tuple[type[Any], dict[Any, Any]]]:
     """Yield each base of a class that is a node protocol, with its type arguments for `NodeProtocol`."""
     own = own_arguments(cls)
-    for base, given in bases_with_arguments(cls):
+    for base, passed in bases_with_arguments(cls):
         if issubclass(base, NodeProtocol):
-            filled = {parameter: substitute(argument, own) for parameter, argument in given.items()}
+            filled = {parameter: substitute(argument, own) for parameter, argument in passed.items()}
             yield base, {p: substitute(a, filled) for p, a in type_arguments_in(base, NodeProtocol).items()}
 
 

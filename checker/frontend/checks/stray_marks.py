@@ -46,19 +46,19 @@ def check_stray_marks(cls: type[Any], types: Iterable[FiniteType]) -> list[Probl
     )
     model_bases = {base for item in classes if issubclass(item, Universe) for base in item.__mro__}
     attached = {id(strip_wrappers(value)) for base in model_bases for value in vars(base).values()}
-    brought = _find_service_lemmas(cls)
+    lemmas = _find_service_lemmas(cls)
 
     for owner in dict.fromkeys(base for value in values for base in user_classes(value)):
         if not issubclass(owner, Universe):
-            _check_class(cls, owner, attached if owner in cls.__mro__ else brought, is_value=True)
+            _check_class(cls, owner, attached if owner in cls.__mro__ else lemmas, is_value=True)
     notes = []
     for owner in classes:
         if owner.__module__ != cls.__module__ or owner in model_bases:
             continue
         if owner.__qualname__ != owner.__name__:
-            _check_class(cls, owner, attached | brought, is_value=False)
+            _check_class(cls, owner, attached | lemmas, is_value=False)
         elif names := [
-            name for name, value in vars(owner).items() if role_of(value) and id(value) not in brought
+            name for name, value in vars(owner).items() if role_of(value) and id(value) not in lemmas
         ]:
             notes.append(
                 note(
@@ -139,13 +139,10 @@ def _check_class(cls: type[Any], owner: type[Any], attached: set[int], *, is_val
 def _check_module(cls: type[Any], module: ModuleType, attached: set[int]) -> list[Problem]:
     notes = []
     for name, value in list(vars(module).items()):
-        role = role_of(value) if isinstance(strip_wrappers(value), FunctionType) else None
-        if (
-            role is not None
-            and id(strip_wrappers(value)) not in attached
-            and _is_marked_at_top(name, strip_wrappers(value))
-        ):
-            kind, function = role.kind, strip_wrappers(value)
+        function = strip_wrappers(value)
+        role = role_of(value) if isinstance(function, FunctionType) else None
+        if role is not None and id(function) not in attached and _is_marked_at_top(name, function):
+            kind = role.kind
         elif (function := _unused_invariant(cls, value)) is None:
             continue
         elif function.__name__ != name:  # `name = always(...)`, and no decorator

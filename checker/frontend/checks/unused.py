@@ -117,8 +117,8 @@ def _check_methods(cls: type[Any], state: type[Any], marked: Marked) -> Iterator
             problem = _check_spelling(owner, name, function) or _check_missing_mark(
                 cls, name, function, state
             )
-            elsewhere = owner.__module__ != cls.__module__
-            if problem and not (elsewhere and _is_used_by_sibling(owner, name)):
+            is_imported = owner.__module__ != cls.__module__
+            if problem and not (is_imported and _is_used_by_sibling(owner, name)):
                 yield problem
 
 
@@ -241,18 +241,18 @@ def _is_intended_override(function: FunctionType, name: str, former: str) -> boo
 
 def _own_functions(owners: list[type[Any]]) -> list[FunctionType]:
     """Return the methods of these classes, their domains, and the user's functions that those call."""
-    found = [
+    functions = [
         each
         for owner in owners
         for method in methods_in(owner).values()
         for each in (method, *domains_of(method))
     ]
-    for function in found:
+    for function in functions:
         for name in names_in(function.__code__):
             callee = unwrap(function.__globals__.get(name))
-            if callee and callee not in found and owner_of(callee.__code__.co_filename) is Owner.USER:
-                found.append(callee)
-    return found
+            if callee and callee not in functions and owner_of(callee.__code__.co_filename) is Owner.USER:
+                functions.append(callee)
+    return functions
 
 
 def _check_post_init(cls: type[Any]) -> Iterator[Problem]:
@@ -308,9 +308,8 @@ def _find_handler_lookalike(cls: type[Any], handler: str) -> str:
         for name, function in vars(owner).items():
             if inspect.isfunction(function) and name not in HANDLERS and name not in _used_names(cls):
                 hints = readable_hints(function)
-                if [
-                    hints.get(parameter) for parameter in list(signature(function).parameters)[1:]
-                ] == expected:
+                parameters = list(signature(function).parameters)[1:]
+                if [hints.get(parameter) for parameter in parameters] == expected:
                     return str(name)
     return ""
 

@@ -48,12 +48,10 @@ def draw_event(
     event = model.lane_event(action, arguments, after)
     if not event:
         return None
-    parts = event[1] if isinstance(event[1], tuple) else (event[1],)
-    return (
-        event[0],
-        "".join(draw_value(model, part) for part in parts).strip(),
-        event[2] if len(event) == 3 else None,
-    )
+    lane, label = event[0], event[1]
+    parts = label if isinstance(label, tuple) else (label,)
+    text = "".join(draw_value(model, part) for part in parts).strip()
+    return lane, text, event[2] if len(event) == 3 else None
 
 
 def draw_lane_state(model: Model[Any], lane: Any, s: Any) -> tuple[Drawn, ...] | None:

@@ -101,22 +101,15 @@ class ProcessView:
     def locals_of(self, frame: Any) -> list[tuple[str, Any]]:
         """Return the user's live locals in a frame."""
         point = self.awaits.get(type(frame))
-        return (
-            list({local.name: getattr(frame, local.field) for local in user_locals(point)}.items())
-            if point
-            else []
-        )
+        live = user_locals(point) if point else []
+        return list({local.name: getattr(frame, local.field) for local in live}.items())
 
     def status(self, frame: Any, action: str | None = None) -> str:
         """Say where a frame is, after `action` if that is known: "waits at ...", "has ended" or "has failed: ..."."""
         point = self.awaits.get(type(frame))
         if point is None:
-            if (
-                action
-                and action in self.steps
-                and self.steps[action].outcome is Outcome.CRASH
-                and not self.failure(frame)
-            ):
+            step = self.steps.get(action or "")
+            if step and step.outcome is Outcome.CRASH and not self.failure(frame):
                 return "has crashed"
             return f"has failed: {failure}" if (failure := self.failure(frame, action)) else "has ended"
         if point.kind == "start":

@@ -89,10 +89,8 @@ def _mark_lists(value: Any, kind: FiniteType) -> Any:
         case MapType() if type(value) is Map:
             return value.map(lambda item: _mark_lists(item, kind.value))
         case RecordType() if type(value) is kind.cls:
-            return build(
-                kind.cls,
-                {name: _mark_lists(getattr(value, name), field_type) for name, field_type in kind.fields},
-            )
+            fields = {name: _mark_lists(getattr(value, name), field_type) for name, field_type in kind.fields}
+            return build(kind.cls, fields)
     return value
 
 
