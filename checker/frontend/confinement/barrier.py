@@ -121,7 +121,7 @@ def locate(frame: FrameType | None) -> Location | None:
 
 @functools.lru_cache(maxsize=4096)
 def _locate_instruction(file: str, code: CodeType, offset: int, line: int) -> Location:
-    """Equal code objects can come from different files."""
+    """`file` is only part of the cache key, since equal code objects can come from different files."""
     return source.at_instruction(code, offset, line)
 
 
@@ -150,7 +150,7 @@ def refuse_thread(alternative: str = "A coroutine can also use `await asyncio.to
     )
 
 
-# -- who is asking --
+# -- whose call it is --
 
 _LOADERS = ("gettext", "importlib", "inspect", "linecache", "pkgutil", "sysconfig", "zoneinfo")
 """The parts of Python that read only the program and its installation."""
@@ -295,19 +295,9 @@ def make_proxy(target: Any) -> Proxy:
 # -- calls and audit events --
 
 _HARMLESS_EVENTS = (
-    *(
-        "array.",
-        "builtins.id",
-        "code.",
-        "gc.",
-        "marshal.",
-        "pickle.",
-        "socket.gethostname",
-        "sys.",
-        "time.sleep",
-    ),
-    *("glob.", "os.walk", "pathlib."),  # the functions that they call raise events of their own
-)
+    "array.", "builtins.id", "code.", "gc.", "marshal.", "pickle.", "socket.gethostname", "sys.", "time.sleep",
+    "glob.", "os.walk", "pathlib.",  # the functions that these three call raise events of their own
+)  # fmt: skip
 
 
 def is_installed_file(path: Any) -> bool:

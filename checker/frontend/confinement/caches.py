@@ -63,7 +63,7 @@ class FilledCache(WatchedCache):
 
 
 def _find_table(cache: Any) -> dict[Any, Any]:
-    """The garbage collector lists the keys and results of a bounded cache, then its dict, and then its function."""
+    """Return the dict of a cache. Among its referents, that comes just before the wrapped function."""
     parts = gc.get_referents(cache)
     position = max(index for index, part in enumerate(parts) if part is cache.__wrapped__)
     table: dict[Any, Any] = parts[position - 1]

@@ -12,9 +12,7 @@ from typing import Any
 
 from attrs import define
 
-from checker.frontend.confinement.objects import (
-    attributes_of,
-)
+from checker.frontend.confinement.objects import attributes_of
 
 MISSING: Any = object()
 
@@ -93,7 +91,7 @@ def set_precision(contents: list[Any]) -> None:
 
 
 def count_holds(lock: Any) -> int:
-    """Only its `repr` shows the depth of a reentrant lock."""
+    """Return how many times a lock is held. For a reentrant lock, only its `repr` shows that."""
     if not repr(lock).startswith("<locked"):
         return 0
     depth = re.search(r"count=(\d+)", repr(lock))

@@ -1,6 +1,6 @@
 """What is known to be safe. Anything that is missing here is observed while it runs, or refused.
 
-Python code can reach the outside world only by calling native code. So `is_harmless` judges native functions and
+Python code can reach the outside world only by calling native code. So `is_harmless` checks native functions and
 classes, and Python code needs no entry. `is_inert` is stricter, and only saves time: code that can name nothing but
 inert values needs no sandbox.
 """
@@ -88,9 +88,8 @@ def identify(value: Any) -> tuple[str, str]:
     base = native_base(value if issubclass(cls, type) else cls)
     if issubclass(base, BaseException):
         base = BaseException
-    is_nameless = base.__module__ == "builtins" and is_heap_type(
-        base
-    )  # the default of some binding generators
+    # Some binding generators leave the module of their classes at this default.
+    is_nameless = base.__module__ == "builtins" and is_heap_type(base)
     module = base.__module__ if type(base.__module__) is str else type.__repr__(base)[8:]  # of a proxy class
     return base.__name__ if is_nameless else module, base.__name__
 

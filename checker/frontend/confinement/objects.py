@@ -45,16 +45,16 @@ def inherits(cls: type[Any], method: str) -> bool:
 def attributes_of(value: Any) -> dict[str, Any]:
     """Return the attributes of an instance, without running any of its code."""
     cls = type(value)
-    found = {}
+    slots = {}
     for name in slots_of(cls):
         try:
-            found[name] = object.__getattribute__(value, name)
+            slots[name] = object.__getattribute__(value, name)
         except AttributeError:
             continue
     try:
-        return found | object.__getattribute__(value, "__dict__") if cls.__dictoffset__ else found
+        return slots | object.__getattribute__(value, "__dict__") if cls.__dictoffset__ else slots
     except (AttributeError, TypeError):  # a future has a dict, but no attribute for it
-        return found
+        return slots
 
 
 @memoize

@@ -39,9 +39,11 @@ def survey(statics: Statics) -> tuple[bool, bool]:
     """
     done: set[int] = set()
     is_inert, assigns = True, False
-    while found := [v for k, v in statics.objects.items() if type(v) is types.FunctionType and k not in done]:
-        done.update(map(id, found))
-        for function in found:
+    while functions := [
+        each for key, each in statics.objects.items() if type(each) is types.FunctionType and key not in done
+    ]:
+        done.update(map(id, functions))
+        for function in functions:
             owner = owner_of(function.__code__.co_filename)
             if owner not in (Owner.USER, Owner.LIBRARY) or is_boilerplate(function):
                 continue
@@ -86,10 +88,10 @@ def find_objects_of_threads() -> dict[int, Any]:
         statics.watch(thread, "a thread")
         survey(statics)
         statics.uninstall()
-        found = statics.objects
-        runs_check = any(issubclass(type(each), type) and issubclass(each, Model) for each in found.values())
-        if not runs_check:
-            objects |= {key: each for key, each in found.items() if issubclass(type(each), MAILBOXES)}
+        reached = statics.objects
+        classes = (each for each in reached.values() if issubclass(type(each), type))
+        if not any(issubclass(cls, Model) for cls in classes):  # otherwise the thread runs a check
+            objects |= {key: each for key, each in reached.items() if issubclass(type(each), MAILBOXES)}
     return objects
 
 

@@ -101,11 +101,8 @@ def _read_wall(host: Host, name: str) -> float:
 def _clock(name: str) -> Callable[..., Any]:
     def read(host: Host) -> float:
         title = f"time.{name}"
-        seconds = (
-            _read_wall(host, title)
-            if name.startswith("time")
-            else UPTIME + host.read_clock(title, is_wall=False)
-        )
+        is_wall = name.startswith("time")
+        seconds = _read_wall(host, title) if is_wall else UPTIME + host.read_clock(title, is_wall=False)
         if not name.endswith("_ns"):
             return seconds
         return round(seconds * 1e6) * 1000 if type(seconds) in (int, float) else seconds
@@ -249,11 +246,9 @@ def _hash(host: Host, value: Any) -> int:
 
 
 def _is_salted(value: Any) -> bool:
-    return (
-        any(map(_is_salted, value))
-        if type(value) in (tuple, frozenset)
-        else type(value) not in (int, float, bool)
-    )
+    if type(value) in (tuple, frozenset):
+        return any(map(_is_salted, value))
+    return type(value) not in (int, float, bool)
 
 
 def _ordering(original: Callable[..., Any]) -> Callable[..., Any]:
@@ -273,16 +268,14 @@ class _Date(type):
     original: type[Any]
 
     def __instancecheck__(cls, instance: object) -> bool:
-        return (
-            isinstance(instance, cls.original)
-            if "original" in vars(cls)
-            else super().__instancecheck__(instance)
-        )
+        if "original" in vars(cls):
+            return isinstance(instance, cls.original)
+        return super().__instancecheck__(instance)
 
     def __subclasscheck__(cls, other: type) -> bool:
-        return (
-            issubclass(other, cls.original) if "original" in vars(cls) else super().__subclasscheck__(other)
-        )
+        if "original" in vars(cls):
+            return issubclass(other, cls.original)
+        return super().__subclasscheck__(other)
 
 
 def _stand_in(original: Any, readers: dict[str, Callable[..., Any]]) -> type[Any]:
@@ -315,7 +308,7 @@ def _import_module(name: str, package: str | None = None) -> Any:
 
 def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
     """Import outside the sandbox. A module is executed only once, and what it registers must not be undone."""
-    host, hooks = active.host, (sys.gettrace(), sys.getprofile())
+    host, trace, profile = active.host, sys.gettrace(), sys.getprofile()
     assert host is not None
     if name in sys.modules and all(member in vars(sys.modules[name]) for member in members):
         host.watch(sys.modules[name])
@@ -330,8 +323,8 @@ def _load(name: str, members: Sequence[str], load: Callable[[], T]) -> T:
         module = load()
     finally:
         active.host = host
-        sys.setprofile(hooks[1])
-        sys.settrace(hooks[0])
+        sys.setprofile(profile)
+        sys.settrace(trace)
     host.watch(module)
     return module
 

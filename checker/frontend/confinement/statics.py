@@ -128,8 +128,8 @@ class Statics:
     """The watched objects of one model. `substitute` returns the fake for a value, or the value itself.
 
     Without `substitute`, nothing is replaced or refused, and `is_inert` says whether that is safe. `is_for_steps` means
-    that no object outlives a call. Otherwise caches are restored, clock readings become virtual, and new instances do not hash by address. `forbidden` has
-    the ids of the objects that other threads use.
+    that no object outlives a call. Otherwise caches are restored, clock readings become virtual, and new instances
+    do not hash by address. `forbidden` has the ids of the objects that other threads use.
     """
 
     def __init__(
@@ -157,11 +157,9 @@ class Statics:
         self._replacements: dict[int, tuple[Any, Any]] = {}
         self._pending: list[tuple[Any, str, bool]] = []
         if is_for_steps:  # a process has its own context
+            title = "the context of `decimal`"
             self._defer(
-                "getcontext",
-                lambda: self._add(
-                    "the context of `decimal`", True, cells.read_precision, cells.set_precision
-                ),
+                "getcontext", lambda: self._add(title, True, cells.read_precision, cells.set_precision)
             )
         else:
             import asyncio  # only processes need it
@@ -170,9 +168,8 @@ class Statics:
                 self._replace_hash(cls)
             if (mock := sys.modules.get("unittest.mock")) is not None:
                 self._replace_hash(mock.NonCallableMock)
-                defaults = getattr(
-                    mock, "_calculate_return_value", {}
-                )  # a `MagicMock` takes its hash from here
+                # A `MagicMock` takes its hash from here.
+                defaults = getattr(mock, "_calculate_return_value", {})
                 write = lambda contents: defaults.update(__hash__=contents[0])  # noqa: E731
                 self._faked.append(
                     Cell("MagicMock", False, list, write, [defaults.get("__hash__")], self._faked[-1].saved)
@@ -305,9 +302,8 @@ class Statics:
             if self.is_inert and not (issubclass(cls, types.ModuleType) and value.__name__ in PARTLY_INERT):
                 self.is_inert = known.is_inert(value) and id(value) not in self._forbidden
             if issubclass(cls, types.BuiltinFunctionType):
-                self._follow(
-                    [value.__self__] * (type(value.__self__) is not types.ModuleType), name, is_users
-                )
+                if type(value.__self__) is not types.ModuleType:
+                    self._follow([value.__self__], name, is_users)
             elif _is_atom(cls):
                 self._follow([cls], name, is_users)
             else:
@@ -392,11 +388,8 @@ class Statics:
             and known.is_harmless(value)
         ):
             sources = (self._replace(part) for part in gc.get_referents(value) if callable(part))
-            return (
-                make_proxy(value)
-                if any(issubclass(type(each), Proxy) for each in sources)
-                else _make_cursor(value)
-            )
+            is_unsafe = any(issubclass(type(each), Proxy) for each in sources)
+            return make_proxy(value) if is_unsafe else _make_cursor(value)
         return value if _is_safe(value) and id(value) not in self._forbidden else make_proxy(value)
 
     def watch_result(self, function: Any, result: Any) -> Any:
@@ -404,9 +397,8 @@ class Statics:
         if not _is_value(result):
             count, result = len(self._cells), self._replace(result)
             is_users = _owner_of_function(function) is not Owner.INSTALLED
-            self._follow(
-                [result], f"a cached result of {getattr(function, '__name__', 'a function')}", is_users
-            )
+            title = f"a cached result of {getattr(function, '__name__', 'a function')}"
+            self._follow([result], title, is_users)
             self._drain()
             self._cached += len(self._cells) - count
         return result
@@ -425,9 +417,8 @@ class Statics:
 
         title = name if is_users else f"{names.get('__name__')}.{name}"
         if name in _BUILTINS and name not in names and self._substitute:  # hidden here, no other code pays
-            self._faked.append(
-                cell := Cell(title, False, read, write, [cells.MISSING], [self._substitute(_BUILTINS[name])])
-            )
+            cell = Cell(title, False, read, write, [cells.MISSING], [self._substitute(_BUILTINS[name])])
+            self._faked.append(cell)
             write(cell.saved)
             return
         self._add_and_follow(title, is_users, read, write).variable = names, name
@@ -543,9 +534,10 @@ class Statics:
         """Make the order of a set of new instances depend on how it was filled, and not on their addresses."""
 
         def write(contents: list[Any]) -> None:
-            type.__delattr__(cls, "__hash__") if contents[0] is None else type.__setattr__(
-                cls, "__hash__", contents[0]
-            )
+            if contents[0] is None:
+                type.__delattr__(cls, "__hash__")
+            else:
+                type.__setattr__(cls, "__hash__", contents[0])
 
         def compute(instance: object) -> int:
             return object.__hash__(instance) if id(instance) in self.objects else 0
@@ -564,9 +556,8 @@ class Statics:
         if is_boilerplate(function):
             return
         if function.__globals__ is vars(functools):  # `singledispatch` has a cache, which changes no result
-            self._follow(
-                [vars(function)["__wrapped__"], *vars(function).get("registry", {}).values()], name, is_users
-            )
+            registered = vars(function).get("registry", {}).values()
+            self._follow([vars(function)["__wrapped__"], *registered], name, is_users)
             return
         if owner is Owner.USER or vars(function):  # a package's decorator keeps statistics there
             attributes = vars(function)
@@ -591,9 +582,8 @@ class Statics:
             return [part for part in parts if part is not vars(cache)]
 
         if cache.cache_info().currsize and is_users:  # it is in a place that cannot hold a `FilledCache`
-            self.limits[f"the cache of `{name}` starts empty, although it was filled before the check."] = (
-                None
-            )
+            limit = f"the cache of `{name}` starts empty, although it was filled before the check."
+            self.limits[limit] = None
         cache.cache_clear()
         self._add(f"the cache of {name}", is_users, read, lambda _: cache.cache_clear()).is_cache = True
         self._follow([cache.__wrapped__], name, is_users)
@@ -602,12 +592,12 @@ class Statics:
         cls = type(value)
         if issubclass(cls, Proxy) or known.is_native_function(value):
             return
-        if cls.__module__ == "unittest.mock" and hasattr(
-            cls, "reset_mock"
-        ):  # it creates classes as it is used
-            self.limits[
+        if cls.__module__ == "unittest.mock" and hasattr(cls, "reset_mock"):
+            # A mock creates classes as it is used.
+            limit = (
                 f"the mock `{name}` is not reset between steps. Create it in the step, or use a `Service`."
-            ] = None
+            )
+            self.limits[limit] = None
             return
         self.has_containers |= issubclass(cls, dict | list | deque | set | bytearray)
         if cls is types.CellType:
@@ -637,7 +627,7 @@ class Statics:
             cell.views = (value,) if cls is base else ()  # a subclass may hide its items
         elif issubclass(cls, tuple | frozenset):
             self._follow(value, name, is_users)
-        elif get_origin(value) if cls.__module__ in ("typing", "types") else False:
+        elif cls.__module__ in ("typing", "types") and get_origin(value):
             self._follow([get_origin(value), *get_args(value)], name, is_users)
         elif native_base(cls) is cls and cls.__module__ in ("builtins", "functools") and cls not in _FRAMES:
             self._follow(gc.get_referents(value), name, is_users)  # such as the view of a dict
@@ -654,9 +644,8 @@ class Statics:
             cell = self._add(name, is_users, lambda: [value.getstate()], lambda c: value.setstate(c[0]))
             cell.is_same = tuple.__eq__
             if owner_of_class(cls) is Owner.USER:  # the sandbox replaces only the base class
-                self.limits[
-                    f"`{name}` draws one sequence of random numbers. Use `choose`, or `random` itself."
-                ] = None
+                limit = f"`{name}` draws one sequence of random numbers. Use `choose`, or `random` itself."
+                self.limits[limit] = None
         elif self._substitute and not issubclass(cls, _RESTORABLE) and not known.is_stateless(value):
             cell = self._add(
                 name, is_users, lambda: [_pickle(value)], lambda _: _spoiled.update({id(value): value})
@@ -669,17 +658,13 @@ class Statics:
             return
         is_users = is_users and not str(cls.__module__).startswith(known.TELEMETRY)
         self._follow([cls], cls.__name__, is_users)
-        if (
-            not self._substitute and is_frozen(cls) and not cls.__dictoffset__
-        ):  # inert code cannot assign to it
-            self._follow(cells.flatten(value), name, is_users)
+        if not self._substitute and is_frozen(cls) and not cls.__dictoffset__:
+            self._follow(cells.flatten(value), name, is_users)  # inert code cannot assign to it
         elif cls.__dictoffset__ or slots_of(cls):
             cell = self._add_attributes(name, is_users, value)
-            is_packages = owner_of_class(cls) is Owner.INSTALLED
             for part in cell.saved:  # what a package keeps for each thread is not meant to be shared
-                self._follow(
-                    [part], name, is_users and not (is_packages and isinstance(part, threading.local))
-                )
+                is_private = owner is Owner.INSTALLED and isinstance(part, threading.local)
+                self._follow([part], name, is_users and not is_private)
 
     def _add_attributes(self, name: str, is_users: bool, value: Any) -> Cell:
         cell = self._add(
@@ -709,10 +694,8 @@ def _is_safe(value: Any) -> bool:
         return known.is_harmless(value) or owner_of_class(native_base(value)) is Owner.PYTHON
     if issubclass(type(value), _RESTORABLE) and not issubclass(type(value), types.BuiltinFunctionType):
         return True
-    if issubclass(
-        type(value), threading.Condition
-    ):  # as in a queue. A thread that waits would act on the change
-        return repr(value).endswith(", 0)>")
+    if issubclass(type(value), threading.Condition):  # as in a queue
+        return repr(value).endswith(", 0)>")  # no thread waits for it, so none would act on a change
     if hasattr(type(value), "__objclass__") and not callable(value):  # a slot
         return True
     if not known.is_harmless(value) or id(value) in _spoiled:
@@ -753,7 +736,7 @@ def _owner_of_function(function: Any) -> Owner:
 
 
 def is_boilerplate(function: types.FunctionType) -> bool:
-    """True for a generated method such as `__eq__`. Two others hold the user's defaults and cached properties."""
+    """True for a generated method, except `__init__` and `__getattr__`, which hold defaults and cached properties."""
     inner = vars(function).get("__wrapped__")
     if function.__name__ == "__repr__" and type(inner) is types.FunctionType:  # it guards against recursion
         function = inner
