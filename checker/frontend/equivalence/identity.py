@@ -24,41 +24,41 @@ from checker.lang.values import Bag, Map
 
 def identity(function: Callable[..., Any]) -> Any:
     """Return a key that is equal only for equivalent functions. It is valid only while the function is alive."""
-    return _of(function, ())
+    return _key_of(function, ())
 
 
 def identity_of_steps(pattern: Pattern) -> Any:
     """Return a key that is equal only for patterns that certainly match the same steps."""
     where = None if pattern.where is None else identity(pattern.where)
-    return pattern.action, _of((*pattern.positional, *pattern.arguments), ()), where
+    return pattern.action, _key_of((*pattern.positional, *pattern.arguments), ()), where
 
 
-def _of(value: Any, within: tuple[int, ...]) -> Any:
+def _key_of(value: Any, within: tuple[int, ...]) -> Any:
     """Return the key of a value. `within` holds the ids of the enclosing functions, to detect cycles."""
     if id(value) in within:
         return "itself", within.index(id(value))
     if isinstance(value, FunctionType):
-        return _of_function(value, (*within, id(value)))
+        return _key_of_function(value, (*within, id(value)))
     if isinstance(value, MethodType):
-        return MethodType, _of(value.__func__, within), id(value.__self__)
+        return MethodType, _key_of(value.__func__, within), id(value.__self__)
     if type(value) is partial:
-        return partial, _of(value.func, within), _of(value.args, within), _of(value.keywords, within)
+        return partial, *(_key_of(part, within) for part in (value.func, value.args, value.keywords))
     parts = _parts(value)
     if parts is not None:
-        found = [_of(part, within) for part in parts]
-        return type(value), frozenset(found) if _has_no_order(value) else tuple(found)
+        keys = [_key_of(part, within) for part in parts]
+        return type(value), frozenset(keys) if _has_no_order(value) else tuple(keys)
     return type(value), value if is_hashable(value) else id(value)
 
 
-def _of_function(function: FunctionType, within: tuple[int, ...]) -> Any:
-    cells = tuple(_of_cell(cell, within) for cell in function.__closure__ or ())
-    defaults = _of((function.__defaults__, function.__kwdefaults__), within)
+def _key_of_function(function: FunctionType, within: tuple[int, ...]) -> Any:
+    cells = tuple(_key_of_cell(cell, within) for cell in function.__closure__ or ())
+    defaults = _key_of((function.__defaults__, function.__kwdefaults__), within)
     return FunctionType, function.__code__, id(function.__globals__), cells, defaults
 
 
-def _of_cell(cell: CellType, within: tuple[int, ...]) -> Any:
+def _key_of_cell(cell: CellType, within: tuple[int, ...]) -> Any:
     value = content(cell)
-    return ("empty", id(cell)) if value is MISSING else _of(value, within)
+    return ("empty", id(cell)) if value is MISSING else _key_of(value, within)
 
 
 def _parts(value: Any) -> list[Any] | None:

@@ -130,8 +130,8 @@ class NormalSource:
                 variable == me
             ):
                 if (helper := self.program.helpers.get(name)) is not None:
-                    given = arguments if isinstance(helper, staticmethod) else [owner, *arguments]
-                    return ast.Call(self._outer(getattr(helper, "__func__", helper), name), given, keywords)
+                    passed = arguments if isinstance(helper, staticmethod) else [owner, *arguments]
+                    return ast.Call(self._outer(getattr(helper, "__func__", helper), name), passed, keywords)
             case ast.AnnAssign(ast.Name() as target, hint, value) if value and _is_bare_type(hint):
                 return ast.Assign([target], value)
         return node
@@ -263,14 +263,14 @@ class _Rewriter:
         if tree.args.vararg or tree.args.kwarg or any(isinstance(each, ast.Starred) for each in call.args):
             return None
         try:
-            given = signature(helper).bind(
+            bound = signature(helper).bind(
                 *call.args, **{str(each.arg): each.value for each in call.keywords}
             )
         except TypeError:
             return None
-        given.apply_defaults()
+        bound.apply_defaults()
         order = [*call.args, *(each.value for each in call.keywords)]
-        values = sorted(given.arguments.items(), key=lambda item: [*order, item[1]].index(item[1]))
+        values = sorted(bound.arguments.items(), key=lambda item: [*order, item[1]].index(item[1]))
         if not all(isinstance(value, ast.AST) or type(value) in _SCALARS for _, value in values):
             return None
         suffix = f"#{next(self.forms.numbers)}"
@@ -418,10 +418,9 @@ class _Rewriter:
             case ast.Call(ast.Attribute(owner, level), [_, *_]):
                 is_log = _value_of(owner) is logging.root and level in _LEVELS
             case ast.Call(function, arguments):
-                is_log = any(_value_of(function) is getattr(logging, level) for level in _LEVELS) and bool(
-                    arguments
-                )
-                is_log |= _value_of(function) is builtins.print and not node.keywords
+                callee = _value_of(function)
+                is_log = bool(arguments) and any(callee is getattr(logging, level) for level in _LEVELS)
+                is_log |= callee is builtins.print and not node.keywords
             case _:
                 return False
         # The handlers of a running service format the arguments.
@@ -557,15 +556,15 @@ def _assign_result(block: Block, result: str, *, in_loop: bool = False) -> Block
     With `in_loop`, the block is in the helper's last loop, which `break` leaves.
     """
 
-    def give(value: Any) -> Block:
+    def assign(value: Any) -> Block:
         return [ast.Assign([ast.Name(result, ast.Store())], value) if result else ast.Expr(value)]
 
     index = next((index for index, node in enumerate(block) if any(_list_jumps([node], ast.Return))), None)
     if index is None:
-        return block if in_loop or _jumps(block) or _is_endless(block) else block + give(_NONE)
+        return block if in_loop or _jumps(block) or _is_endless(block) else block + assign(_NONE)
     node, rest = rebuild(block[index]), block[index + 1 :]
     if isinstance(node, ast.Return):
-        return [*block[:index], *give(node.value or _NONE), *[ast.Break()] * in_loop]
+        return [*block[:index], *assign(node.value or _NONE), *[ast.Break()] * in_loop]
     is_loop = isinstance(node, LOOPS)
     if is_loop and not in_loop and not any(_list_jumps(node.body, ast.Break)):
         node.orelse, rest = node.orelse + rest, []

@@ -18,13 +18,7 @@ import sys
 from collections.abc import Collection, Mapping
 from enum import Enum
 from functools import _lru_cache_wrapper, cached_property
-from types import (
-    CodeType,
-    FunctionType,
-    MappingProxyType,
-    MethodType,
-    ModuleType,
-)
+from types import CodeType, FunctionType, MappingProxyType, MethodType, ModuleType
 from typing import Any, NewType, TypeVar, get_args, get_origin
 
 import attrs
@@ -241,9 +235,8 @@ def describe_marks(cls: type[Any]) -> dict[str, Any]:
     marks = {}
     for name, (function, role) in marked_methods(cls).items():
         code, hints = function.__code__, function_hints(function)
-        ranging = code.co_varnames[
-            1 if role.kind == "initial" else 2 : code.co_argcount + code.co_kwonlyargcount
-        ]
+        first = 1 if role.kind == "initial" else 2  # after the model and the state
+        ranging = code.co_varnames[first : code.co_argcount + code.co_kwonlyargcount]
         marks[name] = [role, *map(hints.get, ranging)]
     return marks
 

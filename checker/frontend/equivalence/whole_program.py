@@ -126,7 +126,7 @@ class WholeProgram(Walker):
                 self.follow([value, getattr(value, "fset", None)], Origin())
                 if isinstance(value, property | cached_property):
                     self.computed.add(name)
-                if (function := _written(value)) and _is_written(function):
+                if (function := _function_behind(value)) and _is_written(function):
                     self.owners[function] = None if function in self.owners else base
                     self.is_closed &= name not in _OPENS
                     self.is_quiet &= not name.startswith("__") or name in _CONSTRUCTORS
@@ -204,7 +204,7 @@ class WholeProgram(Walker):
         helpers = {}
         for name in {name for _, name, _ in self._calls if self._defined[name] == 1} - self._named:
             owner = next(cls for cls in self.classes if name in vars(cls))
-            function = _written(value := vars(owner)[name])
+            function = _function_behind(value := vars(owner)[name])
             is_remote = LOCAL_METHOD in getattr(value, "__dict__", ())
             if (
                 function in self.owners
@@ -228,9 +228,8 @@ class WholeProgram(Walker):
         return vars(self.owners.get(function) or object).get(function.__name__)
 
     def _is_static(self, function: FunctionType) -> bool:
-        return not (self._declared(function) is function or self._is_remote(function)) and not isinstance(
-            self._declared(function), property
-        )
+        declared = self._declared(function)
+        return not (declared is function or self._is_remote(function) or isinstance(declared, property))
 
     def _is_remote(self, function: FunctionType) -> bool:
         return getattr(self._declared(function), LOCAL_METHOD, None) is function
@@ -291,7 +290,7 @@ def is_plain_function(value: Any) -> bool:
     )
 
 
-def _written(value: Any) -> Any:
+def _function_behind(value: Any) -> Any:
     function = strip_wrappers(value)
     return vars(function).get(LOCAL_METHOD, function) if isinstance(function, FunctionType) else None
 

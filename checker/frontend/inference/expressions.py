@@ -204,11 +204,8 @@ def _subscript(node: ast.Subscript, names: Scope) -> Hint:
     if isinstance(node.slice, ast.Slice):
         items = element(container)
         types = options(container)
-        return (
-            parameterise(tuple, items, ...)
-            if types and all(class_of(kind) is tuple for kind in types)
-            else Any
-        )
+        is_tuple = types and all(class_of(kind) is tuple for kind in types)
+        return parameterise(tuple, items, ...) if is_tuple else Any
     return item(container, _literal_index(node.slice))
 
 
@@ -248,7 +245,7 @@ def comprehension_scope(generators: list[ast.comprehension], names: Scope) -> Sc
     for generator in generators:
         bindings = Bindings(infer)
         bindings.comprehension(generator, names)
-        names = names.inner(bindings.found)
+        names = names.inner(bindings.thunks)
     return names
 
 

@@ -33,14 +33,14 @@ def attribute(option: Hint, name: str) -> Hint:
         return Any
     if issubclass(cls, Enum) and name in ("value", "name"):
         return str if name == "name" else union_of({type_of_value(member.value) for member in cls})
-    found = inspect.getattr_static(cls, name, MISSING)
-    if isinstance(found, property):
-        return declared_return_type(found.fget, cls, option)
-    if isinstance(found, FunctionType | staticmethod | classmethod) or type(found).__name__ in _METHODS:
+    declared = inspect.getattr_static(cls, name, MISSING)
+    if isinstance(declared, property):
+        return declared_return_type(declared.fget, cls, option)
+    if isinstance(declared, FunctionType | staticmethod | classmethod) or type(declared).__name__ in _METHODS:
         return Uncalled
     if name in _fields(cls):
         return _substitute_arguments(_fields(cls)[name], cls, option)
-    return found if found is MISSING else Any
+    return declared if declared is MISSING else Any
 
 
 _METHODS = ("method_descriptor", "wrapper_descriptor", "_lru_cache_wrapper", "builtin_function_or_method")
@@ -93,19 +93,19 @@ def result_of(option: Hint, name: str) -> Hint:
 _BUILT_IN = (Map, Bag, frozenset, set, tuple, list, dict, str, int)
 
 _METHOD_RESULTS: dict[tuple[type[Any], str], Callable[[tuple[Hint, ...]], Hint]] = {
-    (Map, "map"): lambda given: parameterise(Map, given[0], Any),
-    (Map, "keys"): lambda given: parameterise(frozenset, given[0]),
-    (Map, "values"): lambda given: parameterise(View, given[1]),
-    (Map, "items"): lambda given: parameterise(frozenset, parameterise(tuple, *given)),
-    (Map, "pairs"): lambda given: parameterise(Lazy, parameterise(tuple, *given)),
-    (dict, "values"): lambda given: parameterise(View, given[1]),
-    (dict, "items"): lambda given: parameterise(frozenset, parameterise(tuple, *given)),
-    (Bag, "support"): lambda given: parameterise(frozenset, given[0]),
-    (Bag, "elements"): lambda given: parameterise(Lazy, given[0]),
-    (Bag, "items"): lambda given: parameterise(frozenset, parameterise(tuple, given[0], int)),
-    (Bag, "total"): lambda given: int,
-    (tuple, "count"): lambda given: int,
-    (tuple, "index"): lambda given: int,
+    (Map, "map"): lambda types: parameterise(Map, types[0], Any),
+    (Map, "keys"): lambda types: parameterise(frozenset, types[0]),
+    (Map, "values"): lambda types: parameterise(View, types[1]),
+    (Map, "items"): lambda types: parameterise(frozenset, parameterise(tuple, *types)),
+    (Map, "pairs"): lambda types: parameterise(Lazy, parameterise(tuple, *types)),
+    (dict, "values"): lambda types: parameterise(View, types[1]),
+    (dict, "items"): lambda types: parameterise(frozenset, parameterise(tuple, *types)),
+    (Bag, "support"): lambda types: parameterise(frozenset, types[0]),
+    (Bag, "elements"): lambda types: parameterise(Lazy, types[0]),
+    (Bag, "items"): lambda types: parameterise(frozenset, parameterise(tuple, types[0], int)),
+    (Bag, "total"): lambda types: int,
+    (tuple, "count"): lambda types: int,
+    (tuple, "index"): lambda types: int,
 }
 _RETURNS_SELF_TYPE = {
     (Map, "set"), (Map, "update"), (Bag, "add"), (Bag, "remove"),

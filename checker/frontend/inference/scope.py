@@ -62,18 +62,18 @@ Infer = Callable[[ast.expr, Scope], Hint]
 
 
 class Bindings:
-    """Collects the locals of a function, with the types of the values assigned to them."""
+    """Collects the locals of a function, with the types of their values. `known` names all of them, if available."""
 
     def __init__(self, infer: Infer, known: Iterable[str] | None = None) -> None:
         self.infer = infer
         self.known = None if known is None else set(known)
         self.into_expressions = known is None
-        self.found: dict[str, tuple[TypeThunk, ...]] = {}
+        self.thunks: dict[str, tuple[TypeThunk, ...]] = {}
         self.names: Scope | None = None  # set after collection; the thunks use it later
 
     def add(self, name: str, value: TypeThunk) -> None:
         """Record one more value that a name may hold."""
-        self.found[name] = (*self.found.get(name, ()), value)
+        self.thunks[name] = (*self.thunks.get(name, ()), value)
 
     def assign(self, assignment: Assignment, scope: Scope | None = None) -> None:
         """Record an assignment. Its value is inferred on demand, in `scope` or else in the function's own scope."""
@@ -92,10 +92,10 @@ class Bindings:
         """Collect the bindings of a function body. Expressions are searched for `:=` only if some local is
         still unbound.
         """
-        before = dict(self.found)
+        before = dict(self.thunks)
         self.statements(body)
-        if self.known is not None and not self.known <= set(self.found):
-            self.found, self.into_expressions = before, True
+        if self.known is not None and not self.known <= set(self.thunks):
+            self.thunks, self.into_expressions = before, True
             self.statements(body)
 
     def statements(self, body: Iterable[ast.AST]) -> None:

@@ -30,7 +30,7 @@ def check_comparison(node: ast.Compare, names: Scope) -> Iterator[Finding]:
     for operator, right in zip(node.ops, node.comparators, strict=True):
         link = node if len(node.ops) == 1 else ast.copy_location(ast.Compare(left, [operator], [right]), left)
         if isinstance(operator, ast.In | ast.NotIn):
-            yield from _check_membership(link, left, right, names, found=isinstance(operator, ast.In))
+            yield from _check_membership(link, left, right, names, is_in=isinstance(operator, ast.In))
         elif isinstance(operator, ast.Eq | ast.NotEq | ast.Is | ast.IsNot):
             yield from _check_equality(link, left, operator, right, names)
         left = right
@@ -42,9 +42,9 @@ def _check_equality(
     first, second = infer(left, names), infer(right, names)
     if _is_none(left, second) or _is_none(right, first):
         return  # a redundant test for None is harmless
-    same = isinstance(operator, ast.Eq | ast.Is)
+    is_positive = isinstance(operator, ast.Eq | ast.Is)
     if not may_be_equal(first, second):
-        answer = "false" if same else "true"
+        answer = "false" if is_positive else "true"
         why, instead = _explain_mismatch(left, first, right, second)
         yield Finding(node, "incompatible-types", f"{quote_source(node)} is always {answer}", why, instead)
     elif (
@@ -57,7 +57,7 @@ def _check_equality(
             "identity",
             f"{quote_source(node)} tests whether two values are the same object",
             "Equal values may be different objects, so the result depends on how they were created.",
-            f"Write {'==' if same else '!='}.",
+            f"Write {'==' if is_positive else '!='}.",
         )
 
 
@@ -80,13 +80,13 @@ def _has_distinct_equal_objects(hint: Hint) -> bool:
 
 
 def _check_membership(
-    node: ast.Compare, left: ast.expr, right: ast.expr, names: Scope, *, found: bool
+    node: ast.Compare, left: ast.expr, right: ast.expr, names: Scope, *, is_in: bool
 ) -> Iterator[Finding]:
     value, container = infer(left, names), infer(right, names)
     item = element(container)
     if may_be_equal(value, item):
         return
-    answer = "false" if found else "true"
+    answer = "false" if is_in else "true"
     if _classes(container) == {Map}:
         why = f"`in` searches the keys of a map, and they are {_format_alternatives(item)}."
         instead = f"Write {ast.unparse(right)}.values() to search its values."
@@ -130,10 +130,7 @@ def _explain_mismatch(left: ast.expr, first: Hint, right: ast.expr, second: Hint
                 "Compare the maps, or write tuple(...) around both.",
             )
         if Lazy in own_classes:
-            return (
-                f"{quote_source(node)} is an iterator, not a collection.",
-                "Write tuple(...) around it.",
-            )
+            return f"{quote_source(node)} is an iterator, not a collection.", "Write tuple(...) around it."
         if str in own_classes and any(issubclass(cls, Enum) for cls in other_classes):
             return _explain_string_vs_enum(node, other_type)
         for cls, needed, instead in _CONVERSIONS:
@@ -190,10 +187,5 @@ def check_value_pattern(subject: ast.expr, pattern: ast.pattern, names: Scope) -
         first, second = infer(subject, names), infer(pattern.value, names)
         if not may_be_equal(first, second):
             why, instead = _explain_mismatch(subject, first, pattern.value, second)
-            yield Finding(
-                pattern.value,
-                "incompatible-types",
-                f"`case {ast.unparse(pattern)}` never matches",
-                why,
-                instead,
-            )
+            what = f"`case {ast.unparse(pattern)}` never matches"
+            yield Finding(pattern.value, "incompatible-types", what, why, instead)

@@ -76,10 +76,8 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
     collector.run()
     for file in {function.__code__.co_filename for function in collector.functions}:
         linecache.checkcache(file)  # it may have changed since it was last read
-    for function, (owner, defining_class, static) in collector.functions.items():
-        substitutions = (
-            type_arguments(owner, defining_class) if owner is not None and defining_class is not None else {}
-        )
+    for function, (owner, definer, static) in collector.functions.items():
+        substitutions = type_arguments(owner, definer) if owner is not None and definer is not None else {}
         target = make_target(function, owner, substitutions, state, static=static)
         if target is not None:
             yield target
@@ -94,7 +92,7 @@ class _Collector(Walker):
         self.functions: dict[FunctionType, tuple[type[Any] | None, type[Any] | None, bool]] = {}
         """For each function: the class that uses it, the class that defines it, and whether it is a static method."""
 
-    def add(self, value: Any, owner: type[Any] | None = None, home: type[Any] | None = None) -> None:
+    def add(self, value: Any, owner: type[Any] | None = None, definer: type[Any] | None = None) -> None:
         """Collect a function or method if it is the user's."""
         function = _unwrap(value)
         if (
@@ -103,7 +101,7 @@ class _Collector(Walker):
             and is_spec_file(function.__code__.co_filename)
             and not source.is_generated(function.__code__.co_filename)
         ):
-            self.functions[function] = owner, home, isinstance(value, staticmethod)
+            self.functions[function] = owner, definer, isinstance(value, staticmethod)
             self.follow([function], Origin())
 
     def visit_class(self, cls: type[Any], origin: Origin) -> None:
@@ -115,8 +113,8 @@ class _Collector(Walker):
         for reference in scan(function.__code__).references:
             value, _ = resolve(function, reference)
             if value is super:
-                for home, name in product(self._model.__mro__[1:], names_in(function.__code__)):
-                    self.add(vars(home).get(name), self._model, home)
+                for definer, name in product(self._model.__mro__[1:], names_in(function.__code__)):
+                    self.add(vars(definer).get(name), self._model, definer)
             elif isinstance(value, type):
                 self.follow([value], origin)
             else:
@@ -178,7 +176,7 @@ def _with_locals(
         if parameter is not None:
             bindings.add(parameter.arg, unknown)
     bindings.body(node.body if isinstance(node.body, list) else [node.body])
-    bindings.names = names.inner(bindings.found)
+    bindings.names = names.inner(bindings.thunks)
     return bindings.names
 
 

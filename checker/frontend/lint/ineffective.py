@@ -27,16 +27,11 @@ def check_self_comparison(node: ast.Compare, names: Scope) -> Iterator[Finding]:
     left = node.left
     for operator, right in zip(node.ops, node.comparators, strict=True):
         if ast.dump(left) == ast.dump(right) and _only_reads(left, names):
-            true = isinstance(operator, ast.Eq | ast.Is | ast.LtE | ast.GtE)
-            if true or isinstance(operator, ast.NotEq | ast.IsNot | ast.Lt | ast.Gt):
-                what = f"{quote_source(node)} is always {'true' if true else 'false'}"
-                yield Finding(
-                    node,
-                    "self-comparison",
-                    what,
-                    "Both sides are the same expression.",
-                    "Change one of them.",
-                )
+            is_true = isinstance(operator, ast.Eq | ast.Is | ast.LtE | ast.GtE)
+            if is_true or isinstance(operator, ast.NotEq | ast.IsNot | ast.Lt | ast.Gt):
+                what = f"{quote_source(node)} is always {'true' if is_true else 'false'}"
+                why = "Both sides are the same expression."
+                yield Finding(node, "self-comparison", what, why, "Change one of them.")
         left = right
 
 

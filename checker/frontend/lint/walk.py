@@ -70,7 +70,7 @@ class _Linter:
     truth: bool
 
     def node(self, node: ast.AST, names: Scope) -> Iterator[Finding]:
-        """Lint a statement or an expression, recursively."""
+        """Lint a statement or an expression, recursively. `_boolop` handles `ast.BoolOp`, and so on."""
         handler = getattr(self, f"_{type(node).__name__.lower()}", None)
         yield from self.parts(node, names) if handler is None else handler(node, names)
 
