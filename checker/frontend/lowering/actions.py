@@ -254,10 +254,10 @@ class ProcessWriter:
         return f"{self.failed}({operation.failure!r})" if operation.failure else f"{self.done}()"
 
     def _leave(self, operation: Operation, place: str) -> str:
-        if not isinstance(operation, Wait | End):
-            return "return s"
         if isinstance(operation, Wait):
             return f"{place} = {self._frame_at(operation)}\nreturn s"
+        if not isinstance(operation, End):
+            return "return s"
         ending = self._end_tasks() if operation.ends_tasks else []
         return "\n".join([*ending, f"{self.setting.own()} = {self._frame_at(operation)}", "return s"])
 
@@ -372,12 +372,8 @@ class ProcessWriter:
         body = lines(f"{code}frame = {self.setting.own()}", self.at)
         for point, frame in self.frames.items():
             step = LoweredStep(self.analysis, point, (Outcome.NORMAL, 0), str, self.first_frame)
-            if (
-                self.role.daemon
-                and point.thread.gather is None
-                and point.kind != "join"
-                and (test := step.blocked())
-            ):
+            may_idle = self.role.daemon and point.thread.gather is None and point.kind != "join"
+            if may_idle and (test := step.blocked()):
                 body += [
                     Line(f"if isinstance(frame, {frame}):", point.at),
                     *indent([*self._restore(point), *test]),

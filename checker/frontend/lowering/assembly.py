@@ -229,13 +229,13 @@ class _Assembly:
         self.all_ended = ended = self.module.name("all_ended")
         test = " and ".join(writer.for_all(writer.setting.call_own("has_ended")) for writer in self.writers)
         add(final, ended, "Every process has ended, and no call is in flight.", test, self.at)
-        fine = [
-            w.for_all(f"not isinstance({w.setting.own()}, {w.failed})") for w in self.writers if w.failures
-        ]
-        if fine:
+        if fallible := [writer for writer in self.writers if writer.failures]:
+            tests = (
+                each.for_all(f"not isinstance({each.setting.own()}, {each.failed})") for each in fallible
+            )
             doc = "No process ends with an uncaught exception or a false assertion."
             self.failure_invariant = name = self.module.name("no_process_fails")
-            add(always, name, doc, " and ".join(fine), self.at)
+            add(always, name, doc, " and ".join(tests), self.at)
             # The invariant reports a failure, so it is not a deadlock too.
             add(
                 final, self.module.name("has_failed"), "A process has failed.", f"not self.{name}(s)", self.at
@@ -245,14 +245,8 @@ class _Assembly:
             add(lemma, self.module.name(f"{field}_{name}"), doc, f"s.{field}.{name}()", at)
         at_end = {name: function for name, (function, role) in self.marked.items() if role.kind == "at_end"}
         for name, function in at_end.items():
-            test = f"not self.{ended}(s) or super().{name}(s)"
-            add(
-                always,
-                name,
-                inspect.cleandoc(function.__doc__ or ""),
-                test,
-                source.at_function(function) or self.at,
-            )
+            doc, at = inspect.cleandoc(function.__doc__ or ""), source.at_function(function) or self.at
+            add(always, name, doc, f"not self.{ended}(s) or super().{name}(s)", at)
         if at_end:  # otherwise those properties could hold because they are never evaluated
             # A fault must not be the only way to end. A deadline in the code may be, and it spends `timeouts` too.
             has_deadline = any(step.outcome[0] is Outcome.EXPIRES for step in self.module.actions.values())
@@ -293,11 +287,9 @@ class _Assembly:
             Line(f"{name}: {hint} = {default}", at) for name, (hint, default, _) in module.fields.items()
         ]
         bases = f"{self.code(self.cls)}, {self.code(Model)}[{module.state}]"
+        doc = f"The processes of {self.cls.__name__}, as actions. Other names come from its modules."
         return [
-            Line(
-                f'"""The processes of {self.cls.__name__}, as actions. Other names come from its modules."""',
-                at,
-            ),
+            Line(f'"""{doc}"""', at),
             *module.classes,
             *lines(f"\n\nclass {module.state}({self.code(self.state_hint)}):", at),
             *indent([*fields, *self._label_test()]),

@@ -393,9 +393,8 @@ class Builder(ABC):
         region = next((region for region in reversed(self.regions) if region.accepts(way)), None)
         if region is None:
             assert isinstance(way, Instance)
-            with self.setting_attributes(
-                at=next(iter(way.raised_at)) if len(way.raised_at) == 1 else self.at
-            ):
+            at = next(iter(way.raised_at)) if len(way.raised_at) == 1 else self.at
+            with self.setting_attributes(at=at):
                 self.emit(End(f"uncaught {way.cls.__name__}"))
             return
         # Exceptions that have only a class share their handler, and so the awaits in it.
@@ -479,9 +478,8 @@ class Builder(ABC):
         """Return the truth value of a binding if it is known, and otherwise the code to test."""
         match binding:
             case Known(value) if not isinstance(value, list | set | dict):
-                if not any(hasattr(type(value), name) for name in ("__bool__", "__len__")) or is_pure(
-                    type(value)
-                ):
+                has_hook = any(hasattr(type(value), name) for name in ("__bool__", "__len__"))
+                if not has_hook or is_pure(type(value)):
                     return bool(value)
             case Group(items) | Keywords(items):
                 return bool(items)
@@ -718,8 +716,8 @@ class Operands:
     def _survives(self, value: Value, later: list[Operation]) -> bool:
         builder = self._builder
         if any(
-            s.variable == value.code and s.key not in builder.decisions.rebound
-            for s in builder.shared.values()
+            slot.variable == value.code and slot.key not in builder.decisions.rebound
+            for slot in builder.shared.values()
         ):
             return True
         return value.code in builder.variables and not any(value.code in writes(op) for op in later)

@@ -77,11 +77,8 @@ def lower_call(b: Builder, node: ast.Call) -> Binding:
         if _is_logger(head) or (isinstance(head, Known) and head.value is logging and _is_logging(function)):
             return _call_logger(b, head, node)
         if isinstance(function, ast.Attribute) and name is None:
-            if (
-                isinstance(head, Known)
-                and isinstance(head.value, list | set | dict)
-                and function.attr in MUTATORS
-            ):
+            is_mutator = function.attr in MUTATORS
+            if is_mutator and isinstance(head, Known) and isinstance(head.value, list | set | dict):
                 return b.refuse(
                     "global", f"`{head.name}` is not part of the state", "Make it a field of the state."
                 )
@@ -199,9 +196,8 @@ def _call_known(
     if (handler := _lookup(_PRIMITIVES, callee)) is not None:
         return handler(b, arguments, named, node)
     name, operands = getattr(callee, "__name__", ""), [*arguments, *named.values()]
-    if str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio") and not is_exception_class(
-        callee
-    ):
+    is_asyncio = str(getattr(callee, "__module__", "")).lstrip("_").startswith("asyncio")
+    if is_asyncio and not is_exception_class(callee):
         return b.give_up(f"`asyncio.{name}` is not gather, Lock, sleep, timeout or wait_for")
     if isinstance(callee, type) and issubclass(callee, Service):
         instead = f"Give the state a field of the type `{name}`, and pass that."

@@ -40,9 +40,8 @@ class Dataflow:
 
     def targets(self, operation: Operation) -> set[str]:
         """Return the variables through which an operation may change an object."""
-        return {name for part in self._changed_in(operation) for name in _owners(part)} & self._names(
-            operation
-        )
+        owners = {name for part in self._changed_in(operation) for name in _owners(part)}
+        return owners & self._names(operation)
 
     def _changed_in(self, operation: Operation) -> list[ast.AST]:
         return [part for node in ast.walk(ast.parse(operation.code)) for part in self._changed_by(node)]

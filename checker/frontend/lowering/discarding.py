@@ -64,8 +64,8 @@ def is_valid_log(b: Builder, logger: object, method: str, call: ast.Call) -> boo
     if method in ("getChild", "getLogger"):
         is_root = method == "getLogger" and first is None
         return not call.keywords and len(call.args) < 2 and (is_root or isinstance(first, str))
-    given = sum(not isinstance(argument, ast.Starred) for argument in call.args)
-    has_message = given > 1 and isinstance(first, int) if method == "log" else given > 0
+    positional = sum(not isinstance(argument, ast.Starred) for argument in call.args)
+    has_message = positional > 1 and isinstance(first, int) if method == "log" else positional > 0
     return has_message and all(_is_log_option(b, keyword) for keyword in call.keywords)
 
 

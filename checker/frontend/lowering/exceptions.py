@@ -23,7 +23,8 @@ def find_holders(b: Builder) -> set[str]:
     if not b.decisions.exceptions:
         return set()
     flow, holders, size = Dataflow(b), {b.globals.code(support.bare_exception), *b.outcomes}, 0
-    while size < (size := len(holders)):
+    while size < len(holders):
+        size = len(holders)
         for operation in b.operations:
             if not getattr(operation, "private", False) and _mentions(ast.parse(operation.code), holders):
                 targets = flow.targets(operation)

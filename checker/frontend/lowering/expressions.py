@@ -181,9 +181,8 @@ def rebuild(b: Builder, node: ast.expr, operands: list[Binding]) -> Binding:
     if isinstance(node, ast.UnaryOp) and isinstance(node.op, ast.Not):
         truth = b.truth(operands[0])
         return Value(f"(not {truth.code})") if isinstance(truth, Value) else Known(not truth)
-    if isinstance(node, ast.Compare | ast.BinOp | ast.UnaryOp | ast.JoinedStr) and all(
-        map(_is_literal, operands)
-    ):
+    is_operator = isinstance(node, ast.Compare | ast.BinOp | ast.UnaryOp | ast.JoinedStr)
+    if is_operator and all(map(_is_literal, operands)):
         values = {
             f"operand{number}": getattr(operand, "value", None) for number, operand in enumerate(operands)
         }
@@ -330,10 +329,8 @@ def lambda_value(b: Builder, closure: Closure) -> Value:
     node = closure.node
     assert isinstance(node, ast.Lambda)
     names = [argument.arg for argument in node.args.args]
-    if (
-        len(names) != len([part for part in ast.walk(node.args) if isinstance(part, ast.arg)])
-        or closure.defaults
-    ):
+    has_special = len(names) != sum(isinstance(part, ast.arg) for part in ast.walk(node.args))
+    if has_special or closure.defaults:
         b.give_up("this lambda has defaults or special parameters", node=node)
     with b.setting_attributes(scope=bound_scope(b, closure.scope, names)):
         listed = ", ".join(pure(b, ast.Name(name)).code for name in names)
@@ -392,10 +389,8 @@ def _as_loop(b: Builder, node: ast.ListComp | ast.SetComp | ast.DictComp) -> Bin
             body = [ast.If(test, body, [])]
         body = [ast.For(clause.target, clause.iter, body, [])]
     # Python evaluates the first iterable outside the comprehension, where its targets hide nothing.
-    hidden = {
-        name.id for name in ast.walk(node.generators[0].iter) if isinstance(name, ast.Name)
-    } & scope.names
-    for name in hidden:
+    read = {name.id for name in ast.walk(node.generators[0].iter) if isinstance(name, ast.Name)}
+    for name in read & scope.names:
         b.give_up(f"`{name}` is both the target and part of the iterable", node=node)
     with b.setting_attributes(scope=scope):
         b.enter(scope)

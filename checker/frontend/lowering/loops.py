@@ -274,9 +274,8 @@ def _range(b: Builder, nodes: list[ast.expr], body: list[ast.stmt]) -> Iteration
 
 
 def _count(b: Builder, nodes: list[ast.expr], body: list[ast.stmt]) -> Iteration:
-    start, step = [*(b.value(b.settle(part)).code for part in in_order(b, nodes)), *["0", "1"][len(nodes) :]][
-        :2
-    ]
+    codes = [b.value(b.settle(part)).code for part in in_order(b, nodes)]
+    start, step, *_ = codes + ["0", "1"][len(codes) :]
     return _counter(b, start, step, lambda index: "True")
 
 

@@ -33,8 +33,7 @@ class Globals:
     """Gives names to the Python objects that generated code refers to.
 
     `locals` holds the variable names of all processes, which a global must avoid. `impure` holds the error for
-    each name that reads the outside world; it is reported only if the result is used. `constants` holds the
-    values that are neither functions nor classes.
+    each name that reads the outside world; it is reported only if the result is used.
     """
 
     def __init__(self) -> None:

@@ -139,9 +139,8 @@ def attribute(b: Builder, owner: Binding, name: str) -> Binding:
             cls = _class_of_binding(receiver)
             assert cls is not None
             bases = cls.__mro__[cls.__mro__.index(after) + 1 :]
-            return _member(b, bases, name, receiver, direct=False) or Known(
-                getattr(after.__mro__[1], name, None)
-            )
+            member = _member(b, bases, name, receiver, direct=False)
+            return member or Known(getattr(after.__mro__[1], name, None))
         case Known(ModuleType() | type() as namespace):
             return _static_attribute(b, namespace, name)
         case Known(value) if _is_constant_field(value, name):
@@ -197,10 +196,10 @@ def _static_attribute(b: Builder, namespace: Any, name: str) -> Binding:
 
 
 def _instance_attribute(b: Builder, instance: Instance, name: str) -> Binding:
-    if name not in instance.slots and (member := _member(b, instance.cls.__mro__, name, instance)):
-        return member
     if name in instance.slots:
         return b.read(instance.slot(name))
+    if member := _member(b, instance.cls.__mro__, name, instance):
+        return member
     instead = f"Assign it in __init__; {nearest(name, [*instance.slots, *vars(instance.cls)])}"
     if issubclass(instance.cls, BaseException):
         instead = (

@@ -135,20 +135,20 @@ def _verify_bindings(b: Builder, graph: Graph) -> None:
 
 def _reaching(graph: Graph, slot: Slot, uses: list[int]) -> set[Binding | None]:
     """Return the bindings of a slot that can reach some operations. None means that it can be unassigned."""
-    found: set[Binding | None] = set()
+    bindings: set[Binding | None] = set()
 
     def earlier(index: int) -> list[int]:
         operation = graph.operations[index]
         if isinstance(operation, Bind) and operation.slot is slot:
-            found.add(operation.binding)
+            bindings.add(operation.binding)
         elif isinstance(operation, Enter) and operation.namespace is slot.owner:
-            found.add(None)
+            bindings.add(None)
         else:
             return graph.predecessors[index]
         return []
 
     reach(uses, earlier)
-    return found
+    return bindings
 
 
 def _check_sharing(b: Builder) -> None:

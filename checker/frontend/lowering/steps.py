@@ -126,16 +126,16 @@ class LoweredStep:
     @cached_property
     def choices(self) -> list[int]:
         """The indices of the step's `Choose` operations, each before those that it can lead to."""
-        found = [index for index in self._reached if isinstance(self._operations[index], Choose)]
-        later = {index: reach(self._successors(index), self._successors) for index in found}
-        for index in (index for index in found if index in later[index]):
+        indices = [index for index in self._reached if isinstance(self._operations[index], Choose)]
+        later = {index: reach(self._successors(index), self._successors) for index in indices}
+        for index in (index for index in indices if index in later[index]):
             raise SpecError(
                 "process/not-lowered",
                 "this choice could be made several times in one step",
                 instead="Choose before the loop, or await in every iteration.",
                 at=self._operations[index].at,
             )
-        return sorted(found, key=lambda index: -len(later[index] & set(found)))
+        return sorted(indices, key=lambda index: -len(later[index] & set(indices)))
 
     def _loop_at(self, index: int) -> tuple[int, list[int]] | None:
         """Return the end and the exits of the loop that starts here; None unless this step can repeat one."""

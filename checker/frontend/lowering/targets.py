@@ -50,12 +50,8 @@ def _place(b: Builder, target: ast.expr, parts: list[Binding]) -> str | None:
     if INVALID in parts:
         return None
     if not isinstance(owner, Value) or b.is_constant(owner) != (owner.path == ()):
-        b.refuse(
-            "global",
-            f"`{ast.unparse(target)}` is not part of the state",
-            "Make it a field of the state.",
-            target,
-        )
+        what = f"`{ast.unparse(target)}` is not part of the state"
+        b.refuse("global", what, "Make it a field of the state.", target)
         return None
     if isinstance(target, ast.Attribute):
         return f"{owner.code}.{mangle(b, target.attr)}"

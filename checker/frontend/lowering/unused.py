@@ -18,15 +18,7 @@ from checker.frontend.lowering import support
 from checker.frontend.lowering.analysis import Analysis
 from checker.frontend.lowering.bindings import Value
 from checker.frontend.lowering.builder import Builder
-from checker.frontend.lowering.graph import (
-    UNKNOWN,
-    Assign,
-    Check,
-    Operation,
-    Unused,
-    names_in,
-    writes,
-)
+from checker.frontend.lowering.graph import UNKNOWN, Assign, Check, Operation, Unused, names_in, writes
 from checker.frontend.lowering.names import parse
 from checker.frontend.lowering.objects import class_of
 from checker.frontend.lowering.reachable import Reachable
@@ -102,15 +94,13 @@ class _Checks:
         return [new for index, op in enumerate(self.operations) for new in (*self.added[index], op)]
 
     def _record_omission(self, node: ast.expr, *, is_delay: bool) -> None:
+        operation = self.operations[self.index]
         if not all(map(self._is_total, ast.walk(node))) or (is_delay and not self._is_number(node)):
-            self.b.discarded.append(self.operations[self.index].at)
-
-        is_message = isinstance(self.operations[self.index], Unused) or isinstance(
-            node, ast.JoinedStr | ast.Call
-        )
+            self.b.discarded.append(operation.at)
+        is_message = isinstance(operation, Unused) or isinstance(node, ast.JoinedStr | ast.Call)
         may_format = is_message and not is_delay and self._varies(node) and not self._is_number(node)
         if may_format and not all(map(_formats_safely, self.b.setting.reachable.classes)):
-            self.b.doubtful.append(self.operations[self.index].at)
+            self.b.doubtful.append(operation.at)
 
     def _is_total(self, node: ast.AST) -> bool:
         """True if an operation is known to raise nothing but the errors that `_own_errors` tests for."""
@@ -234,9 +224,8 @@ class _Checks:
                 lookup = ast.Subscript(self._without_floats(owner), key)
                 yield from [ast.unparse(lookup)] if self._require(lookup) else []
             case ast.BinOp(ast.Constant(str(text)), ast.Mod(), values):
-                for field, value in zip(
-                    text.replace("%%", "").split("%")[1:], getattr(values, "elts", [values]), strict=False
-                ):
+                fields = text.replace("%%", "").split("%")[1:]
+                for field, value in zip(fields, getattr(values, "elts", [values]), strict=False):
                     yield from () if field.lstrip("-.0123456789")[:1] in "sra(" else self._operand(value)
             case ast.BinOp(left, ast.Mod(), right):
                 division = self._own_errors(ast.BinOp(left, ast.FloorDiv(), right))
@@ -456,9 +445,9 @@ class _Checks:
 
     def _require(self, node: ast.expr) -> bool:
         """Like `_can_evaluate`, and if not, record that the current operation stays unchecked."""
-        if not (can := self._can_evaluate(node)):
+        if not (can_evaluate := self._can_evaluate(node)):
             self.b.unchecked.append(self.operations[self.index].at)
-        return can
+        return can_evaluate
 
     def _can_evaluate(self, node: ast.expr) -> bool:
         """True if evaluating an expression keeps the model pure, finite and free of floats."""

@@ -131,20 +131,14 @@ def pause(b: Builder, kind: WaitKind, label: Binding = NONE, condition: Binding 
             "label", "this label is not a fixed string", 'Write a literal, as in step("critical").'
         )
     if condition is not None and not isinstance(condition, Closure | Method | Known):
-        return b.refuse(
-            "until",
-            "this condition would be evaluated only once",
-            "Write until(lambda: condition).",
-        )
+        what = "this condition would be evaluated only once"
+        return b.refuse("until", what, "Write until(lambda: condition).")
 
     def run() -> Binding:
         if b.service is None:
             if label.value and b.thread.gather is not None:
-                b.refuse(
-                    "label",
-                    "a task of `gather` cannot have a label",
-                    "Remove it, or make the task a process.",
-                )
+                what = "a task of `gather` cannot have a label"
+                b.refuse("label", what, "Remove it, or make the task a process.")
             wait(b, kind, kind, label=label.value or "")
         elif condition is None or not _is_at_start_of_call(b):
             return b.refuse(
@@ -247,14 +241,11 @@ def call_service(
         # As with any coroutine, nothing happens before the await: the arguments are copied only now.
         with b.setting_attributes(at=at):
             sent = [_copy(b, argument, hints.get(name)) for argument, name in evaluated]
-            body = inline(
-                b, method, [service, *sent], {k: _copy(b, v, hints.get(k)) for k, v in keywords.items()}
-            )
-        return (
-            _perform(b, method.__name__, service, body, hints.get("return"))
-            if isinstance(body, Coroutine)
-            else body
-        )
+            sent_by_name = {name: _copy(b, argument, hints.get(name)) for name, argument in keywords.items()}
+            body = inline(b, method, [service, *sent], sent_by_name)
+        if not isinstance(body, Coroutine):
+            return body
+        return _perform(b, method.__name__, service, body, hints.get("return"))
 
     return Coroutine(f"{method.__name__}(...)", run)
 
