@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Literal
 
 import click
 
@@ -27,15 +27,7 @@ if TYPE_CHECKING:
 )
 @click.option("--plain", is_flag=True, help="With --show ir: print the IR before optimisation.")
 @click.option("--no-symmetry", is_flag=True, help="Generate C for a search without symmetry.")
-def command(**given: Any) -> None:
-    """Compile SPEC for the native engine and show the result.
-
-    SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].
-    """
-    run(**given)
-
-
-def run(
+def command(
     *,
     spec: str,
     constants: tuple[str, ...],
@@ -43,7 +35,10 @@ def run(
     plain: bool,
     no_symmetry: bool,
 ) -> None:
-    """Compile as `quorate check` does, and print the result. Unlike a check, the IR also includes the lemmas."""
+    """Compile SPEC for the native engine and show the result.
+
+    SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].
+    """
     from checker.checking.lowered_only import require_lowered
     from checker.cli.output import Destination
     from checker.compiler.compile_model import compile_model
@@ -63,6 +58,7 @@ def run(
             )
         Destination().echo(lowering.source)
         return
+    # Unlike a check, the IR includes the lemmas.
     program = compile_model(declaration if what == "ir" else declaration.without_lemmas())
     if not plain:
         program = optimise(program)

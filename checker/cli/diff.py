@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -52,20 +52,9 @@ if TYPE_CHECKING:
 )
 @options.report
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Compare two versions of a model: their steps, their properties, and clusters that mix both.
-
-    OLD and NEW are library ids, path/to/file.py[:ClassName], or REVISION:path/to/file.py[:ClassName] for a
-    file in a git revision. NEW alone is compared with the model that it derives from. A REVISION alone
-    compares every spec that has changed since that revision.
-
-    Exit codes: 0 the change is safe; 1 a property is lost; 2 a version has an error; 3 no loss was found, but a
-    property or an assumption is weaker, a changed line never ran, or a fix is unconfirmed.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     versions: tuple[str, ...],
     rolling: bool,
@@ -78,9 +67,17 @@ def run(
     form: str,
     output: str | None,
     reports: tuple[tuple[str, str], ...],
-    verbose: bool = False,
-) -> int:
-    """Compare the versions, write the report and return the exit code."""
+    verbose: bool,
+) -> None:
+    """Compare two versions of a model: their steps, their properties, and clusters that mix both.
+
+    OLD and NEW are library ids, path/to/file.py[:ClassName], or REVISION:path/to/file.py[:ClassName] for a
+    file in a git revision. NEW alone is compared with the model that it derives from. A REVISION alone
+    compares every spec that has changed since that revision.
+
+    Exit codes: 0 the change is safe; 1 a property is lost; 2 a version has an error; 3 no loss was found, but a
+    property or an assumption is weaker, a changed line never ran, or a fix is unconfirmed.
+    """
     with tuning_collector():
         from attrs import evolve
 
@@ -133,7 +130,7 @@ def run(
             differences, gaps = _compare(versions, request)
     report = evolve(GapReport.of(differences, gaps), verbose=verbose)
     files.write(report, f"{len(differences)} compared")
-    return report.exit_code
+    ctx.exit(report.exit_code)
 
 
 def _show_first_result(watch: Watch[Progress], result: Result) -> None:

@@ -65,17 +65,7 @@ PORT = 8410
     "--port", type=click.IntRange(0, 65535), metavar="N", help=f"Listen on port N. [default: {PORT}]"
 )
 @click.option("--no-open", is_flag=True, help="Do not open a browser.")
-def command(**given: Any) -> None:
-    """Open SPEC in the browser and choose its steps yourself: messages, timers, requests and crashes.
-
-    Without SPEC, open the list of the library's protocols.
-    Indicators show which properties hold, and why. The page is served only to this machine and works offline.
-    Press Ctrl-C to stop.
-    """
-    run(**given)
-
-
-def run(
+def command(
     *,
     spec: str | None,
     constants: tuple[str, ...],
@@ -86,9 +76,14 @@ def run(
     pyodide: Path | None,
     port: int | None,
     no_open: bool,
-    includes: tuple[Path, ...] = (),
+    includes: tuple[Path, ...],
 ) -> None:
-    """Serve the explorer until interrupted, or export it as a page or a site."""
+    """Open SPEC in the browser and choose its steps yourself: messages, timers, requests and crashes.
+
+    Without SPEC, open the list of the library's protocols.
+    Indicators show which properties hold, and why. The page is served only to this machine and works offline.
+    Press Ctrl-C to stop.
+    """
     from checker.explorer.explorer import Explorer
     from checker.library.discovery import find
 

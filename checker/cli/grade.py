@@ -7,7 +7,7 @@ import re
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -66,17 +66,9 @@ def _parse_reports(
 @click.option("--user", metavar="NAME", help="Run submissions as this user. Needs root.")
 @click.option("--autograder", metavar="ZIP", help="Write an autograder for Gradescope, and grade nothing.")
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Grade SUBMISSIONS to an EXERCISE, which is a name from `quorate exercise` or a TOML file.
-
-    A submission is a file. A folder or ZIP archive holds a file, folder or archive for each student. Programs run in
-    processes with limits, but not in a sandbox. The exit code is 0 if every submission got a grade, right or wrong,
-    and 3 if not.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     name: str,
     submissions: Sequence[str],
@@ -89,8 +81,13 @@ def run(
     memory_limit: int | None,
     user: str | None,
     autograder: str | None,
-) -> int:
-    """Grade or build the autograder, and return the exit code."""
+) -> None:
+    """Grade SUBMISSIONS to an EXERCISE, which is a name from `quorate exercise` or a TOML file.
+
+    A submission is a file. A folder or ZIP archive holds a file, folder or archive for each student. Programs run in
+    processes with limits, but not in a sandbox. The exit code is 0 if every submission got a grade, right or wrong,
+    and 3 if not.
+    """
     from tempfile import TemporaryDirectory
 
     from checker.teaching.exercise import find_exercise
@@ -105,7 +102,7 @@ def run(
     validate_exercise(exercise)
     if autograder is not None:
         _write_autograder(exercise, autograder, time_limit, memory_limit, user)
-        return 0
+        ctx.exit(0)
     limits = _build_limits(time_limit, memory_limit, user)
     require_user(limits)
     targets = [*reports, (form, output or "-")]
@@ -127,7 +124,7 @@ def run(
         click.echo(f"{summarise_marks(marks)}; the report is in {output}", err=True)
     if not complete:
         click.echo(f"interrupted: the reports have only {len(marks)} of {len(entries)} submissions", err=True)
-    return 0 if complete and all(mark.grade is not None for mark in marks) else 3
+    ctx.exit(0 if complete and all(mark.grade is not None for mark in marks) else 3)
 
 
 def _build_limits(time_limit: int | None, memory_limit: int | None, user: str | None) -> Limits:

@@ -102,7 +102,20 @@ def command() -> None:
 )
 @options.plain_form
 @click.pass_context
-def check(ctx: click.Context, /, **given: Any) -> None:
+def check(
+    ctx: click.Context,
+    /,
+    *,
+    file: str,
+    model: str,
+    kind: str | None,
+    initial: str | None,
+    overdraft: bool,
+    timeout: float,
+    memory: float | None,
+    picture: str | None,
+    form: str,
+) -> None:
     """Check whether a correct system could have produced the history in FILE (- for standard input).
 
     \b
@@ -131,22 +144,6 @@ def check(ctx: click.Context, /, **given: Any) -> None:
 
     Exit codes: 0 consistent, 1 not consistent, 2 error in the file or the arguments, 3 inconclusive.
     """
-    ctx.exit(run(**given))
-
-
-def run(
-    *,
-    file: str,
-    model: str,
-    kind: str | None,
-    initial: str | None,
-    overdraft: bool,
-    timeout: float,
-    memory: float | None,
-    picture: str | None,
-    form: str,
-) -> int:
-    """Check the history, print the report and return the exit code."""
     from checker.cli.output import Destination
     from checker.cli.streams import wants_colour, width_of
     from checker.cli.watch import listening, read_in_time
@@ -177,7 +174,7 @@ def run(
         Destination().echo(render_json(result, name))
     else:
         Destination().echo(render(result, name, width=width_of(stream), colour=wants_colour(stream)))
-    return result.exit_code
+    ctx.exit(result.exit_code)
 
 
 def _parse_initial_value(text: str | None) -> Any:

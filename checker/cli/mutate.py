@@ -57,19 +57,9 @@ from checker.cli.streams import Command
 @options.report
 @click.option("--verbose", is_flag=True, help="In text reports, also list the killed and accepted mutants.")
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Make small changes to the actions of SPEC, one at a time, and show the mutants that no property kills.
-
-    A mutant drops a condition, counts half as a majority, shifts a comparison by one, drops a `min` or `max`,
-    loses a durable field in a crash, or reuses a term or ballot. --timeout applies to all mutants together.
-
-    Exit codes: 0 every mutant is killed or accepted, 2 error in the spec or the arguments, 3 a mutant
-    survives or is undecided.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     spec: str,
     constants: tuple[str, ...],
@@ -86,9 +76,16 @@ def run(
     form: str,
     output: str | None,
     reports: tuple[tuple[str, str], ...],
-    verbose: bool = False,
-) -> int:
-    """Check the mutants, write the report and return the exit code."""
+    verbose: bool,
+) -> None:
+    """Make small changes to the actions of SPEC, one at a time, and show the mutants that no property kills.
+
+    A mutant drops a condition, counts half as a majority, shifts a comparison by one, drops a `min` or `max`,
+    loses a durable field in a crash, or reuses a term or ballot. --timeout applies to all mutants together.
+
+    Exit codes: 0 every mutant is killed or accepted, 2 error in the spec or the arguments, 3 a mutant
+    survives or is undecided.
+    """
     from checker.cli.report_files import ReportFiles
     from checker.cli.watch import listening
     from checker.report.mutation import MutationReport, summary
@@ -114,7 +111,7 @@ def run(
         mutation = (check_vacuity if weaker else mutate)(request, _make_progress_callback(), watch.stopped)
     _clear_progress()
     files.write(MutationReport(mutation, verbose), f"{spec}: {summary(mutation)}")
-    return mutation.exit_code
+    ctx.exit(mutation.exit_code)
 
 
 def _make_progress_callback() -> Any:

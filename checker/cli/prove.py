@@ -83,18 +83,9 @@ if TYPE_CHECKING:
 @options.trace
 @options.verbose
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Prove the properties of SPEC for its constants and for behaviours of any length.
-
-    The properties and lemmas of the spec must be inductive together: the initial states satisfy them, and
-    every action preserves them.  If a property is not preserved, the report shows a counterexample to induction.
-
-    SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     spec: str,
     constants: tuple[str, ...],
@@ -117,9 +108,15 @@ def run(
     reports: tuple[tuple[str, str], ...],
     trace_file: str | None,
     verbose: bool,
-    save_lemmas: str | None = None,
-) -> int:
-    """Run the proof and return the exit code."""
+    save_lemmas: str | None,
+) -> None:
+    """Prove the properties of SPEC for its constants and for behaviours of any length.
+
+    The properties and lemmas of the spec must be inductive together: the initial states satisfy them, and
+    every action preserves them.  If a property is not preserved, the report shows a counterexample to induction.
+
+    SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].
+    """
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
 
@@ -159,7 +156,7 @@ def run(
     code = destination.write(result)
     if save_lemmas is not None:
         click.echo(_save_lemmas(model, result, Path(save_lemmas)), err=True)
-    return code
+    ctx.exit(code)
 
 
 def _save_lemmas(model: Model[Any], result: Result, target: Path) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -33,17 +33,9 @@ if TYPE_CHECKING:
 )
 @click.option("--output", type=click.Path(dir_okay=False), metavar="FILE", help="Write the diagram to FILE.")
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Replay the file TRACE against SPEC, step by step.
-
-    TRACE is written by `check --save-trace` or `--format json`, or is an ITF trace. Constants come from the
-    file unless -c overrides them. The exit code is 0 if the trace is a behaviour of the spec, and 1 if it is
-    not.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     spec: str,
     trace: str,
@@ -52,8 +44,13 @@ def run(
     show: bool,
     form: str,
     output: str | None,
-) -> int:
-    """Replay the trace, print the report or diagram, and return the exit code."""
+) -> None:
+    """Replay the file TRACE against SPEC, step by step.
+
+    TRACE is written by `check --save-trace` or `--format json`, or is an ITF trace. Constants come from the
+    file unless -c overrides them. The exit code is 0 if the trace is a behaviour of the spec, and 1 if it is
+    not.
+    """
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable, write_file
     from checker.cli.streams import wants_colour, width_of
@@ -90,7 +87,7 @@ def run(
         else:
             write_file(output, drawing)
         click.echo(report, err=True, nl=False)
-    return 0 if result else 1
+    ctx.exit(0 if result else 1)
 
 
 def _build_trace(declaration: Declaration, result: Replay, name: str | None) -> Trace:

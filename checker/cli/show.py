@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 import click
 
@@ -33,13 +33,8 @@ MAX_EXPORTED_STATES = 100_000
     metavar="N",
     help=f"With --graph: refuse a model with more states. [default: 150 for SVG, otherwise {MAX_EXPORTED_STATES:,}]",
 )
-def command(**given: Any) -> None:
+def command(*, spec: str, constants: tuple[str, ...], graph: str | None, max_states: int | None) -> None:
     """Show the constants of SPEC with their bounds, its state, its actions and its properties."""
-    run(**given)
-
-
-def run(*, spec: str, constants: tuple[str, ...], graph: str | None, max_states: int | None = None) -> None:
-    """Print a spec's declarations, or write its state graph."""
     from checker.cli.output import Destination
     from checker.cli.report_files import check_writable
     from checker.cli.streams import wants_colour, width_of

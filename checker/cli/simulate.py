@@ -59,16 +59,9 @@ DIAGRAM_FORMATS = ("mermaid", "svg")
 @options.witnesses
 @options.verbose
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Run random behaviours of SPEC and check its properties on them.
-
-    This finds violations but proves nothing.  A property without a violation gets the verdict `sampled`, and the
-    exit code is 3.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     spec: str,
     constants: tuple[str, ...],
@@ -90,8 +83,12 @@ def run(
     trace_file: str | None,
     witnesses: bool,
     verbose: bool,
-) -> int:
-    """Run the simulation and return the exit code."""
+) -> None:
+    """Run random behaviours of SPEC and check its properties on them.
+
+    This finds violations but proves nothing.  A property without a violation gets the verdict `sampled`, and the
+    exit code is 3.
+    """
     from checker.api import simulate_model
     from checker.cli.output import Destination
     from checker.cli.watch import watching
@@ -115,7 +112,7 @@ def run(
             deadlock=deadlock,
             walks=Walks(behaviours, depth),
         )
-        return destination.write(_on_cluster(ray, spec, constants, remote))
+        ctx.exit(destination.write(_on_cluster(ray, spec, constants, remote)))
     with watching() as watch, announcing_obstacles():
         result = simulate_model(
             model,
@@ -135,8 +132,8 @@ def run(
     if show:
         draw = restart_if_outgrown(first_behaviour)
         behaviour = draw(model, depth, seed, is_tabulated=result.engine == "tables")
-        return _write_with_behaviour(destination, result, behaviour, seed)
-    return destination.write(result)
+        ctx.exit(_write_with_behaviour(destination, result, behaviour, seed))
+    ctx.exit(destination.write(result))
 
 
 def _reject_conflicts(

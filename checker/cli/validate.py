@@ -64,18 +64,9 @@ if TYPE_CHECKING:
     help="Export node journals with vector clocks, for ShiViz.",
 )
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Search for a behaviour of SPEC that explains each LOG, a file of JSON lines that partly describe steps.
-
-    The journals of a cluster's nodes are accepted too. Several logs are treated as separate
-    processes, whose lines may interleave in any order, unless --each is given.
-
-    Exit codes: 0 such a behaviour exists; 1 none exists, or it violates a property; 3 inconclusive.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     spec: str,
     logs: tuple[str, ...],
@@ -90,8 +81,14 @@ def run(
     form: str,
     trace_file: str | None,
     shiviz: str | None,
-) -> int:
-    """Validate the logs, print the report and return the exit code."""
+) -> None:
+    """Search for a behaviour of SPEC that explains each LOG, a file of JSON lines that partly describe steps.
+
+    The journals of a cluster's nodes are accepted too. Several logs are treated as separate
+    processes, whose lines may interleave in any order, unless --each is given.
+
+    Exit codes: 0 such a behaviour exists; 1 none exists, or it violates a property; 3 inconclusive.
+    """
     from checker.cli.journals import is_journal
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
@@ -133,7 +130,7 @@ def run(
                 lambda: _validate_journals(cls, logs, shiviz, strict=strict), timeout, watch
             )
         destination.echo(text)
-        return code
+        ctx.exit(code)
     if shiviz is not None:
         raise click.UsageError("--shiviz requires node journals, which record each message's sender")
     node_mapping = None if mapping is None else find_mapping(cls, mapping)
@@ -159,7 +156,7 @@ def run(
             destination.echo(
                 render_batch(identify(cls), entries, width=width_of(stream), colour=wants_colour(stream))
             )
-        return combine_exit_codes(entries)
+        ctx.exit(combine_exit_codes(entries))
     with watching() as watch:
         result = validate_run(logs, watch)
     if trace_file is not None:
@@ -168,7 +165,7 @@ def run(
         destination.echo(render_json(result))
     else:
         destination.echo(render(result, width=width_of(stream), colour=wants_colour(stream)))
-    return result.exit_code
+    ctx.exit(result.exit_code)
 
 
 def _validate_each(
