@@ -12,8 +12,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from checker.report.as_json import arguments_data, dump
-from checker.result.codec import encode, encode_plain
+from checker.report.as_json import arguments_data, constants_data, dump
+from checker.result.codec import encode
 from checker.result.result import PropertyResult, Result
 
 
@@ -36,7 +36,7 @@ def render_trace(result: Result, prop: PropertyResult) -> str:
                 "status": str(prop.verdict),
                 "description": f"{trace.kind} of {prop.name}",
                 "property": prop.name,
-                "constants": json.dumps({name: encode_plain(value) for name, value in result.constants}),
+                "constants": json.dumps(constants_data(result.constants)),
             },
             "params": [],
             "vars": [name for name, _ in trace.state_type.fields],

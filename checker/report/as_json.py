@@ -41,7 +41,7 @@ def trace_file(spec: str, constants: Iterable[tuple[str, Any]], of: str | None, 
     head = {
         "schema": TRACE_SCHEMA,
         "spec": spec,
-        "constants": {name: encode_plain(value) for name, value in constants},
+        "constants": constants_data(constants),
         "property": of,
     }
     return dump({**head, **trace_data(trace)})
@@ -56,7 +56,7 @@ def render_run(result: Result, prop: PropertyResult) -> str:
     head = {
         "schema": RUN_SCHEMA,
         "spec": result.spec,
-        "constants": {name: encode_plain(value) for name, value in result.constants},
+        "constants": constants_data(result.constants),
         "property": prop.name,
         "loop": prop.trace.loop,
     }
@@ -77,7 +77,7 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
     return {
         "schema": RESULT_SCHEMA,
         "spec": result.spec,
-        "constants": {name: encode_plain(value) for name, value in result.constants},
+        "constants": constants_data(result.constants),
         "engine": result.engine,
         "workers": result.workers,
         "mode": result.mode,
@@ -113,6 +113,11 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "packages": [asdict(package) for package in result.packages],
         "from_cache": result.from_cache or None,
     }
+
+
+def constants_data(constants: Iterable[tuple[str, Any]]) -> dict[str, Any]:
+    """Convert the constants of a model to JSON data."""
+    return {name: encode_plain(value) for name, value in constants}
 
 
 def _diagnostic(diagnostic: Diagnostic) -> dict[str, Any]:

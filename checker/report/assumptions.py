@@ -11,7 +11,7 @@ from rich.text import Text
 
 from checker.frontend.display.show import show
 from checker.lang.errors import counted
-from checker.report.as_json import dump
+from checker.report.as_json import constants_data, dump
 from checker.report.cells import (
     describe_pass,
     encode_cell,
@@ -26,7 +26,6 @@ from checker.report.limits import stop_code
 from checker.report.trace import Line, line, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.assumptions import Audit, WithoutOne
-from checker.result.codec import encode_plain
 
 WIDTH = 100
 
@@ -116,7 +115,7 @@ def render_json(audit: Audit) -> str:
         {
             "schema": SCHEMA,
             "spec": audit.spec,
-            "constants": {name: encode_plain(value) for name, value in audit.constants},
+            "constants": constants_data(audit.constants),
             "exit_code": audit.exit_code,
             "max_states": audit.max_states,
             "properties": dict(audit.properties),

@@ -11,7 +11,7 @@ from rich.text import Text
 
 from checker.frontend.display.show import show
 from checker.lang.errors import counted
-from checker.report.as_json import dump
+from checker.report.as_json import constants_data, dump
 from checker.report.cells import (
     describe_pass,
     encode_cell,
@@ -25,7 +25,6 @@ from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
 from checker.report.trace import line, wrapped
 from checker.report.verdict_line import format_verdict_line
-from checker.result.codec import encode_plain
 from checker.result.comparison import ComparedModel, Comparison
 
 WIDTH = 100
@@ -127,7 +126,7 @@ def _encode_model(model: ComparedModel) -> dict[str, Any]:
     return {
         "spec": model.spec,
         "words": model.words,
-        "constants": {name: encode_plain(value) for name, value in model.constants},
+        "constants": constants_data(model.constants),
         "states": model.states,
         "stopped": model.stopped,
         "stop_reason": stop_code(model.stopped),

@@ -7,10 +7,9 @@ from typing import Any
 from attrs import asdict
 
 from checker.frontend.display.show import call, show
-from checker.report.as_json import trace_data
+from checker.report.as_json import constants_data, trace_data
 from checker.report.difference import format_headline
 from checker.report.larger import larger_data
-from checker.result.codec import encode_plain
 from checker.result.difference import ComparedProperty, Confirmation, Difference, OneSided
 from checker.result.result import Evidence, PropertyResult
 
@@ -25,7 +24,7 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "verdict": format_headline(diff),
             "old": diff.old,
             "new": diff.new,
-            "constants": {name: encode_plain(value) for name, value in diff.constants},
+            "constants": constants_data(diff.constants),
             "given_to_one": dict(diff.given_to_one),
             "methods": [
                 {"name": item.name, "change": item.where, "detail": item.detail or None, "file": item.at and item.at.file, "line": item.at and item.at.line}

@@ -11,12 +11,11 @@ from attrs import frozen
 
 from checker.frontend.display.show import show
 from checker.lang.errors import Location, counted
-from checker.report.as_json import dump
+from checker.report.as_json import constants_data, dump
 from checker.report.findings import WIDTH, Finding, Report, place
 from checker.report.text import render_lines
 from checker.report.trace import Line, line, wrapped
 from checker.report.verdict_line import fit_verdict_line
-from checker.result.codec import encode_plain
 from checker.result.mutation import SURVIVES, Fate, MutantResult, Mutation, describe_survivor
 
 SCHEMA = "quorate.mutation/1"
@@ -175,7 +174,7 @@ def render_json(mutation: Mutation) -> str:
             "spec": mutation.spec,
             "about": mutation.about,
             "exit_code": mutation.exit_code,
-            "constants": [{name: encode_plain(value) for name, value in size} for size in mutation.sizes],
+            "constants": [constants_data(size) for size in mutation.sizes],
             "total": mutation.total,
             "stopped": mutation.stopped,
             "seconds": round(mutation.seconds, 3),

@@ -7,8 +7,8 @@ from typing import Any
 
 from checker.frontend.display.show import show
 from checker.lang.types import RecordType
-from checker.report.as_json import dump
-from checker.result.codec import encode, encode_plain
+from checker.report.as_json import constants_data, dump
+from checker.result.codec import encode
 from checker.result.state_graph import StateGraph
 
 SCHEMA = "quorate.graph/1"
@@ -39,7 +39,7 @@ def render_json(graph: StateGraph, constants: Iterable[tuple[str, Any]], state_t
         {
             "schema": SCHEMA,
             "spec": graph.spec,
-            "constants": {name: encode_plain(value) for name, value in constants},
+            "constants": constants_data(constants),
             "states": states,
             "transitions": transitions,
             "beyond_bounds": graph.beyond,

@@ -9,12 +9,11 @@ from typing import Any
 
 from checker.frontend.display.escaping import escape
 from checker.frontend.display.show import show
-from checker.report.as_json import change_data, dump
+from checker.report.as_json import change_data, constants_data, dump
 from checker.report.errors import render_error
 from checker.report.escaped import render_escaped
 from checker.report.trace import Line, change_lines, line, named_lines, wrapped
 from checker.report.verdict_line import VERDICTS, format_verdict_line
-from checker.result.codec import encode_plain
 from checker.tools.validate.outcome import BatchEntry, LogViolation, Refusal, Validation, combine_exit_codes
 
 SCHEMA = "quorate.validation/1"
@@ -225,7 +224,7 @@ def _result_data(result: Validation) -> dict[str, Any]:
     return {
         "schema": SCHEMA,
         "spec": result.spec,
-        "constants": {name: encode_plain(value) for name, value in result.constants},
+        "constants": constants_data(result.constants),
         "verdict": result.verdict,
         "exit_code": result.exit_code,
         "lines": result.lines,
