@@ -17,13 +17,13 @@ from checker.report.cells import (
     encode_cell,
     format_cell,
     format_legend,
+    format_notes,
     is_violated,
     label_hint,
-    warning_lines,
 )
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
-from checker.report.trace import Line, line, wrapped
+from checker.report.trace import line, wrapped
 from checker.report.verdict_line import format_verdict_line
 from checker.result.assumptions import Audit, WithoutOne
 
@@ -46,13 +46,8 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
         parts += [lines_of(wrapped(f"not assumed in the first place: {waived}", width, 0))]
     table, legend = _build_table(audit)
     parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
-    notes = [
-        each for number, row in enumerate(audit.rows, 1) for each in _format_stop_reason(row, number, width)
-    ]
     columns = [("as is", audit.as_it_is), *((str(number), row) for number, row in enumerate(audit.rows, 1))]
-    warnings = warning_lines(((name, row.caveats) for name, row in columns), width)
-    notes = [*_format_stop_reason(audit.as_it_is, 0, width), *notes, *warnings]
-    if notes:
+    if notes := format_notes(columns, width):
         parts += [Text(), lines_of(notes)]
     failing = next((row for row in (audit.as_it_is, *audit.rows) if any(map(is_violated, row.cells))), None)
     if failing is not None:
@@ -100,13 +95,6 @@ def _build_table(audit: Audit) -> tuple[RenderableType, str]:
         table.add_row(Text(name), *row)
         marks += row
     return table, format_legend(marks)
-
-
-def _format_stop_reason(row: WithoutOne, number: int, width: int) -> list[Line]:
-    """Format the error or limit that kept a column's search from finishing, if any."""
-    label = str(number) if number else "as is"
-    reason = row.error or (f"stopped: {row.stopped}" if row.stopped else None)
-    return wrapped(f"{label}: {reason}", width, 0, "yellow") if reason else []
 
 
 def render_json(audit: Audit) -> str:

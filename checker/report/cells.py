@@ -7,7 +7,9 @@ from collections.abc import Iterable, Sequence
 from rich.text import Text
 
 from checker.report.trace import Line, wrapped
+from checker.result.assumptions import WithoutOne
 from checker.result.cells import Cell
+from checker.result.comparison import ComparedModel
 from checker.result.result import Evidence
 
 LEGEND = (
@@ -40,17 +42,19 @@ def format_cell(cell: Cell, warnings: Sequence[str] = ()) -> Text:
     return Text(_mark(cell), _style(cell))
 
 
-def warning_lines(columns: Iterable[tuple[str, Sequence[str]]], width: int) -> list[Line]:
-    """Format each distinct warning once, prefixed by the columns that it applies to."""
-    names: dict[str, list[str]] = {}
-    for name, warnings in columns:
-        for text in warnings:
-            names.setdefault(text, []).append(name)
-    return [
-        each
-        for text, labels in names.items()
-        for each in wrapped(f"{', '.join(labels)}: warning: {text}", width, 0, "bold yellow")
-    ]
+def format_notes(columns: Iterable[tuple[str, WithoutOne | ComparedModel]], width: int) -> list[Line]:
+    """Format why each unfinished search ended, then each distinct warning with the columns that it applies to."""
+    lines: list[Line] = []
+    warnings: dict[str, list[str]] = {}
+    for label, column in columns:
+        if column.error or column.stopped:
+            reason = column.error or f"stopped: {column.stopped}"
+            lines += wrapped(f"{label}: {reason}", width, 0, "yellow")
+        for text in column.caveats:
+            warnings.setdefault(text, []).append(label)
+    for text, labels in warnings.items():
+        lines += wrapped(f"{', '.join(labels)}: warning: {text}", width, 0, "bold yellow")
+    return lines
 
 
 def describe_pass(cells: Sequence[Cell], warnings: Sequence[str]) -> str:

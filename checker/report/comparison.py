@@ -17,9 +17,9 @@ from checker.report.cells import (
     encode_cell,
     format_cell,
     format_legend,
+    format_notes,
     is_violated,
     label_hint,
-    warning_lines,
 )
 from checker.report.layout import lines_of, table_of, to_text
 from checker.report.limits import stop_code
@@ -52,15 +52,8 @@ def render(
         parts += [lines_of(wrapped(model.words, width, 3, hang=0))]
     table, legend = _build_table(comparison)
     parts += [Text(), table, Text(), lines_of(wrapped(legend, width, 0, "dim"))]
-    notes = [
-        each
-        for number, model in enumerate(comparison.models, 1)
-        if (reason := _describe_stop(model)) is not None
-        for each in wrapped(f"{number}: {reason}", width, 0, "yellow")
-    ]
-    numbered = ((str(number), model.caveats) for number, model in enumerate(comparison.models, 1))
-    notes += warning_lines(numbered, width)
-    if notes:
+    columns = [(str(number), model) for number, model in enumerate(comparison.models, 1)]
+    if notes := format_notes(columns, width):
         parts += [Text(), lines_of(notes)]
     failing = next(((m, c) for m in comparison.models for c in m.cells if is_violated(c)), None)
     if failing is not None:
@@ -103,11 +96,6 @@ def _build_table(comparison: Comparison) -> tuple[RenderableType, str]:
         table.add_row(Text(name), *row)
         marks += row
     return table, format_legend(marks)
-
-
-def _describe_stop(model: ComparedModel) -> str | None:
-    """Return the error or limit that kept a model's search from finishing, if any."""
-    return model.error or (f"stopped: {model.stopped}" if model.stopped else None)
 
 
 def render_json(comparison: Comparison, exit_code: int | None = None) -> str:
