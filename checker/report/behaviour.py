@@ -33,9 +33,7 @@ def size_of(trace: Trace) -> str:
     if trace.loop is None:
         return f"of {_steps(count)}"
     if trace.stops:
-        return (
-            f"of {_steps(count)}, then stuttering forever" if count else "of 0 steps, then stuttering forever"
-        )
+        return f"of {_steps(count)}, then stuttering forever"
     return f"of {_steps(trace.loop)}, then a loop of {count - trace.loop} forever"
 
 

@@ -100,7 +100,7 @@ def _encode_confirmation(recheck: Confirmation) -> dict[str, Any]:
 
 
 def _encode_verdict(prop: PropertyResult) -> dict[str, Any]:
-    violated = prop.verdict.evidence is Evidence.VIOLATED and prop.trace is not None
+    violated = prop.verdict.evidence is Evidence.VIOLATED
     return {
         "verdict": str(prop.verdict),
         "trace": trace_data(prop.trace) if violated and prop.trace else None,

@@ -54,9 +54,7 @@ class Finding:
 
 def place(at: Location | None) -> tuple[str | None, int | None]:
     """Convert a location to the `file` and `line` of a finding; both are None outside the repository."""
-    if at is None:
-        return None, None
-    if not os.path.isfile(at.file):  # the command line, for example
+    if at is None or not os.path.isfile(at.file):  # the command line is no file
         return None, None
     file, root = Path(at.file).resolve(), find_repository()
     if not file.is_relative_to(root):

@@ -122,7 +122,7 @@ def picture(run: Run) -> str:
     column = max(map(len, labels[1:]), default=0) + GAP
     header = header and " " * column + header
     texts = [f"{label:<{column}}{state}".rstrip() for label, state in zip(labels, states, strict=True)]
-    markers = [[*_markers(trace, number)] for number in range(len(labels))]
+    markers = [_markers(trace, number) for number in range(len(labels))]
     places = {lane: LEFT + PITCH * (place + 0.5) for place, lane in enumerate(trace.lanes)}
     label_x = LEFT + PITCH * len(trace.lanes) + 8
     longest = max(map(len, [*texts[1:], header, *(text for each in markers for text in each)]), default=0)
