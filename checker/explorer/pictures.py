@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import traceback
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from functools import cache
 from itertools import groupby
 from pathlib import Path
@@ -64,10 +65,8 @@ def build_picture(model: Model[Any], states: Sequence[TraceState]) -> list[JSON]
         picture = draw(len(states))
     except Exception as error:
         return [{"view": "banner", "text": _format_failure(error), "tone": "bad", "error": True}]
-    try:
+    with suppress(Exception):  # the previous state shows its own failure
         _mark_changes(picture, draw(len(states) - 1) if len(states) > 1 else [])
-    except Exception:  # the previous state shows its own failure
-        return picture
     return picture
 
 

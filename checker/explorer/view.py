@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any, cast
 
+from attrs import asdict
+
 from checker.checking.decisive import decisive_step
 from checker.checking.message_origins import MessageTracker
 from checker.engine.search.deadlocks import is_deadlock
@@ -34,9 +36,7 @@ def build_view(
     return {
         **build_frame(simulator, states[: at + 1], spec, isolated),
         "chart": chart,
-        "parted": None
-        if refused is None
-        else {"step": refused.step, "what": refused.what, "why": refused.why},
+        "parted": None if refused is None else asdict(refused),
     }
 
 

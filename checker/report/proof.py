@@ -6,6 +6,7 @@ This module only formats the result and decides no verdict.
 from __future__ import annotations
 
 import textwrap
+from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from attrs import evolve
@@ -105,10 +106,9 @@ def _merge_unprintable(proof: Proof) -> list[Obligation]:
 
 def _agreed(obligations: Sequence[Obligation]) -> list[str]:
     """Format lines that say which solvers agreed, and on how many obligations."""
-    groups: dict[tuple[str, ...], int] = {}
-    for each in obligations:
-        if len(each.solvers) > 1 and each.outcome != "unknown":
-            groups[each.solvers] = groups.get(each.solvers, 0) + 1
+    groups = Counter(
+        each.solvers for each in obligations if len(each.solvers) > 1 and each.outcome != "unknown"
+    )
     return [
         f"agreed: {', '.join(solvers[:-1])} and {solvers[-1]} on {number:,} of {counted(len(obligations), 'obligation')}"
         for solvers, number in groups.items()

@@ -220,7 +220,7 @@ def _counts(result: Result, states: Counts, width: int) -> list[Line]:
     if result.cluster is not None and result.cluster.in_flight is None:
         return _count_sets(result, states, width)
     kind = "state" if result.symmetry is None else "orbit"
-    distinct = f"{states.distinct:,} distinct {kind}{'s' * (states.distinct != 1)}, "
+    distinct = counted(states.distinct, f"distinct {kind}") + ", "
     text = (
         f"{distinct if states.distinct else ''}{states.generated:,} generated, "
         f"depth {states.depth}; {result.seconds:.2f} s ({result.mode}, engine {_engine(result)})"

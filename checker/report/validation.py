@@ -9,6 +9,7 @@ from typing import Any
 
 from checker.frontend.display.escaping import escape
 from checker.frontend.display.show import show
+from checker.lang.errors import clip
 from checker.report.as_json import change_data, constants_data, dump
 from checker.report.errors import render_error
 from checker.report.escaped import render_escaped
@@ -164,8 +165,9 @@ def _format_violation(broken: LogViolation, width: int) -> list[Line]:
 
 def _format_refusal(refusal: Refusal, width: int) -> list[Line]:
     """Format a log line that the spec rejects, with the reason."""
-    text = refusal.text if len(refusal.text) <= MAX_TEXT else f"{refusal.text[: MAX_TEXT - 1]}…"
-    lines = wrapped(f"{refusal.file}:{refusal.line}: {text}", width, 0, "bold", hang=4)
+    lines = wrapped(
+        f"{refusal.file}:{refusal.line}: {clip(refusal.text, MAX_TEXT)}", width, 0, "bold", hang=4
+    )
     lines += wrapped(refusal.what, width, 2)
     for text in refusal.why:
         lines += wrapped(text, width, 4, hang=4)
