@@ -171,7 +171,7 @@ def _format_prefix(prefix: Prefix, width: int) -> list[Line]:
 
 def _draw_lanes(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
     """Draw a violation's operations with one lane per process. Return no lines if the drawing is too wide."""
-    layout = timeline([*violation.operations, *_failed(violation), *helpers], assign_roles(violation))
+    layout = timeline([*_list_conflicting(violation), *helpers], assign_roles(violation))
     names = [escape(f"process {lane}") for lane in layout.lanes]
     column = max(map(len, names)) + 3
     if 4 + column + layout.length + 2 > width:
@@ -191,14 +191,14 @@ def _draw_lanes(violation: Violation, helpers: Sequence[Operation], width: int) 
     return lines
 
 
-def _failed(violation: Violation) -> tuple[Operation, ...]:
-    """Return the failed operation that would explain the violation had it succeeded, as a tuple of zero or one."""
-    return () if violation.failed is None else (violation.failed,)
+def _list_conflicting(violation: Violation) -> Sequence[Operation]:
+    """Return the operations of a violation, and any failed one that would explain it had it succeeded."""
+    return violation.operations if violation.failed is None else (*violation.operations, violation.failed)
 
 
 def assign_roles(violation: Violation) -> dict[int, Role]:
     """Map the `id` of each operation in a violation to its role."""
-    roles = {id(each): Role.CORE for each in (*violation.operations, *_failed(violation))}
+    roles = {id(each): Role.CORE for each in _list_conflicting(violation)}
     return roles | ({id(violation.shown_culprit): Role.CULPRIT} if violation.shown_culprit else {})
 
 
@@ -217,14 +217,14 @@ MARGINS = 5
 
 def _list_operations(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
     """List a violation's operations, one per line. Numbers show the order of their calls and returns."""
-    operations = sorted([*violation.operations, *_failed(violation), *helpers], key=lambda each: each.called)
+    operations = sorted([*_list_conflicting(violation), *helpers], key=lambda each: each.called)
     omitted, operations = len(operations[:-MAX_LISTED]), operations[-MAX_LISTED:]
     moments = sorted(
         moment for each in operations for moment in (each.called, each.returned) if moment is not None
     )
     names = [escape(f"process {each.process}") for each in operations]
     column = max(map(len, names)) + 3
-    conflicting = {id(each) for each in (*violation.operations, *_failed(violation))}
+    conflicting = {id(each) for each in _list_conflicting(violation)}
     lines = _wrapped(f"{omitted:,} earlier ones, and then", width, 4) if omitted else []
     for each, name in zip(operations, names, strict=True):
         end = "" if each.returned is None else moments.index(each.returned) + 1
