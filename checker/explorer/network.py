@@ -13,7 +13,7 @@ from attrs import frozen
 
 from checker.explorer.links import NamedStep
 from checker.explorer.packets import iter_in_flight
-from checker.explorer.simulator import Simulator, TraceState, fold
+from checker.explorer.simulator import Simulator, TraceState, encode_step, fold
 from checker.frontend.display.show import show
 from checker.lang.cluster import Cluster
 from checker.lang.errors import CallError
@@ -92,15 +92,7 @@ def lose_message(
         and outgoing not in already_lost
         and effects[outgoing.place] == Send(packet.to, packet.message)
     )
-    action = actions["network_loses"]
-    arguments = {"begun": trigger, "lost": already_lost | {lost}}
-    steps[index] = (
-        action.name,
-        {
-            parameter.name: encode(arguments[parameter.name], parameter.type)
-            for parameter in action.parameters
-        },
-    )
+    steps[index] = encode_step(actions["network_loses"], (trigger, already_lost | {lost}))
     return tuple(steps)
 
 
