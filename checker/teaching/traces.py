@@ -10,7 +10,7 @@ from checker.checking.drawn_trace import trace_of
 from checker.engine.search.system import State
 from checker.engine.why.named_steps import StepRefused
 from checker.explorer.links import NamedStep, decode_link
-from checker.explorer.simulator import Execution, RefusedStep, Simulator, TraceState
+from checker.explorer.simulator import RefusedStep, Simulator, TraceState
 from checker.explorer.trace_conversion import steps_of_file, steps_of_property
 from checker.files.text import read_text
 from checker.frontend.display.process_view import strip_locations
@@ -61,7 +61,7 @@ def build_given_trace(exercise: Exercise, game: Simulator) -> tuple[TraceState, 
         steps = steps_of_property(game, game.model, exercise.goal)
     else:
         steps = parse_steps(game, exercise.steps)
-    return require_complete(game.follow(steps)).states
+    return _follow(game, steps)
 
 
 def build_shown_trace(exercise: Exercise) -> Trace | None:
@@ -147,7 +147,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
     advice = "Give a saved trace, or a file with a step on each line."
     text = read_text(answer, "exercise/no-run", advice, limit=MAX_ANSWER_BYTES) if is_file else answer
     if (link := re.search(r"(?:^|#|&)run=([\w-]+)", text)) is not None:
-        return require_complete(game.follow(decode_link(link[1]).steps)).states
+        return _follow(game, decode_link(link[1]).steps)
     if not is_file:
         if "/" not in answer and "#" not in answer and len(answer) < 40:
             raise CallError(
@@ -155,7 +155,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
                 f"`{answer}` is neither a file nor a link",
                 instead="Give a link from `quorate explore`, or a file with a step on each line.",
             )
-        return require_complete(game.follow(decode_link(answer.rpartition("#")[2]).steps)).states
+        return _follow(game, decode_link(answer.rpartition("#")[2]).steps)
     if text.lstrip().startswith("{"):
         try:
             data = parse(text)
@@ -165,7 +165,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
                 f"the file `{answer}` is not a saved trace: {error}",
                 instead="Save the trace again.",
             ) from error
-        return require_complete(game.follow(steps_of_file(game, read_trace(data)))).states
+        return _follow(game, steps_of_file(game, read_trace(data)))
     steps = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
     if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(
@@ -173,14 +173,15 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
             f"the file `{answer}` contains {f'more than {MAX_ANSWER_STEPS:,}' if steps else 'no'} steps",
             instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
         )
-    return require_complete(game.follow(parse_steps(game, steps))).states
+    return _follow(game, parse_steps(game, steps))
 
 
-def require_complete(played: Execution) -> Execution:
-    """Return the execution; raise CallError if it stopped at an impossible step."""
+def _follow(game: Simulator, steps: Sequence[NamedStep]) -> tuple[TraceState, ...]:
+    """Return the states that the steps lead through; raise CallError for an impossible step."""
+    played = game.follow(steps)
     if played.refused is not None:
         raise _refused_step_error(played.refused)
-    return played
+    return played.states
 
 
 def _refused_step_error(parted: RefusedStep) -> CallError:
