@@ -142,7 +142,13 @@ def _load_and_check(
 ) -> tuple[Result, bool]:
     constants, without = options["constants"], options["without"]
     if without is not None and options["trace_file"] is not None:
-        raise _no_trace()
+        raise CallError(
+            "call/contradiction",
+            "--save-trace and --without cannot be combined",
+            why="A saved trace is replayed against the unmodified spec, which would reject it.",
+            instead="Remove one of them. To drop an assumption that is a constant, use -c NAME=VALUE.",
+            at=on_command_line("--save-trace"),
+        )
     model: Any = instantiate(find(spec), constants)
     title = None
     if without is not None:
@@ -240,13 +246,3 @@ def _had_time(timeout: float | None, seconds: float) -> bool:
     The timeout then cannot have cut short the searches that follow the main one.
     """
     return timeout is None or seconds < timeout / 4
-
-
-def _no_trace() -> Exception:
-    return CallError(
-        "call/contradiction",
-        "--save-trace and --without cannot be combined",
-        why="A saved trace is replayed against the unmodified spec, which would reject it.",
-        instead="Remove one of them. To drop an assumption that is a constant, use -c NAME=VALUE.",
-        at=on_command_line("--save-trace"),
-    )

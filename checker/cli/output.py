@@ -66,7 +66,8 @@ class Destination:
             width, colour = self._terminal_settings()
             self.echo(self._report([outcome]).text_of(outcome, width, colour=colour, is_alone=is_alone))
         if isinstance(outcome, Checked):
-            self.write_counterexample(outcome.result)
+            if self.trace_file is not None:
+                self._write_trace(outcome.result, self.trace_file)
             if outcome.exit_code != outcome.result.exit_code:
                 click.echo(f"{escape(outcome.spec)}: {explain_strict_exit(outcome.exit_code)}", err=True)
         return outcome
@@ -108,11 +109,6 @@ class Destination:
 
         code = exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds)
         return Checked(result, code, None if began is None else time.monotonic() - began, arguments)
-
-    def write_counterexample(self, result: Result) -> None:
-        """Write the first counterexample to the file of --save-trace, if that option was given."""
-        if self.trace_file is not None:
-            self._write_trace(result, self.trace_file)
 
     def echo(self, text: str) -> None:
         """Print to standard output, which is reserved for reports."""

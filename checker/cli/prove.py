@@ -119,9 +119,13 @@ def command(
     """
     from checker.cli.output import Destination, prepare_folder
     from checker.cli.watch import watching_proof
+    from checker.library.constants import instantiate
+    from checker.library.discovery import find
 
     _reject_conflicts(method, depth, find_lemmas=find_lemmas, any_size=any_size)
-    model = _load_model(spec, constants, any_size=any_size)
+    model = instantiate(find(spec), constants)
+    if any_size and constants:
+        _require_free(model, constants)
     destination = Destination(
         form, output, trace_file, strict=strict, strict_bounds=strict_bounds, reports=reports, verbose=verbose
     )
@@ -181,17 +185,6 @@ def _reject_conflicts(method: str, depth: int | None, *, find_lemmas: bool | Non
         raise click.UsageError("--find-lemmas requires a proof by induction, not --method bmc")
     if any_size and (method in ("k-induction", "bmc") or depth is not None):
         raise click.UsageError("--any-size proves by induction: omit --method and --depth")
-
-
-def _load_model(spec: str, constants: tuple[str, ...], *, any_size: bool) -> Model[Any]:
-    """Load the spec and apply its constants."""
-    from checker.library.constants import instantiate
-    from checker.library.discovery import find
-
-    model = instantiate(find(spec), constants)
-    if any_size and constants:
-        _require_free(model, constants)
-    return model
 
 
 def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:

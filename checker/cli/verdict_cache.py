@@ -70,7 +70,8 @@ class VerdictCache:
         if not self.key:
             return None
         try:
-            digest, content = _split(self._file().read_bytes())
+            entry = self._file().read_bytes()
+            digest, content = entry[:32], entry[32:]
             if hashlib.sha256(content).digest() != digest:
                 return None
             key, inputs, when, lowered, pickled = pickle.loads(content)  # noqa: S301 - the cache is trusted
@@ -134,10 +135,6 @@ def is_reproducible(result: Result) -> bool:
             if attempt.outcome == "not finished"
         )
     )
-
-
-def _split(entry: bytes) -> tuple[bytes, bytes]:
-    return entry[:32], entry[32:]
 
 
 class _Unpickler(pickle.Unpickler):

@@ -9,7 +9,6 @@ Requires the `notebook` extra.
 
 from __future__ import annotations
 
-from functools import partial
 from html import escape
 from typing import Any
 
@@ -81,8 +80,5 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
     def _button(self, choice: Choice) -> Any:
         where = "" if choice.event.at is None else f"{show(choice.event.at)}: "
         button = Button(description=where + choice.event.label, layout=Layout(width="auto"))
-        button.on_click(partial(self._pressed, choice.taken))
+        button.on_click(lambda _: self.take(choice.taken))
         return button
-
-    def _pressed(self, step: NamedStep, _: Any) -> None:
-        self.take(step)

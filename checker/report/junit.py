@@ -49,10 +49,8 @@ def suite(result: Result, exit_code: int | None = None) -> ET.Element:
         cases.append(_build_strict_case(result))
     element = build_suite(result.spec + _constants(result), cases, f"{result.seconds:.3f}")
     element.attrib.update(_file(result))
-    others = _format_induction_failures(
-        result, {failure.conjunct for failure in _failures(result)} - _checked_names(result)
-    )
-    if others:
+    failed = {failure.conjunct for failure in _failures(result)}
+    if others := _format_induction_failures(result, failed - {prop.name for prop in result.properties}):
         add_output(element, others)
     return element
 
@@ -119,10 +117,6 @@ def _time(result: Result, prop: PropertyResult) -> str:
 
 def _failures(result: Result) -> tuple[InductionFailure, ...]:
     return () if result.proof is None else result.proof.failures
-
-
-def _checked_names(result: Result) -> set[str]:
-    return {prop.name for prop in result.properties}
 
 
 def _format_induction_failures(result: Result, conjuncts: set[str]) -> str:
