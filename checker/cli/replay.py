@@ -71,17 +71,13 @@ def command(
     result = replay(declare(model), recorded)
     declaration = result.declaration
     assert declaration is not None
-    shown = (
-        _build_trace(declaration, result, result.name)
-        if show and form == "text" and result.behaviour
-        else None
-    )
+    shown = _build_trace(declaration, result) if show and form == "text" and result.behaviour else None
     stream = reports()
     report = render(result, shown, width=width_of(stream), colour=wants_colour(stream))
     if form == "text":
         Destination().echo(report)
     else:
-        drawing = _draw_diagram(declaration, result, result.name, form)
+        drawing = _draw_diagram(declaration, result, form)
         if output is None:
             Destination().echo(drawing)
         else:
@@ -90,10 +86,10 @@ def command(
     ctx.exit(0 if result else 1)
 
 
-def _build_trace(declaration: Declaration, result: Replay, name: str | None) -> Trace:
+def _build_trace(declaration: Declaration, result: Replay) -> Trace:
     """Convert the replayed steps to a trace.
 
-    If the last state violates the invariant `name`, mark the step that is responsible.
+    If the last state violates the trace's invariant, mark the step that is responsible.
     """
     from attrs import evolve
 
@@ -103,18 +99,18 @@ def _build_trace(declaration: Declaration, result: Replay, name: str | None) -> 
 
     trace = evolve(trace_of(declaration, result.behaviour, "behaviour"), loop=result.loop)
     invariants = [prop.name for prop in declaration.properties if prop.kind == "always"]
-    if name not in invariants:
+    if result.name not in invariants:
         return trace
-    (predicate,) = ReferenceSystem(declaration).predicates([name])
+    (predicate,) = ReferenceSystem(declaration).predicates([result.name])
     if predicate.holds(result.behaviour[-1].state):
         return trace
-    return evolve(trace, decisive=decisive_step(declaration, result.behaviour, name))
+    return evolve(trace, decisive=decisive_step(declaration, result.behaviour, result.name))
 
 
-def _draw_diagram(declaration: Declaration, result: Replay, name: str | None, form: str) -> str:
+def _draw_diagram(declaration: Declaration, result: Replay, form: str) -> str:
     from checker.lang.model import identify
     from checker.report.sequence import Run, mermaid, picture
 
-    title = identify(type(declaration.model)) + (f": {name}" if name else "")
-    diagram = Run(title, _build_trace(declaration, result, name))
+    title = identify(type(declaration.model)) + (f": {result.name}" if result.name else "")
+    diagram = Run(title, _build_trace(declaration, result))
     return mermaid(diagram) if form == "mermaid" else picture(diagram)
