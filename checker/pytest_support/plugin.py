@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 if TYPE_CHECKING:
-    from checker.pytest_support.log_api import ValidationResult
     from checker.result.result import Result
 
 MAX_SHOWN = 2
@@ -24,12 +23,14 @@ MAX_SHOWN = 2
 
 WIDTH = 100
 
+CHECKS, VALIDATIONS = "checker.api", "checker.pytest_support.log_api"
+
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
     """Discard the results of the previous test."""
-    _recent().clear()
-    _recent_validations().clear()
+    _get_recent(CHECKS).clear()
+    _get_recent(VALIDATIONS).clear()
 
 
 @pytest.hookimpl(wrapper=True)
@@ -39,26 +40,18 @@ def pytest_runtest_makereport(
     """Add the test's recent results to the report of a failed assertion."""
     report = yield
     if report.failed and call.excinfo is not None and call.excinfo.errisinstance(AssertionError):
-        relevant = [result for result in _recent() if not result.holds]
-        relevant = relevant or [result for result in _recent() if result.warnings]
+        relevant = [result for result in _get_recent(CHECKS) if not result.holds]
+        relevant = relevant or [result for result in _get_recent(CHECKS) if result.warnings]
         for result in relevant[-MAX_SHOWN:]:
             _add(report, f"quorate: {result.spec}", _text(result))
-        for validation in [*_recent_validations()][-MAX_SHOWN:]:
+        for validation in [*_get_recent(VALIDATIONS)][-MAX_SHOWN:]:
             _add(report, f"quorate validate: {validation.spec}", str(validation))
     return report
 
 
-def _recent() -> list[Result]:
-    """Return the results of the current test; empty if `checker.api` has not been imported."""
-    results: list[Result] = getattr(sys.modules.get("checker.api"), "recent", [])
-    return results
-
-
-def _recent_validations() -> MutableSequence[ValidationResult]:
-    """Return the logs that did not pass in the current test; empty if `checker.pytest_support.log_api` has not been imported."""
-    results: MutableSequence[ValidationResult] = getattr(
-        sys.modules.get("checker.pytest_support.log_api"), "recent", []
-    )
+def _get_recent(module: str) -> MutableSequence[Any]:
+    """Return the results that a module has recorded in the current test; empty if it has not been imported."""
+    results: MutableSequence[Any] = getattr(sys.modules.get(module), "recent", [])
     return results
 
 
