@@ -94,9 +94,8 @@ def _build_section(match: Match) -> Section:
     from checker.report.text import Section
 
     entry = match.entry
-    variants = [(other.id, description(other)) for other in match.variants]
-    labels = ["variants", *[""] * len(variants)]
-    shown = [(label, f"{name}: {text}") for label, (name, text) in zip(labels, variants, strict=False)]
+    variants = [f"{variant.id}: {description(variant)}" for variant in match.variants]
+    shown = [("" if index else "variants", text) for index, text in enumerate(variants)]
     if not match.fits:
         return Section(entry.id, tuple(shown), description(entry))
     try:

@@ -44,13 +44,8 @@ def format_table(exercise: Exercise, marks: Sequence[Mark]) -> str:
     rows = [("student", "points", "result", "feedback")]
     for mark in marks:
         score = "-" if mark.grade is None else f"{round(mark.grade.score, 2):g}"
-        cells = (
-            mark.entry.student,
-            f"{score}/{exercise.points:g}",
-            _describe_status(mark),
-            _format_feedback(mark),
-        )
-        rows.append((escape(cells[0]), cells[1], cells[2], escape(cells[3])))
+        student, feedback = escape(mark.entry.student), escape(_format_feedback(mark))
+        rows.append((student, f"{score}/{exercise.points:g}", _describe_status(mark), feedback))
     name, points, result = (max(len(row[column]) for row in rows) for column in range(3))
     lines = [f"{a:{min(name, MAX_NAME_COLUMN)}}  {b:>{points}}  {c:{result}}  {d}" for a, b, c, d in rows]
     return "\n".join([*lines, "", summarise_marks(marks), ""])
