@@ -358,7 +358,9 @@ class Simulator:
             self._choices = before, commands, {}  # the view of a state and the next step need the same ones
         cache = self._choices[2]
         for index, action in enumerate(self.system.declaration.actions):
-            if action.name not in excluded and index not in cache:
+            if action.name in excluded:
+                continue
+            if index not in cache:
                 is_limited = commands is not None and action.name == REQUEST
                 meant = (lambda arguments: arguments[1] in (commands or ())) if is_limited else None
                 cache[index] = [
@@ -373,7 +375,7 @@ class Simulator:
                     )
                     for arguments, state in self.system.transitions(index, before, meant)
                 ]
-            yield from () if action.name in excluded else cache[index]
+            yield from cache[index]
 
     def _event(self, index: int, arguments: Arguments, state: State) -> Event:
         """Return the lane and the label of a step in the sequence chart.
