@@ -40,47 +40,48 @@ class HyphenArgumentsCommand(Command):
 
     def _split(self, ctx: click.Context, rest: deque[str]) -> tuple[list[str], list[str]]:
         """Split the command line into options, with their values, and arguments."""
-        places = [each for each in self.params if isinstance(each, click.Argument)]
-        flags = dict(self._flags())
+        positions = [each for each in self.params if isinstance(each, click.Argument)]
+        flags = dict(self._iter_options())
         options: list[str] = []
         arguments: list[str] = []
         while rest:
             word = rest.popleft()
-            name, given, _ = word.partition("=")
-            missing = len(places) - len(arguments)
+            name, equals, _ = word.partition("=")
+            missing = len(positions) - len(arguments)
+            # After the first argument, `--` may itself be one of the missing arguments.
             if word == "--" and (not arguments or not missing or len(rest) == missing):
                 arguments += rest
                 break
             if name in flags:
                 options.append(word)
-                if not flags[name] and not given and rest:
+                if not flags[name] and not equals and rest:
                     options.append(rest.popleft())
             elif not word.startswith("-") or word == "-":
                 arguments.append(word)
-            elif not arguments and self._looks_like_option(ctx, word, places[0]):
+            elif not arguments and self._looks_like_option(ctx, word, positions[0]):
                 if word not in self.get_help_option_names(ctx):
-                    raise self._unknown(ctx, name, flags, places[0])
+                    raise self._unknown_option_error(ctx, name, flags, positions[0])
                 options.append(word)
             elif missing:
                 arguments.append(word)
             else:
-                raise self._unknown(ctx, name, flags)
+                raise self._unknown_option_error(ctx, name, flags)
         return options, arguments
 
-    def _unknown(
-        self, ctx: click.Context, name: str, flags: Iterable[str], place: click.Argument | None = None
+    def _unknown_option_error(
+        self, ctx: click.Context, name: str, flags: Iterable[str], argument: click.Argument | None = None
     ) -> click.UsageError:
-        """Return the error for an unknown option. With `place`, also explain how to pass the word as that argument."""
-        near = get_close_matches(name, flags, 1)
-        advice = f".  Is it {near[0]}?" if near else ""
-        if place is not None:
+        """Return the error for an unknown option. With `argument`, also explain how to pass the word as that argument."""
+        matches = get_close_matches(name, flags, 1)
+        advice = f".  Is it {matches[0]}?" if matches else ""
+        if argument is not None:
             advice = advice or "."
             advice += (
-                f"  If it is {place.make_metavar(ctx)}, put `--` before it and all options before the `--`"
+                f"  If it is {argument.make_metavar(ctx)}, put `--` before it and all options before the `--`"
             )
         return click.UsageError(f"there is no option `{name}` here{advice}", ctx)
 
-    def _flags(self) -> Iterator[tuple[str, bool]]:
+    def _iter_options(self) -> Iterator[tuple[str, bool]]:
         """Yield the name of each option, and whether it is a flag that takes no value."""
         for option in self.params:
             if isinstance(option, click.Option):

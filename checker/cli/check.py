@@ -145,7 +145,7 @@ class _CheckCommand(options.GroupedCommand):
 @options.brief
 @options.verbose
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
+def command(ctx: click.Context, /, **params: Any) -> None:
     """Visit every reachable state of each SPEC and check its properties.
 
     SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].  Without SPEC, the command checks the specs that
@@ -157,46 +157,46 @@ def command(ctx: click.Context, /, **given: Any) -> None:
     expected to fail.
     """
     # Python's start-up precedes any clock that we can read. It is CPU-bound, so its CPU time is a good estimate.
-    began = time.monotonic() - (time.process_time() if streams.process else 0)
-    jobs = given.pop("jobs")
-    if given.pop("whole_library"):
+    started = time.monotonic() - (time.process_time() if streams.process else 0)
+    jobs = params.pop("jobs")
+    if params.pop("whole_library"):
         from checker.cli import check_all
 
         check_all.validate_options(ctx)
-        ctx.exit(check_all.run(given["timeout"], given["engine"], given["workers"], jobs, given["ray"]))
+        ctx.exit(check_all.run(params["timeout"], params["engine"], params["workers"], jobs, params["ray"]))
     if jobs is not None:
         raise click.UsageError("--jobs requires --all; for a single spec, use --workers")
-    specs = given.pop("spec")
-    if given["brief"] and given["verbose"]:
+    specs = params.pop("spec")
+    if params["brief"] and params["verbose"]:
         raise click.UsageError("--brief and --verbose cannot be combined")
-    if given["ray_workers"] and not given["ray"]:
+    if params["ray_workers"] and not params["ray"]:
         raise click.UsageError("--ray-workers requires --ray")
     for option in ("disk_limit", "keep_disk"):
-        if given[option] and not (given["disk"] or given["resume"]):
+        if params[option] and not (params["disk"] or params["resume"]):
             raise click.UsageError(f"--{option.replace('_', '-')} requires --disk or --resume")
-    if given.pop("watch"):
-        _watch(ctx, given, uses_project=not specs)
+    if params.pop("watch"):
+        _watch(ctx, params, uses_project=not specs)
     with streams.tuning_collector():
         from checker.cli.check_specs import run
         from checker.cli.project import requests
-    if given["disk"] or given["resume"]:
+    if params["disk"] or params["resume"]:
         from checker.cli.disk_options import resolve_disk_options
 
-        ctx.exit(run([resolve_disk_options(specs, given)], began))
-    selected = [(spec, given) for spec in specs] or requests(ctx, given)
+        ctx.exit(run([resolve_disk_options(specs, params)], started))
+    selected = [(spec, params) for spec in specs] or requests(ctx, params)
     if not selected:
         raise click.MissingParameter(ctx=ctx, param=ctx.command.params[0])
-    ctx.exit(run(selected, began))
+    ctx.exit(run(selected, started))
 
 
-def _watch(ctx: click.Context, given: dict[str, Any], *, uses_project: bool) -> None:
+def _watch(ctx: click.Context, params: dict[str, Any], *, uses_project: bool) -> None:
     """Check after every change, then exit. In a process that runs one of those checks, return at once."""
     from checker.library.dependencies import observers
 
     if observers:
         return
     for option in ("disk", "resume", "ray"):
-        if given[option]:
+        if params[option]:
             raise click.UsageError(
                 f"--watch and --{option} cannot be combined: a change would abandon the search without cleaning up"
             )

@@ -44,9 +44,9 @@ def run(
         ):
             results.append(checked)
             destination.echo(line_of(checked, colour=colour))
-        pressed = watch.pressed
-    exit_code = 3 if pressed else int(any(checked.difference for checked in results))
-    evidence = total(results, time.monotonic() - started, interrupted=pressed)
+        interrupted = watch.pressed
+    exit_code = 3 if interrupted else int(any(checked.difference for checked in results))
+    evidence = total(results, time.monotonic() - started, interrupted=interrupted)
     destination.echo(f"{format_verdict_line(exit_code, evidence)}\n")
     return exit_code
 
@@ -58,9 +58,9 @@ ALLOWED = {"whole_library", "timeout", "engine", "workers", "jobs", "no_cache", 
 def validate_options(ctx: click.Context) -> None:
     """Raise UsageError if --all is combined with a SPEC or with an option for a single spec."""
     for param in ctx.command.params:
-        given = ctx.get_parameter_source(str(param.name)) is not ParameterSource.DEFAULT
-        if given and param.name not in ALLOWED:
-            named = "SPEC" if isinstance(param, click.Argument) else param.opts[0]
+        is_set = ctx.get_parameter_source(str(param.name)) is not ParameterSource.DEFAULT
+        if is_set and param.name not in ALLOWED:
+            label = "SPEC" if isinstance(param, click.Argument) else param.opts[0]
             raise click.UsageError(
-                f"--all checks the library with the settings in its manifest; leave {named} out"
+                f"--all checks the library with the settings in its manifest; leave {label} out"
             )

@@ -56,21 +56,21 @@ OUTPUT_OPTIONS = (
 """The options that affect only the output and the exit code, never the result."""
 
 
-def run(requests: Sequence[Request], began: float) -> int:
-    """Check the specs, write the reports and return the exit code. `began` is when the command started."""
+def run(requests: Sequence[Request], started: float) -> int:
+    """Check the specs, write the reports and return the exit code. `started` is when the command started."""
     _, options = requests[0]
     if len(requests) > 1 and options["trace_file"] is not None:
         raise click.UsageError("--save-trace requires a single SPEC")
-    destination = _destination(options)
+    destination = _build_destination(options)
     if len(requests) == 1 and not options["reports"]:
         with separate_modules() as dependencies:
             result, _ = check_one(*requests[0], dependencies, before=destination.prepare)
-            return destination.write(result, began, _list_arguments(*requests[0]))
+            return destination.write(result, started, _list_arguments(*requests[0]))
     destination.prepare()
-    return _check_all(requests, destination, began)
+    return _check_all(requests, destination, started)
 
 
-def _destination(options: Mapping[str, Any]) -> Destination:
+def _build_destination(options: Mapping[str, Any]) -> Destination:
     return Destination(**{name: options[name] for name in OUTPUT_OPTIONS})
 
 
@@ -79,38 +79,41 @@ def _list_arguments(spec: str, options: Mapping[str, Any]) -> tuple[str, ...]:
     return () if options["without"] else (spec, *options["constants"])
 
 
-def _check_all(requests: Sequence[Request], destination: Destination, began: float) -> int:
+def _check_all(requests: Sequence[Request], destination: Destination, started: float) -> int:
     outcomes: list[Outcome] = []
-    pressed = False
+    interrupted = False
     for spec, options in requests:
         with separate_modules() as dependencies:
-            outcome, pressed = (
-                (_not_begun(spec), True) if pressed else _outcome(spec, options, dependencies, began)
-            )
+            if interrupted:
+                outcome = _skip_spec(spec)
+            else:
+                outcome, interrupted = _check_or_report_error(spec, options, dependencies, started)
             outcomes.append(destination.add(outcome, is_alone=len(requests) == 1))
-        began = time.monotonic()
+        started = time.monotonic()
     return destination.finish(outcomes)
 
 
-def _outcome(
-    spec: str, options: Mapping[str, Any], dependencies: Dependencies, began: float
+def _check_or_report_error(
+    spec: str, options: Mapping[str, Any], dependencies: Dependencies, started: float
 ) -> tuple[Outcome, bool]:
     """Check one of several specs and print any error. Return the outcome, and whether Ctrl-C was pressed."""
     from checker.report.checks import NotChecked
     from checker.report.errors import render_error
 
     try:
-        result, pressed = check_one(spec, options, dependencies)
+        result, interrupted = check_one(spec, options, dependencies)
     except QuorateError as error:
         colour = wants_colour(sys.stderr)
         text = render_error(error, colour=colour, width=width_of(sys.stderr))
         click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
-    return _destination(options).with_exit_code(result, began, _list_arguments(spec, options)), pressed
+    return _build_destination(options).with_exit_code(
+        result, started, _list_arguments(spec, options)
+    ), interrupted
 
 
-def _not_begun(spec: str) -> Outcome:
+def _skip_spec(spec: str) -> Outcome:
     from checker.report.checks import NotChecked
 
     return NotChecked(spec, CallError("run/unfinished", "the run was interrupted before this spec"), 3)
@@ -157,10 +160,10 @@ def _load_and_check(
         assumption = relaxed(model, without)
         model, title = assumption.declaration, f"{identify(type(model))} without {assumption.name}"
     before()
-    cache = None if dependencies is None else _cache(spec, model, options, dependencies)
+    cache = None if dependencies is None else _open_cache(spec, model, options, dependencies)
     if cache is not None and (cached := cache.find()) is not None:
         return cached, False
-    began = time.monotonic()
+    started = time.monotonic()
     with watching() as watch, announcing_obstacles(), stopwatch() as seconds:
         result = api.check_model(
             model,
@@ -192,10 +195,10 @@ def _load_and_check(
             before_recheck=partial(_show_main_result, watch.pin) if watch.is_terminal else None,
         )
         if result.violated and not watch.pressed and result.engine != "tables":
-            result = _search_past_violation(model, result, options, watch, time.monotonic() - began)
-    if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - began):
+            result = _search_past_violation(model, result, options, watch, time.monotonic() - started)
+    if cache is not None and not watch.pressed and _had_time(options["timeout"], time.monotonic() - started):
         cache.keep(result)
-    searching_s = time.monotonic() - began - sum(seconds.values())
+    searching_s = time.monotonic() - started - sum(seconds.values())
     phases = ("compiling", seconds["compiling"]), ("search", searching_s), ("recheck", seconds["recheck"])
     return evolve(result, phases=phases), watch.pressed
 
@@ -221,7 +224,7 @@ def _search_past_violation(
     timeout_s = None if options["timeout"] is None else options["timeout"] - elapsed_s
     if timeout_s is not None and timeout_s <= 0:
         return result
-    further = CheckOptions(
+    search_options = CheckOptions(
         budget=Budget(options["max_states"], options["max_depth"], timeout_s, options["memory"]),
         seed=options["seed"],
         engine=options["engine"],
@@ -230,10 +233,12 @@ def _search_past_violation(
         progress=watch.sink,
         stopped=watch.stopped,
     )
-    return add_violated_invariant(model, result, further)
+    return add_violated_invariant(model, result, search_options)
 
 
-def _cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
+def _open_cache(
+    spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies
+) -> VerdictCache:
     relevant = {
         name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "brief", "no_cache")
     }

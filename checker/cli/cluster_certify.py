@@ -10,11 +10,9 @@ from checker.cli.streams import Command, reports
 
 
 @click.command("certify", cls=Command)
-@click.option(
-    "--new-authority", "begins", is_flag=True, help="Create a new authority, trusted alongside the old one."
-)
-@click.option("--drop-old-authority", "ends", is_flag=True, help="Stop trusting the old authority.")
-def certify(folder: Path, names: tuple[str, ...], begins: bool, ends: bool) -> None:
+@click.option("--new-authority", is_flag=True, help="Create a new authority, trusted alongside the old one.")
+@click.option("--drop-old-authority", is_flag=True, help="Stop trusting the old authority.")
+def certify(folder: Path, names: tuple[str, ...], new_authority: bool, drop_old_authority: bool) -> None:
     """Renew the certificates of all nodes, or the named ones.
 
     Requires `authority.key`. A running node loads its new certificate within a few seconds.
@@ -25,14 +23,14 @@ def certify(folder: Path, names: tuple[str, ...], begins: bool, ends: bool) -> N
     from impl.cluster import authorities, local, settings
     from impl.cluster.certificates import renew
 
-    if begins + ends + bool(names) > 1:
+    if new_authority + drop_old_authority + bool(names) > 1:
         raise click.UsageError("run each step as a separate command: give either one option or node names")
     cluster = settings.read(folder)
-    if begins:
+    if new_authority:
         authorities.add_authority(folder)
         text = "two authorities are trusted: copy authority.pem to all machines of nodes and clients, then run `quorate cluster certify`"
         click.echo(text, file=reports())
-    elif ends:
+    elif drop_old_authority:
         authorities.drop_old_authority(folder, cluster.nodes)
         click.echo(
             "only the new authority is trusted: copy authority.pem to all machines of nodes and clients",

@@ -14,7 +14,7 @@ import click
 from checker.cli.streams import Command, reports
 
 STANDARD_OUTPUT = ("-", "/dev/stdout")
-WORDS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "session"}
+NOUNS = {"entries": "key", "counters": "counter", "locks": "lock", "sessions": "session"}
 """The singular noun for the items of each table."""
 
 
@@ -49,9 +49,11 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
     """Write the state of a running store, or of stopped nodes. Returns a summary of the contents."""
-    head = _write_stopped(out, folders) if folders else _write_running(out, folder)
-    revision = f", up to revision {head['state'].get('revision', 0)}" if head["service"] == "store" else ""
-    return format_contents(head["counts"]) + revision
+    header = _write_stopped(out, folders) if folders else _write_running(out, folder)
+    revision = (
+        f", up to revision {header['state'].get('revision', 0)}" if header["service"] == "store" else ""
+    )
+    return format_contents(header["counts"]) + revision
 
 
 def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:
@@ -87,10 +89,10 @@ def _write_stopped(out: IO[bytes], folders: Sequence[Path]) -> Mapping[str, Any]
     from impl.services.stopped_nodes import find_node_folders, read_stopped
 
     recovered = read_stopped([node for each in folders for node in find_node_folders(each)])
-    head = _write_state(out, recovered.state, recovered.about)
+    header = _write_state(out, recovered.state, recovered.about)
     for line in recovered.caveats:
         click.echo(line, err=True)
-    return head
+    return header
 
 
 def _write_state(out: IO[bytes], state: Any, about: Mapping[str, str]) -> Mapping[str, Any]:
@@ -98,17 +100,17 @@ def _write_state(out: IO[bytes], state: Any, about: Mapping[str, str]) -> Mappin
     from impl.services.store.export_file import ProgressStream, copy
     from impl.services.store.export_lines import build_header, lines
 
-    head = build_header(state, about)
+    header = build_header(state, about)
     with progress("export") as show:
-        copy(ProgressStream(lines(state, head), show), out)
-    return head
+        copy(ProgressStream(lines(state, header), show), out)
+    return header
 
 
 def format_contents(counts: Mapping[str, int]) -> str:
     """Summarise a store's contents as the number of items in each table."""
     from checker.lang.errors import counted
 
-    parts = [counted(counts[table], word) for table, word in WORDS.items() if counts.get(table)]
+    parts = [counted(counts[table], word) for table, word in NOUNS.items() if counts.get(table)]
     return ", ".join(parts) or "no keys"
 
 
@@ -143,8 +145,8 @@ def check_importing(service: str) -> None:
         )
 
 
-def progress(word: str) -> AbstractContextManager[Callable[[float], None]]:
+def progress(label: str) -> AbstractContextManager[Callable[[float], None]]:
     """Show the percentage done of a long operation."""
     from checker.cli.watch import showing
 
-    return showing(lambda part: f"{word}: {part:.0%}")
+    return showing(lambda fraction: f"{label}: {fraction:.0%}")

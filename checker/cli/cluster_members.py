@@ -13,17 +13,17 @@ import click
 
 from checker.cli.streams import Command, reports
 
-name = click.argument("name", metavar="NODE")
+node_argument = click.argument("name", metavar="NODE")
 
-BEGUN = "quorate.line-begun"
+LINE_IS_OPEN = "quorate.line-is-open"
 """Key in `Context.meta` that is true while the last output line lacks its newline."""
-LOST = (
+LOST_MAJORITY_ADVICE = (
     "If a majority is permanently lost, `quorate cluster export --from-folder` recovers the remaining data."
 )
 
 
 @click.command("add", cls=Command)
-@name
+@node_argument
 @click.option("--host", help="The new node's host, if it is not this machine.")
 def add(folder: Path, name: str, host: str | None) -> None:
     """Add a node to a running store.
@@ -41,11 +41,11 @@ def add(folder: Path, name: str, host: str | None) -> None:
     except ValueError as error:
         raise click.UsageError(str(error)) from error
     with changing(folder):
-        membership.add(folder, name, host, say)
+        membership.add(folder, name, host, print_progress)
 
 
 @click.command("remove", cls=Command)
-@name
+@node_argument
 def remove(folder: Path, name: str) -> None:
     """Permanently remove a node from a running store.
 
@@ -54,29 +54,29 @@ def remove(folder: Path, name: str) -> None:
     from impl.cluster import membership
 
     with changing(folder):
-        membership.remove(folder, name, say)
+        membership.remove(folder, name, print_progress)
 
 
 @click.command("replace", cls=Command)
-@name
+@node_argument
 def replace(folder: Path, name: str) -> None:
     """Replace a node, for example after it has lost its disk."""
     from impl.cluster import membership
 
     with changing(folder):
-        membership.replace(folder, name, say)
+        membership.replace(folder, name, print_progress)
 
 
-def say(text: str) -> None:
+def print_progress(text: str) -> None:
     """Print progress text without appending a newline."""
-    click.get_current_context().meta[BEGUN] = not text.endswith("\n")
+    click.get_current_context().meta[LINE_IS_OPEN] = not text.endswith("\n")
     click.echo(text, file=reports(), nl=False)
 
 
-def _say_why(text: str) -> None:
+def _print_error(text: str) -> None:
     """Print an error, on a line of its own."""
-    begun = click.get_current_context().meta.get(BEGUN, False)
-    click.echo("\n" * begun + text, err=True)
+    is_open = click.get_current_context().meta.get(LINE_IS_OPEN, False)
+    click.echo("\n" * is_open + text, err=True)
 
 
 @contextmanager
@@ -92,12 +92,12 @@ def changing(folder: Path) -> Iterator[None]:
     try:
         yield
     except ChangeRejected as error:
-        _say_why(f"not done: {error}")
+        _print_error(f"not done: {error}")
         ctx.exit(1)
     except Unanswered as error:
-        when = "." if error.has_majority else f" once a majority of the voters runs. {LOST}"
-        _say_why(f"{error}\nRun the same command to resume{when}")
+        when = "." if error.has_majority else f" once a majority of the voters runs. {LOST_MAJORITY_ADVICE}"
+        _print_error(f"{error}\nRun the same command to resume{when}")
         ctx.exit(3)
     except KeyboardInterrupt:
-        _say_why("interrupted: the cluster is consistent. Run the same command to resume.")
+        _print_error("interrupted: the cluster is consistent. Run the same command to resume.")
         ctx.exit(3)

@@ -101,7 +101,7 @@ def _format_event(event: Any) -> str:
     return "restarts" if isinstance(event, Start) else str(event)
 
 
-def _ask(folder: Path, node: str, method: str, path: str, **request: Any) -> httpx.Response:
+def _send_request(folder: Path, node: str, method: str, path: str, **request: Any) -> httpx.Response:
     """Send one request to one node.
 
     Raises:
@@ -151,7 +151,9 @@ def request(
     code = 3
     for name in local.select_nodes(settings.read(folder), [node] if node else []):
         try:
-            response = _ask(folder, name, "POST", "/v1/requests", json=body, params={"instance": instance})
+            response = _send_request(
+                folder, name, "POST", "/v1/requests", json=body, params={"instance": instance}
+            )
         except Unanswered as error:
             is_unknown = error.done is None
             click.echo(f"{name}: {'the outcome is unknown' if is_unknown else 'not done'}: {error}", err=True)
@@ -162,10 +164,10 @@ def request(
         if "outcome" not in answer:
             raise _invalid_request_error(answer)
         outcome = answer["outcome"]
-        words = {"replied": answer.get("text"), "accepted": "accepted, no reply", "refused": "refused"}
+        texts = {"replied": answer.get("text"), "accepted": "accepted, no reply", "refused": "refused"}
         if ambiguous := ", ".join(answer.get("ambiguous", ())):
-            words["accepted"] = f"accepted; the node sent {ambiguous}, possibly for another request"
-        line = f"{name}: {words.get(outcome) or 'the handler failed: ' + answer['error']}"
+            texts["accepted"] = f"accepted; the node sent {ambiguous}, possibly for another request"
+        line = f"{name}: {texts.get(outcome) or 'the handler failed: ' + answer['error']}"
         click.echo(json.dumps({"node": name, **answer}) if as_json else escape(line), file=reports())
         code = 0 if response.is_success else 1
         if outcome != "refused":
@@ -203,7 +205,9 @@ def state(ctx: click.Context, /, folder: Path, names: tuple[str, ...], instance:
     answers = {}
     for name in local.select_nodes(settings.read(folder), names):
         try:
-            answers[name] = _ask(folder, name, "GET", "/v1/state", params={"instance": instance}).json()
+            answers[name] = _send_request(
+                folder, name, "GET", "/v1/state", params={"instance": instance}
+            ).json()
         except Unanswered:
             answers[name] = {"error": "does not answer"}
     lines = []

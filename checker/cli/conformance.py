@@ -77,7 +77,7 @@ def run(
     with watching() as watch:
         result = check_conformance(
             declaration,
-            lambda nodes, given: open_implementation(adapter, command, nodes, {**options, **given}),
+            lambda nodes, overrides: open_implementation(adapter, command, nodes, {**options, **overrides}),
             max_states=max_states or MAX_STATES,
             timeout_s=timeout,
             memory_gib=memory,

@@ -161,15 +161,15 @@ def _compare(specs: Sequence[str], request: ComparisonRequest) -> tuple[list[Dif
     if len(specs) == 2 and (patches := conflicting_patches(old, new)):
         return [], [Gap(new.given, GapReason.PATCHED, ", ".join(patches), at_class(new.cls))]
     modules = [version.modules for version in (old, new) if version.modules is not None]
-    late = Dependencies()
-    with running(modules, late):
+    late_reads = Dependencies()
+    with running(modules, late_reads):
         difference = compare_versions(old, new, request)
     difference = evolve(difference, packages=(old.list_packages(), new.list_packages()))
     if len(specs) == 2 and (patches := conflicting_patches(old, new)):  # an action may import the module
         return [], [Gap(new.given, GapReason.PATCHED, ", ".join(patches), at_class(new.cls))]
     if len(specs) == 1 or difference.exit_code == 1:
         return [difference], []
-    gaps = dict(caveats(modules, late))
+    gaps = dict(caveats(modules, late_reads))
     if pins := gaps.get(GapReason.REQUIREMENTS):  # the same source may run other code
         methods = (*difference.methods, ChangedMethod(pins, None))
         difference = evolve(difference, same_steps=False, methods=methods)
@@ -186,8 +186,8 @@ def _find_changed_specs(revision: str, request: ComparisonRequest) -> tuple[list
     gaps: list[Gap] = []
     listed = _read_project_entries(repository, working_files(repository), repository, gaps)
     listed_before = _read_project_entries(snapshot.folder, snapshot.files, repository, gaps)
-    pairs, more = changed_specs(snapshot, request, listed, listed_before)
-    return pairs, gaps + more
+    pairs, more_gaps = changed_specs(snapshot, request, listed, listed_before)
+    return pairs, gaps + more_gaps
 
 
 BUDGETS = ("timeout", "memory", "workers", "engine")
@@ -219,15 +219,15 @@ def _read_project_entries(
             reason = GapReason.DOES_NOT_LOAD if root == repository else GapReason.DID_NOT_LOAD
             gaps.append(Gap(os.path.relpath(at.file), reason, error.problem.what, at))
             continue
-        for spec, given in entries:
+        for spec, params in entries:
             settings = (
-                f"{name}={value}" for name, value in given.items() if name not in ("constants", *BUDGETS)
+                f"{name}={value}" for name, value in params.items() if name not in ("constants", *BUDGETS)
             )
             name = os.path.relpath(spec, root) if is_path(spec) else spec
-            constants = sorted(map(str, given.get("constants", ())))
+            constants = sorted(map(str, params.get("constants", ())))
             listed.append(
                 Listed(
-                    name, tuple(constants), tuple(sorted(settings)), at, tuple(given.get("properties", ()))
+                    name, tuple(constants), tuple(sorted(settings)), at, tuple(params.get("properties", ()))
                 )
             )
     return listed

@@ -29,15 +29,15 @@ SAVED = (
 """The options that define the search and are saved with it. Budgets may differ on each resume."""
 
 
-def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
+def resolve_disk_options(specs: Sequence[str], params: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
     """Return the spec and the options of a search on disk, with `disk` set to a `DiskOptions`."""
     if len(specs) > 1:
         raise click.UsageError("--disk and --resume require a single SPEC: each search needs its own folder")
-    if given["resume"] is None:
-        return _new(specs, given)
-    if given["disk"] is not None:
+    if params["resume"] is None:
+        return _resolve_new_search(specs, params)
+    if params["disk"] is not None:
         raise click.UsageError("--disk starts a search and --resume continues one: use only one of them")
-    folder = Path(given["resume"])
+    folder = Path(params["resume"])
     stored = checkpoint.read(folder).arguments
     if not specs and not stored.get("spec"):
         raise click.UsageError(f"the search in {folder} was started from Python: name its SPEC")
@@ -48,15 +48,14 @@ def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tupl
             instead="Omit SPEC to resume that search.",
             at=on_command_line(specs[0]),
         )
-    source = click.get_current_context().get_parameter_source
+    ctx = click.get_current_context()
+    source = ctx.get_parameter_source
     explicit = [name for name in SAVED if name in stored and source(name) is ParameterSource.COMMANDLINE]
-    changed = [name for name in explicit if _listed(given[name]) != stored[name]]
+    changed = [name for name in explicit if _to_json(params[name]) != stored[name]]
     if changed:
-        params = click.get_current_context().command.params
-        param = next(param for param in params if param.name == changed[0])
-        option = (
-            param.secondary_opts if given[changed[0]] is False and param.secondary_opts else param.opts
-        )[0]
+        param = next(param for param in ctx.command.params if param.name == changed[0])
+        is_negated = params[changed[0]] is False and param.secondary_opts
+        option = param.secondary_opts[0] if is_negated else param.opts[0]
         raise CallError(
             "disk/other-options",
             f"the search in {folder} was started with a different value of {option}",
@@ -67,36 +66,39 @@ def resolve_disk_options(specs: Sequence[str], given: Mapping[str, Any]) -> tupl
     spec = specs[0] if specs else str(stored.get("spec", ""))
     saved = {name: stored[name] for name in SAVED if name in stored}
     return spec, {
-        **given,
+        **params,
         **saved,
-        "disk": _disk_options(folder, given, {"spec": spec, **saved}, resume=True),
+        "disk": _build_disk_options(folder, params, {"spec": spec, **saved}, resume=True),
     }
 
 
-def _new(specs: Sequence[str], given: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
+def _resolve_new_search(specs: Sequence[str], params: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
     if not specs:
         raise click.UsageError("--disk requires a SPEC")
-    if not given["disk"].strip():
+    if not params["disk"].strip():
         raise click.UsageError("--disk needs the name of a folder")
-    partition_files.require_no_search(Path(given["disk"]))  # before the spec is compiled
+    partition_files.require_no_search(Path(params["disk"]))  # before the spec is compiled
     spec = str(Path(specs[0]).absolute()) if is_path(specs[0]) else specs[0]
-    arguments = {"spec": spec, **{name: _listed(given[name]) for name in SAVED}}
-    return specs[0], {**given, "disk": _disk_options(Path(given["disk"]), given, arguments, resume=False)}
+    arguments = {"spec": spec, **{name: _to_json(params[name]) for name in SAVED}}
+    return specs[0], {
+        **params,
+        "disk": _build_disk_options(Path(params["disk"]), params, arguments, resume=False),
+    }
 
 
-def _listed(value: Any) -> Any:
+def _to_json(value: Any) -> Any:
     """Convert a value to the form that it has after a round trip through JSON."""
     return [str(item) for item in value] if isinstance(value, tuple) else value
 
 
-def _disk_options(
-    folder: Path, given: Mapping[str, Any], arguments: dict[str, Any], *, resume: bool
+def _build_disk_options(
+    folder: Path, params: Mapping[str, Any], arguments: dict[str, Any], *, resume: bool
 ) -> DiskOptions:
-    limit = given["disk_limit"]
+    limit = params["disk_limit"]
     return DiskOptions(
         folder,
         limit_bytes=None if limit is None else int(limit * GIB),
         resume=resume,
-        keep=given["keep_disk"],
+        keep=params["keep_disk"],
         arguments=arguments,
     )

@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 @click.option("--explore", is_flag=True, help="Open a lab's counterexample in the explorer, with your nodes.")
 @click.option("--page", type=click.Path(dir_okay=False), help="Write a lab's counterexample as an HTML page.")
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
+def command(ctx: click.Context, /, **params: Any) -> None:
     """List the course's exercises, show one EXERCISE, or grade an ANSWER.
 
     EXERCISE is a name from the list, or a TOML file. Each exercise says what form the answer takes: a value,
     a step number, a link from `quorate explore`, or a file. The exit code is 0 for a right answer and 1 for a
     wrong one.
     """
-    ctx.exit(run(**given))
+    ctx.exit(run(**params))
 
 
 def run(
@@ -62,10 +62,10 @@ def run(
     stream = reports()
     style: dict[str, Any] = {"width": width_of(stream), "colour": wants_colour(stream)}
     modes = {"ANSWER": answer, "--start": start, "--handout": handout, "--verify": verify or None}
-    given = [mode for mode, value in modes.items() if value is not None]
-    if len(given) > 1 or (given and name is None):
+    chosen = [mode for mode, value in modes.items() if value is not None]
+    if len(chosen) > 1 or (chosen and name is None):
         raise click.UsageError(
-            f"{given[0]} needs an EXERCISE, and excludes {', '.join(m for m in modes if m != given[0])}"
+            f"{chosen[0]} needs an EXERCISE, and excludes {', '.join(m for m in modes if m != chosen[0])}"
         )
     exercise = None if name is None else find_exercise(name)
     if (explore or page is not None) and (answer is None or exercise is None or exercise.kind != "lab"):

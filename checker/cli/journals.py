@@ -14,7 +14,7 @@ from checker.frontend.display.escaping import escape
 from checker.lang.errors import CallError
 
 _HEADING = re.compile(rb'\s*\{[^\n]*?"format"\s*:\s*"quorate-journal"')
-_HEAD = 1 << 12
+_HEAD_BYTES = 1 << 12
 """Number of leading bytes that are searched for a journal's heading."""
 
 
@@ -26,9 +26,9 @@ def is_journal(file: str) -> bool:
         if not Path(file).is_file():
             return False  # reading from a pipe would consume the log
         with Path(file).open("rb") as opened:
-            start = opened.read(_HEAD)
+            start = opened.read(_HEAD_BYTES)
         if start.startswith((b"\x1f\x8b", b"BZh", b"\xfd7zXZ", b"PK")):
-            start = read_text(file, "journal/unreadable", "", long_lines=True)[:_HEAD].encode()
+            start = read_text(file, "journal/unreadable", "", long_lines=True)[:_HEAD_BYTES].encode()
     except (OSError, CallError):
         return False  # the reader of the log reports the error
     # UTF-16 puts a zero beside each of these characters.
@@ -51,9 +51,9 @@ def write_shiviz(journals: Sequence[Path], spec: type[Any] | None, file: str) ->
     from checker.cli.report_files import write_file
     from checker.tools.validate.shiviz import shiviz
 
-    read = _read(journals, spec)
-    write_file(file, shiviz(read.logs, {me: name for me, (_, name) in read.sources.items()}))
-    return sum(isinstance(entry, Stepped) for log in read.logs.values() for entry in log)
+    cluster = _read(journals, spec)
+    write_file(file, shiviz(cluster.logs, {me: name for me, (_, name) in cluster.sources.items()}))
+    return sum(isinstance(entry, Stepped) for log in cluster.logs.values() for entry in log)
 
 
 @frozen
@@ -81,10 +81,10 @@ def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalR
     """
     from checker.tools.validate.nodes import Unexplained, validate
 
-    read = _read(journals, spec)
-    logs, sources = read.logs, read.sources
-    any_order = read.parts.schema is not None  # these protocols may build their effects from sets
-    result = validate(read.parts.node.protocol, logs, read.digest, any_order=any_order)
+    cluster = _read(journals, spec)
+    logs, sources = cluster.logs, cluster.sources
+    any_order = cluster.parts.schema is not None  # these protocols may build their effects from sets
+    result = validate(cluster.parts.node.protocol, logs, cluster.digest, any_order=any_order)
     gaps = "".join(
         f"\n{escape(_format_gap(sources[me][1], entry.missing))}"
         for me, log in logs.items()
@@ -99,15 +99,15 @@ def check_journals(journals: Sequence[Path], spec: type[Any] | None) -> JournalR
     assumption = ", with assumed steps that no line shows" if gaps else ""
     summary = f"the journals match the protocol: {result.steps:,} steps{assumption}{unseen}"
     assumes_steps = bool(gaps or unseen)
-    if not read.runs_spec:
+    if not cluster.runs_spec:
         return JournalReport(summary + gaps, is_partial=assumes_steps)
-    text, violated, is_complete = _check_invariants(read, result.order)
+    text, violated, is_complete = _check_invariants(cluster, result.order)
     if violated:
         return JournalReport(text + gaps, f"the journals match the protocol, and violate {violated}")
     return JournalReport(f"{summary}; {text}{gaps}", is_partial=assumes_steps or not is_complete)
 
 
-def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None, bool]:
+def _check_invariants(cluster: _Journals, order: Any) -> tuple[str, str | None, bool]:
     """Check a spec's invariants on the global states of a real run, in which messages and nodes may be lost.
 
     Returns the report, the name of a violated invariant, and whether the check reached a verdict.
@@ -116,13 +116,13 @@ def _check_invariants(read: _Journals, order: Any) -> tuple[str, str | None, boo
     from checker.library.node_specs import list_assumptions
     from checker.tools.validate.worlds import check_invariants, first_world, invariants_of, with_faults
 
-    model = read.parts.node.protocol
+    model = cluster.parts.node.protocol
     if not (invariants := invariants_of(model)):
         return "the spec has no invariants", None, True
-    if len(read.logs) < len(read.parts.names) or not order:
+    if len(cluster.logs) < len(cluster.parts.names) or not order:
         return "invariants were not checked, which needs steps from the journals of all nodes", None, False
     check = check_invariants(
-        with_faults(model, lossy=True, crashes=True), order, read.digest, first_world(model)
+        with_faults(model, lossy=True, crashes=True), order, cluster.digest, first_world(model)
     )
     if check.violated:
         notes = [f"note: the model assumes that {each}" for each in list_assumptions(model)]
@@ -158,7 +158,7 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
         )
     logs, sources = {}, {}
     for path, heading in zip(journals, headings, strict=True):
-        place = NodeConfig(
+        config = NodeConfig(
             heading.node,
             heading.nodes,
             dict.fromkeys(heading.nodes, ""),
@@ -175,14 +175,14 @@ def _read(journals: Sequence[Path], spec: type[Any] | None) -> _Journals:
                     instead="Validate against the spec that `[spec]` in their cluster.toml names.",
                 )
         elif spec is not None and not issubclass(
-            spec, protocol_of(default := assemble(heading.service, place))
+            spec, protocol_of(default := assemble(heading.service, config))
         ):
             raise CallError(
                 "journal/other-spec",
                 f"these nodes ran the service `{heading.service}`, which is built on another spec",
                 instead=f"Validate against {' or '.join(matching_specs(default))}.",
             )
-        parts = assemble(heading.service, place, spec)
+        parts = assemble(heading.service, config, spec)
         script = parts.script()
         logs[parts.node.me] = journal_reader.read(path, script)
         sources[parts.node.me] = (path, heading.node)
@@ -227,6 +227,7 @@ MAX_SHOWN = 300
 
 def _format_mismatch(mismatch: Any, path: Path, node: str) -> str:
     """Format a step that the protocol does not allow, with its line number in the journal."""
+    # `place` counts entries from 0, and line 1 is the heading.
     lines = [f"{path}:{mismatch.place + 2}: {_truncate(mismatch.why)}"]
     if isinstance(mismatch.logged, str):  # a digest
         lines.append(

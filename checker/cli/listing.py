@@ -95,9 +95,9 @@ def _build_section(match: Match) -> Section:
 
     entry = match.entry
     variants = [f"{variant.id}: {description(variant)}" for variant in match.variants]
-    shown = [("" if index else "variants", text) for index, text in enumerate(variants)]
+    variant_rows = [("" if index else "variants", text) for index, text in enumerate(variants)]
     if not match.fits:
-        return Section(entry.id, tuple(shown), description(entry))
+        return Section(entry.id, tuple(variant_rows), description(entry))
     try:
         declaration = declare(instantiate(entry.cls))
     except QuorateError as error:
@@ -109,4 +109,4 @@ def _build_section(match: Match) -> Section:
     rows = [("constants", constants or "none"), ("properties", properties or "none")]
     if declaration.lemmas:
         rows.append(("lemmas", ", ".join(lemma.name for lemma in declaration.lemmas)))
-    return Section(entry.id, (*rows, *shown), declaration.doc.partition("\n")[0])
+    return Section(entry.id, (*rows, *variant_rows), declaration.doc.partition("\n")[0])

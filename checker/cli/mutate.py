@@ -118,11 +118,12 @@ def _make_progress_callback() -> Any:
     """Return a callback that updates a progress line, or None if standard error is not a terminal."""
     if sys.stderr is None or not sys.stderr.isatty():
         return None
-    survivors: list[Any] = []
+    survivors = 0
 
     def show(mutant: Any, number: int, total: int) -> None:
-        survivors.extend([mutant] if mutant.survives else [])
-        click.echo(f"\r{number} of {total}, {len(survivors)} survive", nl=False, err=True)
+        nonlocal survivors
+        survivors += bool(mutant.survives)
+        click.echo(f"\r{number} of {total}, {survivors} survive", nl=False, err=True)
 
     return show
 

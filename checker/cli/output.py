@@ -54,9 +54,9 @@ class Destination:
             if file is not None:
                 check_writable(option, file)
 
-    def write(self, result: Result, began: float | None = None, arguments: tuple[str, ...] = ()) -> int:
+    def write(self, result: Result, started: float | None = None, arguments: tuple[str, ...] = ()) -> int:
         """Write the whole report of one result, and return the exit code."""
-        return self.finish([self.add(self.with_exit_code(result, began, arguments))])
+        return self.finish([self.add(self.with_exit_code(result, started, arguments))])
 
     def add(self, outcome: Outcome, *, is_alone: bool = True) -> Outcome:
         """Print the result of one spec immediately, so that a run over several specs reports incrementally."""
@@ -98,17 +98,17 @@ class Destination:
         return CheckReport(tuple(outcomes), self.witnesses, self.verbose)
 
     def with_exit_code(
-        self, result: Result, began: float | None = None, arguments: tuple[str, ...] = ()
+        self, result: Result, started: float | None = None, arguments: tuple[str, ...] = ()
     ) -> Checked:
         """Pair a result with its exit code under --strict and --strict-bounds.
 
-        `began` is the value of `time.monotonic` when the wait for this result began.
+        `started` is the value of `time.monotonic` when the wait for this result began.
         """
         from checker.report.checks import Checked
         from checker.result.strictness import exit_code
 
         code = exit_code(result, strict=self.strict, strict_bounds=self.strict_bounds)
-        return Checked(result, code, None if began is None else time.monotonic() - began, arguments)
+        return Checked(result, code, None if started is None else time.monotonic() - started, arguments)
 
     def echo(self, text: str) -> None:
         """Print to standard output, which is reserved for reports."""
@@ -129,10 +129,10 @@ class Destination:
         shown = [*result.violated, *(result.properties if self.witnesses else ())]
         traced = [prop for prop in shown if prop.trace is not None]
         if not traced:
-            old = "; the existing file is from an earlier run" if Path(file).exists() else ""
+            note = "; the existing file is from an earlier run" if Path(file).exists() else ""
             if result.proof is not None and result.proof.failures:
-                old += "; a counterexample to induction is not a behaviour of the spec, so only the report shows it"
-            click.echo(f"no counterexample, so {file} was not written{old}", err=True)
+                note += "; a counterexample to induction is not a behaviour of the spec, so only the report shows it"
+            click.echo(f"no counterexample, so {file} was not written{note}", err=True)
             return
         if file.endswith(".itf.json"):
             from checker.report.as_itf import render_trace
@@ -141,8 +141,8 @@ class Destination:
         else:
             from checker.report.as_json import render_trace
         write_file(file, render_trace(result, traced[0]))
-        of = "counterexample to" if result.violated else "witness of"
-        click.echo(f"the {of} {traced[0].name} is in {file}", err=True)
+        relation = "counterexample to" if result.violated else "witness of"
+        click.echo(f"the {relation} {traced[0].name} is in {file}", err=True)
 
 
 def explain_strict_exit(code: int) -> str:
@@ -156,7 +156,7 @@ def prepare_folder(option: str, folder: str) -> None:
     at = on_command_line(f"{option} {folder}", len(option) + 1)
     try:
         path.mkdir(exist_ok=True)
-        full = any(path.iterdir())
+        has_files = any(path.iterdir())
         (path / ".quorate").touch()
         (path / ".quorate").unlink()
     except OSError as error:
@@ -167,7 +167,7 @@ def prepare_folder(option: str, folder: str) -> None:
             instead="Choose an existing folder, or a new one whose parent exists.",
             at=at,
         ) from error
-    if full:
+    if has_files:
         raise CallError(
             "call/not-empty",
             f"the folder `{folder}` is not empty",

@@ -125,7 +125,7 @@ def command(
     _reject_conflicts(method, depth, find_lemmas=find_lemmas, any_size=any_size)
     model = instantiate(find(spec), constants)
     if any_size and constants:
-        _require_free(model, constants)
+        _require_free_constants(model, constants)
     destination = Destination(
         form, output, trace_file, strict=strict, strict_bounds=strict_bounds, reports=reports, verbose=verbose
     )
@@ -168,12 +168,16 @@ def _save_lemmas(model: Model[Any], result: Result, target: Path) -> str:
     from checker.lang.errors import counted
     from checker.proofs.lemmas.saving import save_lemmas
 
-    found = () if result.proof is None else result.proof.found
-    lemmas = [lemma for lemma in found if lemma.source]
+    inferred = () if result.proof is None else result.proof.found
+    lemmas = [lemma for lemma in inferred if lemma.source]
     if not lemmas:
         return f"{target} was not written: there are no lemmas to save"
     save_lemmas(type(model), lemmas, target)
-    rest = f"; a spec cannot write the other {len(found) - len(lemmas)}" if len(lemmas) < len(found) else ""
+    rest = (
+        f"; a spec cannot write the other {len(inferred) - len(lemmas)}"
+        if len(lemmas) < len(inferred)
+        else ""
+    )
     return f"{counted(len(lemmas), 'lemma')} saved in {target}{rest}"
 
 
@@ -187,7 +191,7 @@ def _reject_conflicts(method: str, depth: int | None, *, find_lemmas: bool | Non
         raise click.UsageError("--any-size proves by induction: omit --method and --depth")
 
 
-def _require_free(model: Model[Any], constants: tuple[str, ...]) -> None:
+def _require_free_constants(model: Model[Any], constants: tuple[str, ...]) -> None:
     """Raise CallError if -c fixes a constant that --any-size must cover for all values."""
     from checker.engine.declare import declare
     from checker.lang.errors import CallError

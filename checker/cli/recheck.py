@@ -107,9 +107,9 @@ def _format_name(source: Input) -> str:
 def _scan(check: _Check, ignored: set[Input]) -> Iterator[list[Input]]:
     """Yield the changed inputs of a check at intervals, forever."""
     while True:
-        began = time.process_time()
+        started = time.process_time()
         yield check.find_changes(ignored)
-        time.sleep(max(POLL_S, IDLE_RATIO * (time.process_time() - began)))
+        time.sleep(max(POLL_S, IDLE_RATIO * (time.process_time() - started)))
 
 
 @contextmanager

@@ -116,13 +116,13 @@ def build_sections(declaration: Declaration) -> list[Section]:
     actions = [action for action in declaration.actions if action.name not in view.steps]
     steps = [(view.names_of(a.name)[0], a.name) for a in declaration.actions if a.name in view.steps]
     fields, initial = view.state_type.fields, [(_format_signature(a), a.doc) for a in declaration.initial]
-    final, run = declaration.final, {}
+    final, tabulated_rows = declaration.final, {}
     if declaration.tabulation is not None:
         written = as_written(declaration)
         fields, actions, final = written.state.fields, list(written.actions), written.final
         marked = marked_methods(type(declaration.model))
         initial = [(name, "") for name, (_, role) in marked.items() if role.kind == "initial"]
-        run = {
+        tabulated_rows = {
             "processes, run as they are": [(instance.name, "") for instance in view.instances],
             "not lowered to actions": [
                 (format_place(each.at) if each.at else "", each.what)
@@ -145,7 +145,7 @@ def build_sections(declaration: Declaration) -> list[Section]:
             )
             for process in (view.lowering.processes if view.lowering else ())
         },
-        **run,
+        **tabulated_rows,
         "always": [(p.name, p.doc) for p in declaration.properties if p.kind == "always"],
         "always, for every step": [(p.name, p.doc) for p in declaration.properties if p.kind == "step"],
         "sometimes": [(p.name, p.doc) for p in declaration.properties if p.kind == "sometimes"],
@@ -186,15 +186,15 @@ def _list_fairness(declaration: Declaration) -> list[tuple[str, str]]:
     rows = []
     for action in declaration.actions:
         if action.fair is not None:
-            each = f"for each {', '.join(action.per)}" if action.per else ""
-            rows.append((f"{action.name}: {action.fair} fairness", each))
+            scope = f"for each {', '.join(action.per)}" if action.per else ""
+            rows.append((f"{action.name}: {action.fair} fairness", scope))
     return rows + [(f"{method.name}()", method.doc) for method in declaration.fairness]
 
 
 def _format_refinement(refinement: Refinement) -> str:
     """Format a refinement with the constants that it sets: `Voting(max_ballot = rounds - 1) by as_voting`."""
-    given = ", ".join(f"{name} = {text}" for name, text in refinement.given)
-    return f"{refinement.abstract.__name__}{given and f'({given})'} by {refinement.name}"
+    assignments = ", ".join(f"{name} = {text}" for name, text in refinement.given)
+    return f"{refinement.abstract.__name__}{assignments and f'({assignments})'} by {refinement.name}"
 
 
 def _format_parameter(parameter: Parameter) -> str:

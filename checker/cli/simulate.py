@@ -112,7 +112,7 @@ def command(
             deadlock=deadlock,
             walks=Walks(behaviours, depth),
         )
-        ctx.exit(destination.write(_on_cluster(ray, spec, constants, remote)))
+        ctx.exit(destination.write(_simulate_with_ray(ray, spec, constants, remote)))
     with watching() as watch, announcing_obstacles():
         result = simulate_model(
             model,
@@ -162,7 +162,7 @@ def _write_with_behaviour(destination: Destination, result: Result, behaviour: T
     return destination.finish([outcome])
 
 
-def _on_cluster(address: str, spec: str, constants: tuple[str, ...], remote: CheckOptions) -> Result:
+def _simulate_with_ray(address: str, spec: str, constants: tuple[str, ...], remote: CheckOptions) -> Result:
     """Run the simulation on a Ray cluster. The imports are local so that other commands do not load them."""
     from checker.cli.watch import watching
     from checker.tools.distributed_simulation import SimulationRequest, simulate_on_cluster

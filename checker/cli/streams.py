@@ -34,23 +34,24 @@ process: list[bool] = []
 _loading: list[Watchdog] = []
 """The watchdog that enforces the timeout while a command imports a spec and creates its model."""
 
-_kept: list[IO[Any] | None] = []
+_reserved: list[IO[Any] | None] = []
+"""The real standard output of each active `reserve_stdout`, innermost last."""
 
 
 def reports() -> IO[Any] | None:
     """Return the real standard output, which reports go to; None if it is closed."""
-    return _kept[-1] if _kept else sys.stdout
+    return _reserved[-1] if _reserved else sys.stdout
 
 
 @contextmanager
 def reserve_stdout() -> Iterator[None]:
     """Redirect `sys.stdout` to standard error for the duration of the block."""
-    _kept.append(sys.stdout)
+    _reserved.append(sys.stdout)
     try:
         with redirect_stdout(sys.stderr):
             yield
     finally:
-        _kept.pop()
+        _reserved.pop()
 
 
 def wants_colour(stream: IO[Any] | None) -> bool:

@@ -146,7 +146,7 @@ def command(
     lab: str | None,
     constants: tuple[str, ...],
     max_states: int | None,
-    **given: Any,
+    **params: Any,
 ) -> None:
     """Search the behaviours of real nodes under faults, and check that they recover once the faults stop.
 
@@ -172,7 +172,7 @@ def command(
         conformance.validate_options(ctx)
         ctx.exit(
             conformance.run(
-                adapter=given["adapter"],
+                adapter=params["adapter"],
                 command=program,
                 options=adapter_options,
                 spec=conforms,
@@ -195,7 +195,7 @@ def command(
     for option, file in (("--save", save), ("--page", page)):
         if file is not None:
             check_writable(option, file)
-    settings = Settings(command=program, options=adapter_options, **given)
+    settings = Settings(command=program, options=adapter_options, **params)
     ctx.exit(
         _run(
             settings,
@@ -233,7 +233,7 @@ def _run(
     with ExitStack() as stack:
         with watching() as watch:
             meter = Meter(Budget(timeout_s=timeout, memory_gib=memory), watch.sink, watch.stopped)
-            outcome = stack.enter_context(run_test(settings, meter, _announce))
+            outcome = stack.enter_context(run_test(settings, meter, _print_stage))
         result = outcome.result
         if save is not None:
             _save(outcome, save)
@@ -246,7 +246,7 @@ def _run(
     return result.exit_code
 
 
-def _announce(result: StageResult) -> None:
+def _print_stage(result: StageResult) -> None:
     from checker.tools.test.results import describe_stage
 
     click.echo(describe_stage(result), err=True)

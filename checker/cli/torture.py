@@ -20,7 +20,7 @@ LISTED = 30
 """Maximum number of faults that are listed individually."""
 CHECK_EXTRA_S = 60.0
 """Seconds allowed for checking the history, in addition to the duration of the run."""
-NOTHING = "no operation completed"
+NONE_COMPLETED = "no operation completed"
 
 
 @click.command("torture", cls=Command, short_help="Test a cluster of real processes under faults.")
@@ -57,7 +57,7 @@ NOTHING = "no operation completed"
 @click.option("--wipe", is_flag=True, help="Also wipe disks, and check that the wiped nodes are refused.")
 @click.pass_context
 def command(
-    ctx: click.Context, /, folder: Path, service: str, constants: tuple[str, ...], **given: Any
+    ctx: click.Context, /, folder: Path, service: str, constants: tuple[str, ...], **params: Any
 ) -> None:
     """Test a cluster of real processes under injected faults.
 
@@ -86,9 +86,9 @@ def command(
     from impl.torture.workloads import COUNTER, MODELS
 
     folder = unused_folder(folder)
-    if service != "store" and given["members"]:
+    if service != "store" and params["members"]:
         raise click.UsageError("--members needs the store: other services have fixed members")
-    nodes = [f"n{number}" for number in range(1, given["nodes"] + 1)]
+    nodes = [f"n{number}" for number in range(1, params["nodes"] + 1)]
     service, install = resolve_service(service, constants, nodes, folder)
     is_store = service == "store"
     model = MODELS.get(service)
@@ -99,23 +99,23 @@ def command(
             report=partial(click.echo, err=True),
             service=service,
             install=install,
-            **given,
+            **params,
         )
     for name, events in (group_by_object(run.history) if is_store else {"requests": run.history}).items():
-        kept = "kv" if name == "store" else name  # the same keys, with transactions
-        (folder / f"{kept}.jsonl").write_text(
+        stem = "kv" if name == "store" else name  # the same keys, with transactions
+        (folder / f"{stem}.jsonl").write_text(
             "".join(json.dumps(event) + "\n" for event in events), encoding="utf-8"
         )
     (folder / "strikes.txt").write_text("".join(f"{strike}\n" for strike in run.strikes), encoding="utf-8")
-    done = count_completed(run.history)
+    completed = count_completed(run.history)
     click.echo(f"{counted(len(run.strikes), 'fault')}: {format_faults(run.strikes)}", file=reports())
     problems: dict[int, str] = {}  # the first reason for each exit code
 
-    if not done:
-        click.echo(NOTHING, file=reports())
-        problems[1] = NOTHING
+    if not completed:
+        click.echo(NONE_COMPLETED, file=reports())
+        problems[1] = NONE_COMPLETED
     elif model:
-        problems |= _check_history(run.history, model, folder, given["seconds"], is_store=is_store)
+        problems |= _check_history(run.history, model, folder, params["seconds"], is_store=is_store)
     if run.violation:
         click.echo(run.violation, file=reports())
         problems.setdefault(1, "the client history has a violation")
@@ -131,21 +131,21 @@ def command(
     checked = model or (
         "converged" if service == COUNTER else f"{text.splitlines()[0]}; replies were not checked"
     )
-    if given["wipe"]:
+    if params["wipe"]:
         wiped = len(run.noticed) + len(run.unnoticed)
         click.echo(f"{len(run.noticed)} of {counted(wiped, 'wiped node')} refused", file=reports())
         if run.unnoticed:
             problems.setdefault(1, "a wiped node was not refused")
         if not wiped:
             problems.setdefault(3, "no disk was wiped")
-    if given["members"] and not any(strike.startswith(("replaces", "adds")) for strike in run.strikes):
+    if params["members"] and not any(strike.startswith(("replaces", "adds")) for strike in run.strikes):
         click.echo("no membership change happened: the run was too short", file=reports())
     if run.failure is not None:
         last = f" from `{run.strikes[-1]}`" if run.strikes else ""
         click.echo(f"the cluster did not recover{last}: {run.failure}", file=reports())
         problems.setdefault(3, "the cluster did not recover")
     code = min(problems, default=0)  # a failure outranks an inconclusive check
-    evidence = f"{counted(len(run.strikes), 'fault')}, {counted(done, 'operation')}"
+    evidence = f"{counted(len(run.strikes), 'fault')}, {counted(completed, 'operation')}"
     exit_with_verdict(ctx, code, f"{evidence}, {problems.get(code, checked)}")
 
 

@@ -100,7 +100,7 @@ def command(
     from checker.library.node_specs import find_class
     from checker.report.validation import render, render_batch, render_batch_json, render_json
     from checker.tools.validate.log_reader import read_log, split_by_container
-    from checker.tools.validate.mapped import validate_mapped as judge_mapped
+    from checker.tools.validate.mapped import validate_mapped
     from checker.tools.validate.mappings import find_mapping
     from checker.tools.validate.outcome import combine_exit_codes
     from checker.tools.validate.validator import ValidationRequest, validate
@@ -141,7 +141,7 @@ def command(
             lambda: tuple(log for file in files for log in split_by_container(read_log(file))), timeout, watch
         )
         if node_mapping is not None:
-            return judge_mapped(node_mapping, parsed_logs, meter)
+            return validate_mapped(node_mapping, parsed_logs, meter)
         return validate(ValidationRequest(cls, parsed_logs, constants, skip, meter, final, strict))
 
     stream = reports()

@@ -63,7 +63,7 @@ class VerdictCache:
         self.key = ""
         if dependencies.certain:
             with suppress(OSError, ValueError):
-                self.key = _key(spec, options, dependencies)
+                self.key = _compute_key(spec, options, dependencies)
 
     def find(self) -> Result | None:
         """Return the cached result, marked as cached; None if the entry is missing, stale or corrupt."""
@@ -106,7 +106,7 @@ class VerdictCache:
             new = file.with_suffix(f".{os.getpid()}")
             new.write_bytes(hashlib.sha256(content).digest() + content)
             new.replace(file)  # atomic, since another process may be reading the entry
-            _sweep(file.parent)
+            _remove_unused(file.parent)
         except Exception:
             return  # caching is optional; the next run checks again
 
@@ -129,8 +129,8 @@ def is_reproducible(result: Result) -> bool:
         and not any(attempt.outcome == "sampled" and attempt.said for attempt in result.larger_bounds)
         and not any(attempt.outcome == "skipped" and attempt.unbounded for attempt in result.larger_bounds)
         and all(
-            stop_reason_of(attempt.said)
-            is StopReason.STATE_LIMIT  # the only limit that is the same in every run
+            # This is the only limit that is the same in every run.
+            stop_reason_of(attempt.said) is StopReason.STATE_LIMIT
             for attempt in result.larger_bounds
             if attempt.outcome == "not finished"
         )
@@ -161,7 +161,7 @@ class _Unpickler(pickle.Unpickler):
         return super().find_class(module, name)
 
 
-def _key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> str:
+def _compute_key(spec: str, options: Mapping[str, Any], dependencies: Dependencies) -> str:
     content = hashlib.sha256()
 
     def add(*parts: str | bytes) -> None:
@@ -198,7 +198,7 @@ def _own_code() -> Iterable[str]:
             )
 
 
-def _sweep(folder: Path) -> None:
+def _remove_unused(folder: Path) -> None:
     for entry in folder.iterdir():
         with suppress(OSError):
             if entry.stat().st_mtime < time.time() - UNUSED_DAYS * 24 * 3600:

@@ -55,7 +55,7 @@ class Watch(Generic[P]):
 
 def watching() -> AbstractContextManager[Watch[Progress]]:
     """Show progress and listen for Ctrl-C while a search runs."""
-    return _watching(partial(_live_line, describe), partial(_lines, describe))
+    return _watching(partial(_live_line, describe), partial(_make_progress_logger, describe))
 
 
 def watching_proof() -> AbstractContextManager[Watch[ProofProgress]]:
@@ -75,7 +75,7 @@ def showing(format_progress: Callable[[P], str]) -> Iterator[Callable[[P], None]
             show(progress)
 
     if sys.stderr is None or not sys.stderr.isatty():
-        show = _lines(format_progress)
+        show = _make_progress_logger(format_progress)
         yield throttled
         return
     with _live_line(format_progress) as show:
@@ -153,16 +153,16 @@ def _interruptible(watch: Watch[Any]) -> Iterator[None]:
         yield
         return
 
-    def press(*_: Any) -> None:
+    def handle_interrupt(*_: Any) -> None:
         watch.pressed = True
         signal.signal(signal.SIGINT, signal.SIG_DFL)
         _write_unbuffered("stopping; the report follows. Press Ctrl-C again to quit immediately.")
 
-    before = signal.signal(signal.SIGINT, press)
+    previous_handler = signal.signal(signal.SIGINT, handle_interrupt)
     try:
         yield
     finally:
-        signal.signal(signal.SIGINT, before)
+        signal.signal(signal.SIGINT, previous_handler)
 
 
 def _write_unbuffered(text: str) -> None:
@@ -185,13 +185,13 @@ LONGEST_SILENCE_S = 600.0
 """Maximum number of seconds between two progress lines in a log."""
 
 
-def _lines(format_progress: Callable[[P], str]) -> Callable[[P], None]:
+def _make_progress_logger(format_progress: Callable[[P], str]) -> Callable[[P], None]:
     """Return a callback that logs progress at growing intervals."""
-    began, due = time.monotonic(), FIRST_LINE_S
+    started, due = time.monotonic(), FIRST_LINE_S
 
     def show(progress: P) -> None:
         nonlocal due
-        if time.monotonic() - began >= due:
+        if time.monotonic() - started >= due:
             due += min(due, LONGEST_SILENCE_S)
             click.echo(format_progress(progress), err=True)
 
@@ -247,9 +247,9 @@ def _live_table() -> Iterator[ProofSink]:
     def draw() -> Any:
         if not latest:
             return ""
-        progress, came = latest[-1]
-        passed = progress.seconds + time.monotonic() - came
-        return progress_view(progress, passed, width=console.width, height=console.height - 1)
+        progress, received = latest[-1]
+        elapsed_s = progress.seconds + time.monotonic() - received
+        return progress_view(progress, elapsed_s, width=console.width, height=console.height - 1)
 
     with Live(console=console, get_renderable=draw, refresh_per_second=4, transient=True):
 
