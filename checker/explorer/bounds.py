@@ -33,8 +33,11 @@ from checker.lang.types import FiniteType, MapType, RecordType
 from checker.lang.values import Map
 from checker.library.discovery import is_broken, variant_of
 
-CAPACITY, UNBOUNDED, LISTED = 64, 999, 99
-"""The capacity of the network in any trace; a lifted bound; and one of values that are listed, as requests are."""
+CAPACITY = 64
+"""The capacity of the network in any trace."""
+
+UNBOUNDED, LISTED = 999, 99
+"""The value of a lifted bound. It is lower for a type whose values are all enumerated, as requests are."""
 
 MAX_COMMANDS = 1000
 """Maximum number of different requests. Each view filters them all, for each node."""

@@ -31,7 +31,7 @@ def list_arrows(simulator: Simulator, states: Sequence[TraceState]) -> list[tupl
             replays = replay_trace(declaration, [state.move for state in states])
         unanswered: set[tuple[Any, ...]] = set()
         for (before, after), replayed in zip(pairwise(states), replays[1:], strict=True):
-            if after.taken[0] not in view.steps:
+            if after.action_name not in view.steps:
                 after.arrows = ()
             elif declaration.tabulation is None:
                 after.arrows = tuple(_iter_lowered(view, after, replayed, unanswered))
@@ -47,15 +47,15 @@ def _iter_lowered(
 
     Such a task may resume in a later step. The replay then still has the result that the task never gets.
     """
-    step = view.steps[after.taken[0]]
+    step = view.steps[after.action_name]
     task = (step.process.name, *after.arguments[: len(after.arguments) - len(step.choices)])
     has_timed_out = task in unanswered
     if step.outcome is Outcome.UNANSWERED:
         unanswered.add(task)
     elif step.outcome not in (Outcome.LATE, Outcome.DROPPED):
         unanswered.discard(task)
-    start, made = step.start, replayed and replayed.call
-    path = made.service if made else start.service if start else None
+    start, replayed_call = step.start, replayed and replayed.call
+    path = replayed_call.service if replayed_call else start.service if start else None
     if path is None or step.outcome is Outcome.CRASH:
         return
     lanes = [
@@ -68,9 +68,13 @@ def _iter_lowered(
         return
     instance = view.instance_of(step, after.arguments)
     caller, service = instance.name, str(lanes[0])
-    if made:
-        request = f"`{call(made.method, made.arguments)}`"
-        reply = f"raises `{made.raised}`" if made.raised else _format_result(show(made.result))
+    if replayed_call:
+        request = f"`{call(replayed_call.method, replayed_call.arguments)}`"
+        reply = (
+            f"raises `{replayed_call.raised}`"
+            if replayed_call.raised
+            else _format_result(show(replayed_call.result))
+        )
     else:
         request, reply = strip_locations(quote(locate_await(start))) if start else "call", "returns"
     is_cut_off = step.outcome in (Outcome.LOST, Outcome.EXPIRES, Outcome.DROPPED)
@@ -95,7 +99,7 @@ def _iter_tabulated(tabulation: Any, before: TraceState, after: TraceState) -> I
     label = tabulation.match_arguments(before.state, cast(int, after.action), after.arguments)[-1]
     member = [instance.name for instance in view.instances].index(caller)
     old, new = (tabulation.tables.local_of(each.state, member).calls for each in (before, after))
-    is_fault = after.taken[0] != view.steps[after.taken[0]].process.name
+    is_fault = after.action_name != view.steps[after.action_name].process.name
     parts = {(part.call, part.reply): part for part in getattr(label, "parts", ()) if part.call is not None}
     for answered, part in parts.items():
         service, text = part.call.lane, part.call.text

@@ -49,7 +49,10 @@ def has_own_label(model: Model[Any], action: str, arguments: dict[str, Any], aft
         event = model.lane_event(action, arguments, after)
     except Exception:
         return False
-    return bool(event and (event[1][:1] if isinstance(event[1], tuple) else (event[1],)) != (action,))
+    if not event:
+        return False
+    label = event[1]
+    return bool((label[:1] if isinstance(label, tuple) else (label,)) != (action,))
 
 
 def build_step(
@@ -107,9 +110,10 @@ def _describe_node_step(model: Cluster[Any, Any, Any, Any, Any, Any, Any], step:
     losses = []
     if begun is not None:
         # The hook sees the step as if it had completed: a crash would already have reset the volatile fields.
-        taken, node, result = model.begun_step(step.before, begun)
-        step = evolve(step, after=model.after(taken, node, result))
-        losses = [result[1][output.place] for output in sorted(step.arguments["lost"], key=order)]
+        world, node, result = model.begun_step(step.before, begun)
+        step = evolve(step, after=model.after(world, node, result))
+        _local, effects = result
+        losses = [effects[output.place] for output in sorted(step.arguments["lost"], key=order)]
     text = _call_hook(model, step) or _describe_event(model, step)
     if step.action == "network_delivers_a_copy" or isinstance(begun, Copy):
         text += " A duplicate stays in the network."

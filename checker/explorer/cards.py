@@ -34,36 +34,38 @@ class Cards:
     def __init__(self, model: Model[Any], processes: ProcessView) -> None:
         self.model = model
         self.processes = processes
-        self.kind = processes.state_type
-        self.cluster = isinstance(model, Cluster)
+        self.state_type = processes.state_type
+        self.is_cluster = isinstance(model, Cluster)
 
     def build(self, state: Any, before: Any) -> dict[str, Any]:
         """Return the cards and the shared fields of a state as JSON. `before` is the previous state, or None."""
         services = self._find_services(state)
         service_fields = {path[0] for path in services if path}
-        members = self._members(state, service_fields)
-        cards = {member: self._card(member, state) for member in members}
+        members = self._list_members(state, service_fields)
+        cards = {member: self._build_card(member, state) for member in members}
         all_cards = self._add_processes(list(cards.values()), state, before)
         state, before = (
             self.processes.visible(state),
             None if before is None else self.processes.visible(before),
         )
         shared = []
-        for name, kind in self.kind.fields:
+        for name, kind in self.state_type.fields:
             value, old = getattr(state, name), None if before is None else getattr(before, name)
-            if self.cluster and (name in HIDDEN or (name == "replies" and not cast(Any, kind).item.count())):
+            if self.is_cluster and (
+                name in HIDDEN or (name == "replies" and not cast(Any, kind).item.count())
+            ):
                 continue
             if () in services or (name in service_fields and _has_only_services(value, (name,), services)):
                 continue
             if isinstance(kind, MapType) and self._has_cards(kind.key, members):
                 for member, item in entries_of(value):
                     previous = None if old is None else old[member]
-                    self._add_entry(cards[member], name, item, previous, known=old is not None)
+                    self._add_entry(cards[member], name, item, previous, has_old=old is not None)
             elif isinstance(kind, SetType) and self._has_cards(kind.item, members):
                 for member in value:
                     cards[member]["marks"].append(name.replace("_", " "))
-            elif value is not None or not self.cluster:
-                shared.append(self._field(name, value, old, known=before is not None))
+            elif value is not None or not self.is_cluster:
+                shared.append(self._build_field(name, value, old, has_old=before is not None))
         all_cards += [self._build_service(lane, path, state, before) for path, lane in services.items()]
         return {"cards": all_cards, "shared": shared}
 
@@ -76,7 +78,7 @@ class Cards:
         """Return the card of a service, with its fields. `state` and `before` are visible states."""
         service, old = _follow(state, path), _follow(before, path)
         fields = [
-            self._field(name, value, getattr(old, name, None), known=old is not None)
+            self._build_field(name, value, getattr(old, name, None), has_old=old is not None)
             for name, value in _list_children(service).items()
         ]
         card = {"name": str(lane), "kind": type(service).__name__, "down": False, "marks": [], "hint": []}
@@ -88,11 +90,12 @@ class Cards:
             card = next((card for card in cards if card["name"] == instance.name), None)
             if card is None:
                 cards.append(
-                    card := {**self._card(Lane(instance.name), state), "kind": instance.process.name}
+                    card := {**self._build_card(Lane(instance.name), state), "kind": instance.process.name}
                 )
             now, old = (self._describe_process(instance, world) for world in (state, before or state))
             card["fields"] += [
-                self._field(name, value, old.get(name), known=True) | {"position": isinstance(value, Lane)}
+                self._build_field(name, value, old.get(name), has_old=True)
+                | {"position": isinstance(value, Lane)}
                 for name, value in now.items()
             ]
             card["progress"] = self._describe_progress(instance, state)
@@ -124,10 +127,10 @@ class Cards:
         places = {name: Lane(self.processes.status(frame)) for name, frame in (("process", main), *tasks)}
         return places | dict(self.processes.locals_of(main))
 
-    def _members(self, state: Any, service_fields: set[str]) -> list[Any]:
+    def _list_members(self, state: Any, service_fields: set[str]) -> list[Any]:
         """Return the sort members that get a card: the model's lanes first, then the keys of its maps."""
         members = dict.fromkeys(self.model.lanes(state))
-        for name, kind in self.kind.fields:
+        for name, kind in self.state_type.fields:
             if isinstance(kind, MapType) and isinstance(kind.key, SortType) and name not in service_fields:
                 members.update(dict.fromkeys(getattr(state, name)))
         return list(members)
@@ -136,7 +139,7 @@ class Cards:
     def _has_cards(kind: Any, members: list[Any]) -> bool:
         return isinstance(kind, SortType) and any(type(member) is kind.cls for member in members)
 
-    def _card(self, member: Any, state: Any) -> dict[str, Any]:
+    def _build_card(self, member: Any, state: Any) -> dict[str, Any]:
         down = isinstance(state, World) and member in state.down
         return {
             "name": show(member),
@@ -144,11 +147,11 @@ class Cards:
             "node": isinstance(state, World) and member in state.nodes,
             "down": down,
             "marks": [],
-            "hint": self._hint(member, state),
+            "hint": self._build_hint(member, state),
             "fields": [],
         }
 
-    def _hint(self, member: Any, state: Any) -> list[Any]:
+    def _build_hint(self, member: Any, state: Any) -> list[Any]:
         """Return the model's summary of a node, if it defines one."""
         try:
             summary = draw_lane_state(self.model, member, state)
@@ -156,19 +159,21 @@ class Cards:
             summary = None
         return [part if isinstance(part, str) else {"row": list(part)} for part in summary or ()]
 
-    def _add_entry(self, card: dict[str, Any], name: str, value: Any, old: Any, *, known: bool) -> None:
+    def _add_entry(self, card: dict[str, Any], name: str, value: Any, old: Any, *, has_old: bool) -> None:
         """Add a member's map entry to its card. The state of a cluster node is added field by field."""
-        if not (self.cluster and name == "nodes" and attrs.has(type(value))):
-            card["fields"].append(self._field(name, value, old, known=known))
+        if not (self.is_cluster and name == "nodes" and attrs.has(type(value))):
+            card["fields"].append(self._build_field(name, value, old, has_old=has_old))
             return
         marks = durability(type(value))
         for attribute in attrs.fields(type(value)):
             previous = getattr(old, attribute.name, None)
-            field = self._field(attribute.name, getattr(value, attribute.name), previous, known=known)
+            field = self._build_field(
+                attribute.name, getattr(value, attribute.name), previous, has_old=has_old
+            )
             card["fields"].append({**field, "volatile": not marks.get(attribute.name, True)})
 
-    def _field(self, name: str, value: Any, old: Any, *, known: bool) -> dict[str, Any]:
-        changed = known and value != old
+    def _build_field(self, name: str, value: Any, old: Any, *, has_old: bool) -> dict[str, Any]:
+        changed = has_old and value != old
         field = {"name": name.replace("_", " "), "value": draw_value(value, self.model), "changed": changed}
         return {**field, "was": show(old)} if changed else field
 

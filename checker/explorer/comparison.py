@@ -29,7 +29,7 @@ def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     lifted = {name: n for name, n in constants_of(simulator.model).items() if n != getattr(model, name)}
 
     def build(kept: Sequence[str]) -> Simulator:
-        declared = alike(model, cls, kept)
+        declared = _instantiate_like(model, cls, kept)
         return Simulator(set_bounds(declared, lifted), is_tabulated, simulator.declared and declared)
 
     other = build(())
@@ -42,7 +42,7 @@ def build_counterpart(simulator: Simulator, cls: type[Model[Any]]) -> Simulator:
     return build(kept)
 
 
-def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) -> Model[Any]:
+def _instantiate_like(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) -> Model[Any]:
     """Instantiate `cls` with the constants of `model`. Those in `kept` keep their defaults."""
     constants = {name: value for name, value in constants_of(model).items() if name not in kept}
     try:
@@ -56,30 +56,30 @@ def alike(model: Model[Any], cls: type[Model[Any]], kept: Sequence[str] = ()) ->
 
 
 def compare_trace(
-    game: Simulator, moments: Sequence[TraceState], other: Simulator, only: int | None = None
+    simulator: Simulator, states: Sequence[TraceState], other: Simulator, only: int | None = None
 ) -> dict[str, Any]:
-    """Replay the trace in the `other` model, and return the comparison as JSON. It may have `only` one frame."""
-    if other.system.declaration.tabulation is not None and game.system.declaration.tabulation is None:
+    """Replay the trace in the `other` model, and return the comparison as JSON. With `only`, draw just that state."""
+    if other.system.declaration.tabulation is not None and simulator.system.declaration.tabulation is None:
         raise CallError(
             "explore/not-alike",
             f"the processes of `{other.system.declaration.name}` cannot be lowered, so its steps have other names",
             why=f"{other.system.declaration.tabulation.obstacles[0].what}.",
             instead="Compare the two with `quorate diff`.",
         )
-    played = other.follow([moment.taken for moment in moments])
-    parted, count = played.refused, len(played.states)
-    drawn = range(count) if only is None else range(count)[min(only, count - 1) :][:1]
-    frames = {at: build_frame(other, played.states[: at + 1]) for at in drawn}
+    execution = other.follow([state.taken for state in states])
+    refused, count = execution.refused, len(execution.states)
+    drawn = [at for at in range(count) if only is None or at == min(only, count - 1)]
+    frames = {at: build_frame(other, execution.states[: at + 1]) for at in drawn}
     return {
         "name": other.system.declaration.name,
         "doc": other.system.declaration.doc,
-        "steps": len(played.states) - 1,
-        "differs": _first_difference(game, moments, other, played),
-        "parted": None if parted is None else _describe_refusal(moments, parted),
-        "lights": build_indicators(other, played.states, stuck=False) if played.states else [],
+        "steps": len(execution.states) - 1,
+        "differs": _find_first_difference(simulator, states, other, execution),
+        "parted": None if refused is None else _describe_refusal(states, refused),
+        "lights": build_indicators(other, execution.states, stuck=False) if execution.states else [],
         "broken": is_broken(type(other.model)),
-        "constants": _format_differing_constants(game.model, other.model),
-        "divergence": find_divergence(game, moments, other, played),
+        "constants": _format_differing_constants(simulator.model, other.model),
+        "divergence": find_divergence(simulator, states, other, execution),
         "frames": [
             frames.get(at)
             and {key: frames[at][key] for key in ("state", "scene", "picture", "listing", "verdict")}
@@ -95,21 +95,21 @@ def _format_differing_constants(*models: Model[Any]) -> list[list[str]]:
     return [[f"{name} = {show(values[name])}" for name in names] for values in (ours, theirs)]
 
 
-def _describe_refusal(moments: Sequence[TraceState], parted: RefusedStep) -> dict[str, Any]:
+def _describe_refusal(states: Sequence[TraceState], refused: RefusedStep) -> dict[str, Any]:
     """Describe the step that the compared model cannot take. The step keeps its label from the user's trace."""
-    event = moments[parted.step].event
+    event = states[refused.step].event
     where = "" if event.at is None else f"{show(event.at)}: "
-    return {"step": parted.step, "what": f"take the step “{where}{event.label}”", "why": parted.why}
+    return {"step": refused.step, "what": f"take the step “{where}{event.label}”", "why": refused.why}
 
 
-def _first_difference(
-    game: Simulator, moments: Sequence[TraceState], other: Simulator, played: Execution
+def _find_first_difference(
+    simulator: Simulator, states: Sequence[TraceState], other: Simulator, execution: Execution
 ) -> dict[str, Any] | None:
     """Return the first step after which the two models' states differ, with the differences."""
-    for index, pair in enumerate(zip(moments, played.states, strict=False)):
-        ours, theirs = (moment.state for moment in pair)
-        if game.system.declaration.tabulation is not None:  # only the shared states are values
-            ours, theirs = game.system.processes.visible(ours), other.system.processes.visible(theirs)
+    for index, pair in enumerate(zip(states, execution.states, strict=False)):
+        ours, theirs = (state.state for state in pair)
+        if simulator.system.declaration.tabulation is not None:  # only the shared states are values
+            ours, theirs = simulator.system.processes.visible(ours), other.system.processes.visible(theirs)
         if type(ours) is not type(theirs):
             return None  # states of different types cannot be compared
         if ours != theirs:

@@ -78,12 +78,12 @@ def _find_untraced_cause(simulator: Simulator, state: TraceState, methods: Colle
     Processes run as generated code, so the tracer never sees their methods.
     """
     declaration, processes = simulator.system.declaration, simulator.system.processes
-    step = processes.steps.get(state.taken[0])
+    step = processes.steps.get(state.action_name)
     if step is None and state.action is not None:
         return None
     others = {each.name for each in (*declaration.initial, *declaration.actions)}
     others |= {instance.process.name for instance in processes.instances}
-    others.discard(state.taken[0] if step is None else step.process.name)
+    others.discard(state.action_name if step is None else step.process.name)
     candidates = [name for name in methods if name not in others]
     return candidates[0] if len(candidates) == 1 else None
 
@@ -149,7 +149,7 @@ def _record_calls(
 
     previous = sys.gettrace()
     with suppress(Exception):  # the model may lack the action, or refuse its arguments
-        index = find_action(simulator.system.declaration, after.taken[0])
+        index = find_action(simulator.system.declaration, after.action_name)
         arguments = decode_arguments(simulator.system.declaration.actions[index], after.taken[1])
         if arguments in simulator.system.available(index, before.state):
             sys.settrace(record)

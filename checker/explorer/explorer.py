@@ -35,7 +35,7 @@ from checker.explorer.links import (
 from checker.explorer.network import lose_message
 from checker.explorer.scheduler import CRASH, RESTART, Stop, rank_choices, schedule
 from checker.explorer.simulator import Execution, Simulator, TraceState
-from checker.explorer.steps import group_disabled_steps, offer_commands
+from checker.explorer.steps import DELIVER, group_disabled_steps, offer_commands
 from checker.explorer.trace_conversion import load_examples, steps_of_file, steps_of_property
 from checker.explorer.verdict import describe_stop
 from checker.explorer.view import build_view
@@ -89,13 +89,13 @@ class Explorer:
     _simulators: dict[tuple[str, ...], Simulator] = field(init=False, factory=dict)
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
     _latest: tuple[str, LinkedTrace] = field(init=False, default=("", LinkedTrace()))
-    _hunt: BackgroundSearch | None = field(init=False, default=None)
+    _search: BackgroundSearch | None = field(init=False, default=None)
     _examples: list[dict[str, str]] | None = field(init=False, default=None)
 
-    def get_simulator(self, run: LinkedTrace) -> Simulator:
+    def get_simulator(self, trace: LinkedTrace) -> Simulator:
         """Return the cached simulator for the constants of the command line and of the trace."""
-        chosen = self._merge_constants(run)
-        key = (*chosen, str(run.lifted))
+        chosen = self._merge_constants(trace)
+        key = (*chosen, str(trace.lifted))
         if key in self._simulators and not self._simulators[key].is_current():
             del self._simulators[key]
         if key not in self._simulators:
@@ -103,37 +103,37 @@ class Explorer:
                 self._simulators.pop(next(iter(self._simulators)))
             declared = instantiate(self.cls, chosen)
             model = raise_capacity(declared, list(map(name_in, chosen)))
-            if run.lifted is not None and isinstance(model, Cluster):
-                self._simulators[key] = Simulator(set_bounds(model, run.lifted), declared=declared)
+            if trace.lifted is not None and isinstance(model, Cluster):
+                self._simulators[key] = Simulator(set_bounds(model, trace.lifted), declared=declared)
             else:
                 self._simulators[key] = Simulator(model)
-        return self._simulators[key].for_steps(run.steps)
+        return self._simulators[key].for_steps(trace.steps)
 
-    def _merge_constants(self, run: LinkedTrace) -> tuple[str, ...]:
+    def _merge_constants(self, trace: LinkedTrace) -> tuple[str, ...]:
         """Return the constants set on the command line or in the link, as NAME=VALUE."""
         assignments = {name_in(text): text for text in self.assignments}
         fields = names_of_constants(self.cls)
-        assignments |= {name: f"{name}={value}" for name, value in run.constants.items() if name in fields}
+        assignments |= {name: f"{name}={value}" for name, value in trace.constants.items() if name in fields}
         return tuple(assignments.values())
 
     @restart_if_outgrown
     def states(self, link: str) -> tuple[Simulator, tuple[TraceState, ...]]:
         """Return the simulator and the states for the trace in a link."""
-        _, game, played, _ = self._replay({"run": link})
-        return game, played.states
+        _, simulator, execution, _ = self._replay({"run": link})
+        return simulator, execution.states
 
     @restart_if_outgrown
     def link_of_file(self, recorded: RecordedTrace) -> str:
         """Convert a saved trace, with its constants, to a link."""
         model = instantiate_recorded(self.cls, recorded.constants, self.assignments)
-        run = LinkedTrace(constants=format_changed_constants(model, self.assignments))
-        steps = steps_of_file(self.get_simulator(run), recorded)
+        trace = LinkedTrace(constants=format_changed_constants(model, self.assignments))
+        steps = steps_of_file(self.get_simulator(trace), recorded)
         partitions = dict(
             parse_partition([index, step["partition"]])
             for index, step in enumerate(recorded.steps)
             if "partition" in step
         )
-        return encode_link(evolve(run, steps=steps, partitions=partitions))
+        return encode_link(evolve(trace, steps=steps, partitions=partitions))
 
     @restart_if_outgrown
     def link_of_property(self, name: str) -> str:
@@ -150,13 +150,17 @@ class Explorer:
         """
         if request.get("trace") is not None:
             request = {**request, "run": self._link_featured(str(request["trace"]))}
-        run, game, played, at = self._lift(request) if request.get("lift") else self._replay(request)
+        trace, simulator, execution, at = (
+            self._lift(request) if request.get("lift") else self._replay(request)
+        )
         if request.get("take") is not None:
             taken = parse_step(request["take"])
-            steps = () if request.get("anew") else tuple(moment.taken for moment in played.states[: at + 1])
-            played = game.follow((*steps, taken))
-            return self._build_response(run.truncate(len(steps) - 1), game, played, len(played.states) - 1)
-        return self._build_response(run, game, played, at)
+            steps = () if request.get("anew") else tuple(state.taken for state in execution.states[: at + 1])
+            execution = simulator.follow((*steps, taken))
+            return self._build_response(
+                trace.truncate(len(steps) - 1), simulator, execution, len(execution.states) - 1
+            )
+        return self._build_response(trace, simulator, execution, at)
 
     @restart_if_outgrown
     def advance(self, request: Mapping[str, Any]) -> dict[str, Any]:
@@ -164,14 +168,16 @@ class Explorer:
 
         If it takes none, the view is `stopped`, and its verdict says why.
         """
-        run, game, played, at = self._lift(request)
-        since, isolated = run.find_partition(at)
+        trace, simulator, execution, at = self._lift(request)
+        since, isolated = trace.find_partition(at)
         seed = request.get("seed")
-        choice = schedule(game, played.states[: at + 1], isolated, since, seed if type(seed) is int else 0)
+        choice = schedule(
+            simulator, execution.states[: at + 1], isolated, since, seed if type(seed) is int else 0
+        )
         if not isinstance(choice, Stop):
-            return self._take(run, game, played, at, choice.taken)
-        view = self._build_response(run, game, played, at)
-        verdict = describe_stop(choice, view["verdict"], game, isolated)
+            return self._take(trace, simulator, execution, at, choice.taken)
+        view = self._build_response(trace, simulator, execution, at)
+        verdict = describe_stop(choice, view["verdict"], simulator, isolated)
         return {**view, "verdict": verdict, "stopped": True}
 
     @restart_if_outgrown
@@ -180,22 +186,22 @@ class Explorer:
 
         Without nodes, the partition heals.
         """
-        run, game, played, at = self._replay(request)
-        names = _name_nodes(game, played.states[at], parse_partition([at, request.get("nodes")])[1])
-        run = run.truncate(at)
-        run = evolve(run, partitions={**run.partitions, at: names})
-        return self._build_response(run, game, Execution(played.states[: at + 1]), at)
+        trace, simulator, execution, at = self._replay(request)
+        names = _name_nodes(simulator, execution.states[at], parse_partition([at, request.get("nodes")])[1])
+        trace = trace.truncate(at)
+        trace = evolve(trace, partitions={**trace.partitions, at: names})
+        return self._build_response(trace, simulator, Execution(execution.states[: at + 1]), at)
 
     @restart_if_outgrown
     def crash(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Crash the `node`, or restart it if it is down."""
-        run, game, played, at = self._lift(request)
-        (node,) = _name_nodes(game, played.states[at], [str(request.get("node"))])
-        world = played.states[at].state
+        trace, simulator, execution, at = self._lift(request)
+        (node,) = _name_nodes(simulator, execution.states[at], [str(request.get("node"))])
+        world = execution.states[at].state
         action = RESTART if node in map(show, world.down) else CRASH
-        for choice in game.choices(world, {*game.system.action_names} - {action}):
+        for choice in simulator.choices(world, {*simulator.system.action_names} - {action}):
             if show(choice.arguments[0]) == node and not choice.bound:
-                return self._take(run, game, played, at, choice.taken)
+                return self._take(trace, simulator, execution, at, choice.taken)
         raise CallError(
             "explore/no-step",
             f"the model does not let {node} {'crash' if action == CRASH else 'restart'} here",
@@ -205,11 +211,13 @@ class Explorer:
     @restart_if_outgrown
     def request(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Let a client send its next request now."""
-        run, game, played, at = self._lift(request)
-        states, others = played.states[: at + 1], {*game.system.action_names} - {REQUEST}
-        choices = game.choices(states[-1].state, others, offer_commands(game, states))
+        trace, simulator, execution, at = self._lift(request)
+        states, others = execution.states[: at + 1], {*simulator.system.action_names} - {REQUEST}
+        choices = simulator.choices(states[-1].state, others, offer_commands(simulator, states))
         if allowed := [choice for choice in choices if not choice.bound]:
-            return self._take(run, game, played, at, rank_choices(game, allowed, states)[0].taken)
+            return self._take(
+                trace, simulator, execution, at, rank_choices(simulator, allowed, states)[0].taken
+            )
         raise CallError(
             "explore/no-step",
             "no node accepts a request here",
@@ -217,45 +225,49 @@ class Explorer:
         )
 
     def _take(
-        self, run: LinkedTrace, game: Simulator, played: Execution, at: int, *steps: NamedStep
+        self, trace: LinkedTrace, simulator: Simulator, execution: Execution, at: int, *steps: NamedStep
     ) -> dict[str, Any]:
         """Return the view after steps that replace those after the state at index `at`."""
-        prefix = tuple(moment.taken for moment in played.states[: at + 1])
-        return self._build_response(run.truncate(at), game, game.follow((*prefix, *steps)), at + len(steps))
+        prefix = tuple(state.taken for state in execution.states[: at + 1])
+        return self._build_response(
+            trace.truncate(at), simulator, simulator.follow((*prefix, *steps)), at + len(steps)
+        )
 
     @restart_if_outgrown
     def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Rewrite the trace so that the selected message is lost, and return the new view."""
-        run, game, played, at = self._replay(request)
-        arrival = next(
-            action for action in game.system.declaration.actions if action.name == "network_delivers"
-        )
+        trace, simulator, execution, at = self._replay(request)
+        arrival = next(action for action in simulator.system.declaration.actions if action.name == DELIVER)
         packet = decode(request.get("packet"), arrival.parameters[0].type, "packet")
-        steps = lose_message(game, played.states[: at + 1], packet)
-        return self._build_response(run, game, game.follow(steps), at)
+        steps = lose_message(simulator, execution.states[: at + 1], packet)
+        return self._build_response(trace, simulator, simulator.follow(steps), at)
 
     @restart_if_outgrown
     def choose(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Change the constants and replay the trace, up to the first step that is no longer possible."""
-        run, _, _, at = self._replay(request)
+        trace, _, _, at = self._replay(request)
         constants = {str(name): str(value) for name, value in dict(request.get("constants") or {}).items()}
-        lifted = run.lifted and {name: value for name, value in run.lifted.items() if name not in constants}
-        run = evolve(run, constants={**run.constants, **constants}, lifted=lifted)
-        game = self.get_simulator(run)
-        played = game.follow(run.steps)
-        return self._build_response(run, game, played if played.states else game.follow(()), at)
+        lifted = trace.lifted and {
+            name: value for name, value in trace.lifted.items() if name not in constants
+        }
+        trace = evolve(trace, constants={**trace.constants, **constants}, lifted=lifted)
+        simulator = self.get_simulator(trace)
+        execution = simulator.follow(trace.steps)
+        return self._build_response(
+            trace, simulator, execution if execution.states else simulator.follow(()), at
+        )
 
     @restart_if_outgrown
     def why(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Explain the status of a property."""
-        _, game, played, at = self._replay(request)
-        return explain_status(game, played.states[: at + 1], str(request.get("property")))
+        _, simulator, execution, at = self._replay(request)
+        return explain_status(simulator, execution.states[: at + 1], str(request.get("property")))
 
     @restart_if_outgrown
     def refused(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """List the steps that guards disable in the current state."""
-        _, game, played, at = self._replay(request)
-        return {"forbidden": group_disabled_steps(game, played.states[at].state)}
+        _, simulator, execution, at = self._replay(request)
+        return {"forbidden": group_disabled_steps(simulator, execution.states[at].state)}
 
     def relatives(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """List the models that this one can be compared with."""
@@ -276,7 +288,7 @@ class Explorer:
     @restart_if_outgrown
     def beside(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Replay the trace in a related model. If the request has `at`, only that state is drawn."""
-        _, game, played, at = self._replay(request)
+        _, simulator, execution, at = self._replay(request)
         name = str(request.get("other"))
         models = find_correct_model(self.name, self.cls)
         if name not in models:  # finding the other variants imports the whole library
@@ -287,10 +299,10 @@ class Explorer:
                 f"`{name}` is not a variant of this model",
                 instead=suggestion(name, models),
             )
-        other = game.counterparts.get(name)
+        other = simulator.counterparts.get(name)
         if other is None or not other.is_current():
-            other = game.counterparts[name] = build_counterpart(game, models[name])
-        return compare_trace(game, played.states, other, at if "at" in request else None)
+            other = simulator.counterparts[name] = build_counterpart(simulator, models[name])
+        return compare_trace(simulator, execution.states, other, at if "at" in request else None)
 
     # -- searching --
 
@@ -301,98 +313,106 @@ class Explorer:
             answer = {"found": False, "said": "To search real nodes, run `quorate test`.", "more": []}
             return {"answer": answer, "states": 0, "depth": 0}
         self.end()
-        run, game, played, at = self._replay(request)
-        model, states = game.model, played.states[: at + 1]
+        trace, simulator, execution, at = self._replay(request)
+        model, states = simulator.model, execution.states[: at + 1]
         if isinstance(model, Cluster):
-            model, states = _prepare_search(game, instantiate(self.cls, self._merge_constants(run)), states)
-        self._hunt = BackgroundSearch(model, states, on_progress=self.on_progress)
-        if game.system.declaration.tabulation is None:
-            self._hunt.start()
+            model, states = _prepare_search(
+                simulator, instantiate(self.cls, self._merge_constants(trace)), states
+            )
+        self._search = BackgroundSearch(model, states, on_progress=self.on_progress)
+        if simulator.system.declaration.tabulation is None:
+            self._search.start()
         else:
-            self._hunt.run_here(game.system.declaration)
-            if not game.is_current():
+            self._search.run_here(simulator.system.declaration)
+            if not simulator.is_current():
                 return self.hunt(request)
         return self.hunted({})
 
     def hunted(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Return the progress of the search, or its result with the steps that it found."""
-        hunt = self._hunt
-        if hunt is None:
+        search = self._search
+        if search is None:
             return {"answer": {"found": False, "said": "No search has been started.", "more": []}}
         if request.get("stop"):
-            hunt.stop()
-        if hunt.answer is None:
-            progress = hunt.progress
+            search.stop()
+        if search.answer is None:
+            progress = search.progress
             return {
                 "answer": None,
                 "states": progress.states if progress else 0,
                 "depth": progress.depth if progress else 0,
             }
-        return {"answer": hunt.answer}
+        return {"answer": search.answer}
 
     def end(self) -> None:
         """Stop the background search, if there is one."""
-        if self._hunt is not None:
-            self._hunt.stop()
+        if self._search is not None:
+            self._search.stop()
 
     @restart_if_outgrown
     def append(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Append steps at the current position, and return the view after them."""
-        run, game, played, at = self._replay(request)
-        return self._take(run, game, played, at, *map(parse_step, request.get("steps") or ()))
+        trace, simulator, execution, at = self._replay(request)
+        return self._take(trace, simulator, execution, at, *map(parse_step, request.get("steps") or ()))
 
     # -- responses --
 
     def _replay(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
         link = str(request.get("run") or "")
-        run = self._latest[1] if link == self._latest[0] else decode_link(link)
-        game = self.get_simulator(run)
-        played = game.follow(run.steps)
-        if not played.states:
-            played = evolve(game.follow(()), refused=played.refused)
-        last = len(played.states) - 1
+        trace = self._latest[1] if link == self._latest[0] else decode_link(link)
+        simulator = self.get_simulator(trace)
+        execution = simulator.follow(trace.steps)
+        if not execution.states:
+            execution = evolve(simulator.follow(()), refused=execution.refused)
+        last = len(execution.states) - 1
         at = request.get("at")
-        return run, game, played, min(at, last) if type(at) is int and at >= 0 else last
+        return trace, simulator, execution, min(at, last) if type(at) is int and at >= 0 else last
 
     def _lift(self, request: Mapping[str, Any]) -> tuple[LinkedTrace, Simulator, Execution, int]:
         """Like `_replay`, but lift a cluster's bounds: all, or else the crashes, if that keeps the trace's violations."""
-        run, game, played, at = self._replay(request)
-        if run.lifted is not None or self.of_real_nodes or not isinstance(game.model, Cluster):
-            return run, game, played, at
+        trace, simulator, execution, at = self._replay(request)
+        if trace.lifted is not None or self.of_real_nodes or not isinstance(simulator.model, Cluster):
+            return trace, simulator, execution, at
         # The constants of a featured trace are not the user's choice.
         featured = [decode_link(each["run"]).constants for each in self._link_examples()]
-        chosen = [name for name, text in run.constants.items() if all(f.get(name) != text for f in featured)]
-        declared = instantiate(self.cls, self._merge_constants(run))
+        chosen = [
+            name for name, text in trace.constants.items() if all(f.get(name) != text for f in featured)
+        ]
+        declared = instantiate(self.cls, self._merge_constants(trace))
         bounds = lift_bounds(declared, [*chosen, *map(name_in, self.assignments)])
         for lifted in (bounds, {name: bounds[name] for name in bounds.keys() & {"crashes"}}):
             with suppress(QuorateError):  # the spec may refuse such constants
-                other = self.get_simulator(evolve(run, lifted=lifted))
-                replay = other.adopt(played.states[: at + 1])
-                if _list_violations(other, replay.states) == _list_violations(game, played.states[: at + 1]):
-                    return evolve(run, lifted=lifted), other, replay, at
-        return run, game, played, at
+                other = self.get_simulator(evolve(trace, lifted=lifted))
+                replay = other.adopt(execution.states[: at + 1])
+                if _list_violations(other, replay.states) == _list_violations(
+                    simulator, execution.states[: at + 1]
+                ):
+                    return evolve(trace, lifted=lifted), other, replay, at
+        return trace, simulator, execution, at
 
     def _build_response(
-        self, run: LinkedTrace, game: Simulator, played: Execution, at: int
+        self, trace: LinkedTrace, simulator: Simulator, execution: Execution, at: int
     ) -> dict[str, Any]:
-        if not played.states:
+        if not execution.states:
             raise CallError(
                 "explore/no-step",
                 "this step is not possible",
-                why=" ".join(played.refused.why if played.refused else ()),
+                why=" ".join(execution.refused.why if execution.refused else ()),
             )
-        at = min(at, len(played.states) - 1)
-        steps = tuple(moment.taken for moment in played.states)
+        at = min(at, len(execution.states) - 1)
+        steps = tuple(state.taken for state in execution.states)
         spec = "" if self.is_edited else self.name
-        view = build_view(game, played.states, at, played.refused, spec, run.find_partition(at)[1])
+        view = build_view(
+            simulator, execution.states, at, execution.refused, spec, trace.find_partition(at)[1]
+        )
         if self.of_real_nodes:
             view["state"]["shared"] = []  # these are only indices into the search's tables
-        run = evolve(run, steps=steps).truncate(len(steps) - 1)
-        self._latest = encode_link(run), run  # the next request usually has this link
+        trace = evolve(trace, steps=steps).truncate(len(steps) - 1)
+        self._latest = encode_link(trace), trace  # the next request usually has this link
         return {
             "run": self._latest[0],
-            "about": self._describe_model(game, run),
-            "starts": _starts(game) if at == 0 else [],
+            "about": self._describe_model(simulator, trace),
+            "starts": _list_starts(simulator) if at == 0 else [],
             "stories": self._link_examples(),
             **view,
         }
@@ -411,25 +431,25 @@ class Explorer:
     def _link_examples(self) -> list[dict[str, str]]:
         """Return links to the library's example traces for this model."""
         if self._examples is None:
-            own = {} if is_path(self.name) else load_examples(self.name)
+            examples = {} if is_path(self.name) else load_examples(self.name)
             self._examples = []
-            for name, run in own.items():
+            for name, trace in examples.items():
                 # Without the recorded capacity, the network has room for free play after the last step.
-                constants = {key: value for key, value in run.constants.items() if key != "max_in_flight"}
+                constants = {key: value for key, value in trace.constants.items() if key != "max_in_flight"}
                 with suppress(CallError):  # an edited protocol may no longer allow the example
                     self._examples.append(
-                        {"name": name, "run": self.link_of_file(evolve(run, constants=constants))}
+                        {"name": name, "run": self.link_of_file(evolve(trace, constants=constants))}
                     )
         return self._examples
 
-    def _describe_model(self, game: Simulator, run: LinkedTrace) -> dict[str, Any]:
-        declaration = game.system.declaration
+    def _describe_model(self, simulator: Simulator, trace: LinkedTrace) -> dict[str, Any]:
+        declaration = simulator.system.declaration
         constants = [
             {
                 "name": each.name,
                 "value": show(each.value),
                 "type": describe(each.type),
-                "chosen": each.name in run.constants,
+                "chosen": each.name in trace.constants,
             }
             for each in declaration.constants
         ]
@@ -439,13 +459,13 @@ class Explorer:
             "doc": declaration.doc,
             "broken": is_broken(self.cls),
             "correct": next(iter(find_correct_model(self.name, self.cls)), None),
-            "cluster": isinstance(game.model, Cluster),
+            "cluster": isinstance(simulator.model, Cluster),
             "has_requests": any(
                 action.name == REQUEST and all(each.type.count() for each in action.parameters)
                 for action in declaration.actions
             ),
             "constants": constants,
-            "lifted": run.lifted,
+            "lifted": trace.lifted,
             "given": list(self.assignments),
             "whole_runs": [
                 *(each.name for each in declaration.temporal),
@@ -454,32 +474,34 @@ class Explorer:
         }
 
 
-def _list_violations(game: Simulator, states: Sequence[TraceState]) -> list[set[str]]:
-    safety = [prop.name for prop in game.system.declaration.properties if prop.kind != "sometimes"]
+def _list_violations(simulator: Simulator, states: Sequence[TraceState]) -> list[set[str]]:
+    safety = [prop.name for prop in simulator.system.declaration.properties if prop.kind != "sometimes"]
     return [{name for name in safety if state.truth.get(name) is False} for state in states]
 
 
 def _prepare_search(
-    game: Simulator, declared: Model[Any], states: tuple[TraceState, ...]
+    simulator: Simulator, declared: Model[Any], states: tuple[TraceState, ...]
 ) -> tuple[Model[Any], tuple[TraceState, ...]]:
     """Return a cluster with small bounds for a search from the end of a trace, and the trace for that search."""
     # A constant that sizes the initial state shows in every state, so it takes a replay to lower it.
-    names = [name for name, value in constants_of(game.model).items() if value != getattr(declared, name)]
-    uses = classify_constants(declared, names) if game.declared else {}
+    names = [
+        name for name, value in constants_of(simulator.model).items() if value != getattr(declared, name)
+    ]
+    uses = classify_constants(declared, names) if simulator.declared else {}
     for name in (name for name, use in uses.items() if use is Use.CHOICE):
         for value in (getattr(declared, name) + extra for extra in (0, 3, 10, 30)):
-            other = Simulator(set_bounds(game.model, {name: value}), declared=declared)
+            other = Simulator(set_bounds(simulator.model, {name: value}), declared=declared)
             if (replay := other.adopt(states)).refused is None:
-                game, states = other, replay.states
+                simulator, states = other, replay.states
                 break
-    declaration, last = game.system.declaration, states[-1]
+    declaration, last = simulator.system.declaration, states[-1]
     model = fit_bounds(declaration, declared, last.state)
     return model, (*states[:-1], evolve(last, state=declare(model).freeze(declaration.thaw(last.state))))
 
 
-def _name_nodes(game: Simulator, moment: TraceState, names: Sequence[str]) -> tuple[str, ...]:
+def _name_nodes(simulator: Simulator, state: TraceState, names: Sequence[str]) -> tuple[str, ...]:
     """Return the names in the order of a cluster's nodes; raise CallError if there is no such node."""
-    nodes = list(map(show, moment.state.nodes)) if isinstance(game.model, Cluster) else []
+    nodes = list(map(show, state.state.nodes)) if isinstance(simulator.model, Cluster) else []
     for name in names:
         if name not in nodes:
             raise CallError(
@@ -488,11 +510,9 @@ def _name_nodes(game: Simulator, moment: TraceState, names: Sequence[str]) -> tu
     return tuple(node for node in nodes if node in names)
 
 
-def _starts(game: Simulator) -> list[dict[str, Any]]:
+def _list_starts(simulator: Simulator) -> list[dict[str, Any]]:
     """Return the initial states to choose from, or nothing if there is only one."""
-    moments: list[TraceState] = list(game.starts())
-    if len(moments) < 2:
+    states: list[TraceState] = list(simulator.starts())
+    if len(states) < 2:
         return []
-    return [
-        {"do": [moment.taken[0], dict(moment.taken[1])], "label": moment.event.label} for moment in moments
-    ]
+    return [{"do": [state.action_name, dict(state.taken[1])], "label": state.event.label} for state in states]

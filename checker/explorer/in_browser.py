@@ -61,21 +61,21 @@ class Worker:
     _originals: dict[str, str] = field(init=False, factory=dict)
     _is_edited: bool = field(init=False, default=False)
 
-    def answer(self, question: str, spec: str, data: str) -> str:
+    def answer(self, name: str, spec: str, data: str) -> str:
         """Handle a request, and return the response or an `error` as JSON text."""
-        return as_json(lambda: self._answer(question, spec, json.loads(data)))
+        return as_json(lambda: self._answer(name, spec, json.loads(data)))
 
-    def _answer(self, question: str, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
-        if question == "change":
+    def _answer(self, name: str, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
+        if name == "change":
             return self.change(request)
-        if question in ("sources", "check"):
-            return self.sources(spec) if question == "sources" else self.check(spec, request)
-        if question not in REQUESTS:
-            raise CallError("explore/no-question", f"unknown request `{question}`")
-        response: dict[str, Any] = getattr(self._explorer_of(spec), question)(request)
+        if name in ("sources", "check"):
+            return self.sources(spec) if name == "sources" else self.check(spec, request)
+        if name not in REQUESTS:
+            raise CallError("explore/no-question", f"unknown request `{name}`")
+        response: dict[str, Any] = getattr(self._get_explorer(spec), name)(request)
         return response
 
-    def _explorer_of(self, spec: str) -> Explorer:
+    def _get_explorer(self, spec: str) -> Explorer:
         if self._explorer is None or self._explorer.name != spec:
             self._explorer = Explorer(
                 spec, _find_site_spec(spec), on_progress=self._progress, is_edited=self._is_edited
@@ -129,22 +129,22 @@ class Worker:
     def check(self, spec: str, request: Mapping[str, Any]) -> dict[str, Any]:
         """Check a spec, using the constants from the page's link. The result has a link to each trace."""
         constants = decode_link(str(request.get("run") or "")).constants
-        cls = self._explorer_of(spec).cls
+        cls = self._get_explorer(spec).cls
         assignments = [f"{name}={value}" for name, value in constants.items()]
         model = instantiate(cls, assignments)
         result = check_model(model, timeout_s=TIMEOUT_S, progress=self._progress)
-        return result_as_data(result, self._explorer_of(spec), LinkedTrace(constants=constants))
+        return result_as_data(result, self._get_explorer(spec), LinkedTrace(constants=constants))
 
 
-def result_as_data(result: Result, explorer: Explorer, run: LinkedTrace) -> dict[str, Any]:
+def result_as_data(result: Result, explorer: Explorer, trace: LinkedTrace) -> dict[str, Any]:
     """Convert a result to JSON for the page: a one-sentence verdict, and each property with a link to its trace."""
     return {
         "good": result.exit_code == 0,
         "bad": result.exit_code == 1,
         "said": _format_verdict(result),
         "states": result.states.distinct if result.states else 0,
-        "notes": _notes(result),
-        "properties": [_encode_property(prop, explorer, run) for prop in result.properties],
+        "notes": _list_notes(result),
+        "properties": [_encode_property(prop, explorer, trace) for prop in result.properties],
     }
 
 
@@ -167,7 +167,7 @@ def _format_verdict(result: Result) -> str:
     return f"Not decided: {result.stopped or result.verdict}. Nothing was violated{counts}."
 
 
-def _notes(result: Result) -> list[str]:
+def _list_notes(result: Result) -> list[str]:
     """Return the caveats of a result, warnings first."""
     bounds = [f"bound reached: {bound.bound}" for bound in result.bounds_reached]
     names = " and ".join(name for name, _ in result.symmetry.sorts) if result.symmetry else ""
@@ -175,12 +175,12 @@ def _notes(result: Result) -> list[str]:
     return [*dict.fromkeys((*result.warnings, *result.notes)), *bounds, *orbits]
 
 
-def _encode_property(prop: PropertyResult, explorer: Explorer, run: LinkedTrace) -> dict[str, Any]:
+def _encode_property(prop: PropertyResult, explorer: Explorer, trace: LinkedTrace) -> dict[str, Any]:
     """Convert a property's result to JSON. The link is omitted if the trace belongs to another model."""
     link = None
     if prop.trace is not None and not prop.trace.model:
         link = encode_link(
-            LinkedTrace(steps_of_trace(explorer.get_simulator(run), prop.trace), run.constants)
+            LinkedTrace(steps_of_trace(explorer.get_simulator(trace), prop.trace), trace.constants)
         )
     violated = prop.verdict.evidence is Evidence.VIOLATED
     state = "violated" if violated else "holds" if prop.holds else "open"

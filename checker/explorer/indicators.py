@@ -17,11 +17,13 @@ from checker.lang.errors import CallError, suggestion
 from checker.lang.former_names import declared_name
 
 
-def build_indicators(game: Simulator, moments: Sequence[TraceState], *, stuck: bool) -> list[dict[str, Any]]:
+def build_indicators(
+    simulator: Simulator, states: Sequence[TraceState], *, stuck: bool
+) -> list[dict[str, Any]]:
     """Return the status of each property at the end of a trace. If `stuck` is true, a deadlock is reported too."""
     indicators = []
-    for prop in game.system.declaration.properties:
-        since = find_deciding_step(prop, moments)
+    for prop in simulator.system.declaration.properties:
+        since = find_deciding_step(prop, states)
         is_goal = prop.kind == "sometimes"
         state = (
             ("reached" if is_goal else "violated") if since is not None else ("open" if is_goal else "holds")
@@ -31,29 +33,27 @@ def build_indicators(game: Simulator, moments: Sequence[TraceState], *, stuck: b
         )
     if stuck:
         doc = "Every state that is not final has an enabled step."
-        since = len(moments) - 1
+        since = len(states) - 1
         indicators.append(
             {"name": DEADLOCK, "doc": doc, "kind": "always", "state": "violated", "since": since}
         )
     return indicators
 
 
-def find_deciding_step(prop: Property, moments: Sequence[TraceState]) -> int | None:
+def find_deciding_step(prop: Property, states: Sequence[TraceState]) -> int | None:
     """Return the index of the first state that violates the property, or None.
 
     For a `sometimes` property, return the first state that satisfies it instead.
     """
     wanted = prop.kind == "sometimes"
-    return next(
-        (index for index, moment in enumerate(moments) if moment.truth.get(prop.name) is wanted), None
-    )
+    return next((index for index, state in enumerate(states) if state.truth.get(prop.name) is wanted), None)
 
 
-def explain_status(game: Simulator, moments: Sequence[TraceState], name: str) -> dict[str, Any]:
+def explain_status(simulator: Simulator, states: Sequence[TraceState], name: str) -> dict[str, Any]:
     """Explain a property's status with a summary sentence and the deciding conditions."""
-    declaration = game.system.declaration
+    declaration = simulator.system.declaration
     if name == DEADLOCK:
-        lines = explain_deadlock(declaration, moments[-1].state)
+        lines = explain_deadlock(declaration, states[-1].state)
         return {"said": "Deadlock: no step is enabled, and this state is not final.", "lines": lines}
     name = declared_name(type(declaration.model), name)
     properties = {prop.name: prop for prop in declaration.properties}
@@ -64,13 +64,13 @@ def explain_status(game: Simulator, moments: Sequence[TraceState], name: str) ->
             instead=suggestion(name, properties),
         )
     prop = properties[name]
-    since = find_deciding_step(prop, moments)
-    index = len(moments) - 1 if since is None else since
-    behaviour = [moment.move for moment in moments[: index + 1]]
-    states = [move.state for move in behaviour[-2 if prop.kind == "step" else -1 :]]
-    if prop.kind == "step" and len(states) < 2:
+    since = find_deciding_step(prop, states)
+    index = len(states) - 1 if since is None else since
+    behaviour = [state.move for state in states[: index + 1]]
+    arguments = [move.state for move in behaviour[-2 if prop.kind == "step" else -1 :]]
+    if prop.kind == "step" and len(arguments) < 2:
         return {"said": f"{prop.doc} No step has been taken yet.", "lines": []}
-    outcome = declaration.guard.attempt(walk, prop.function, (declaration.model, *states))
+    outcome = declaration.guard.attempt(walk, prop.function, (declaration.model, *arguments))
     why = outcome.reason if outcome else None
     if since is None or prop.kind == "sometimes":
         return {"said": format_status(prop, why, since), "lines": format_reason(why) if why else []}

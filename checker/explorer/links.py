@@ -57,16 +57,16 @@ class LinkedTrace:
         return evolve(self, steps=self.steps[: at + 1], partitions=partitions)
 
 
-def encode_link(run: LinkedTrace) -> str:
+def encode_link(trace: LinkedTrace) -> str:
     """Encode a trace as the text of a link."""
     data: dict[str, Any] = {
-        "constants": dict(run.constants),
-        "steps": [[name, dict(arguments)] for name, arguments in run.steps],
+        "constants": dict(trace.constants),
+        "steps": [[name, dict(arguments)] for name, arguments in trace.steps],
     }
-    if run.partitions:
-        data["partitions"] = sorted(run.partitions.items())
-    if run.lifted is not None:
-        data["lifted"] = dict(run.lifted)
+    if trace.partitions:
+        data["partitions"] = sorted(trace.partitions.items())
+    if trace.lifted is not None:
+        data["lifted"] = dict(trace.lifted)
     text = json.dumps(data, separators=(",", ":"), ensure_ascii=False)
     packed = zlib.compress(text.encode(), 9, wbits=-15)
     return urlsafe_b64encode(packed).decode().rstrip("=")
@@ -105,8 +105,8 @@ def _parse_trace(data: Any) -> LinkedTrace:
     bounds = lifted.values() if isinstance(lifted, dict) else [] if lifted is None else [None]
     if not all(type(bound) is int and 0 < bound <= MAX_STEPS for bound in bounds):
         raise _bad_link_error(f"its lifted bounds are not numbers from 1 to {MAX_STEPS}")
-    cuts = dict(map(parse_partition, partitions))
-    return LinkedTrace(tuple(map(parse_step, steps)), constants, cuts, lifted)
+    cut_off = dict(map(parse_partition, partitions))
+    return LinkedTrace(tuple(map(parse_step, steps)), constants, cut_off, lifted)
 
 
 def parse_partition(data: Any) -> tuple[int, tuple[str, ...]]:

@@ -27,7 +27,7 @@ def build_listing(simulator: Simulator, last: TraceState) -> list[dict[str, Any]
     """
     view, state = simulator.system.processes, last.state
     if not view.instances:
-        return _list_action(simulator, last.taken[0])
+        return _list_action(simulator, last.action_name)
     functions: dict[tuple[str, Function], dict[int, list[str]]] = {}
     helpers: dict[tuple[str, Function], dict[int, list[str]]] = {}
     for instance in view.instances:

@@ -34,30 +34,30 @@ class Sent:
     step: int
 
 
-def list_messages(moments: Sequence[TraceState]) -> list[Sent]:
+def list_messages(states: Sequence[TraceState]) -> list[Sent]:
     """Return the messages in flight at the end of a trace."""
-    dates = _date_messages(moments)
-    return [Sent(packet, copies, dates[packet]) for packet, copies in iter_in_flight(moments[-1].state)]
+    dates = _date_messages(states)
+    return [Sent(packet, copies, dates[packet]) for packet, copies in iter_in_flight(states[-1].state)]
 
 
-def _date_messages(moments: Sequence[TraceState]) -> dict[Packet[Any, Any], int]:
+def _date_messages(states: Sequence[TraceState]) -> dict[Packet[Any, Any], int]:
     """Return the index of the step that sent each message that is in flight in the last state of the trace.
 
     Copies of a packet cannot be told apart, so this is the step since which some copy has always been in flight.
     """
 
     def extend(dates: dict[Packet[Any, Any], int], index: int) -> dict[Packet[Any, Any], int]:
-        return {packet: dates.get(packet, index) for packet, _ in iter_in_flight(moments[index].state)}
+        return {packet: dates.get(packet, index) for packet, _ in iter_in_flight(states[index].state)}
 
-    return fold(moments, "messages", {}, extend)
+    return fold(states, "messages", {}, extend)
 
 
 def lose_message(
-    game: Simulator, moments: Sequence[TraceState], packet: Packet[Any, Any]
+    simulator: Simulator, states: Sequence[TraceState], packet: Packet[Any, Any]
 ) -> tuple[NamedStep, ...]:
     """Return the steps of the trace in which `packet` is lost; raise CallError if the network is reliable."""
-    model = game.drawing
-    actions = {action.name: action for action in game.system.declaration.actions}
+    model = simulator.drawing
+    actions = {action.name: action for action in simulator.system.declaration.actions}
     if not isinstance(model, Cluster) or "network_loses" not in actions:
         raise CallError(
             "explore/no-loss",
@@ -65,10 +65,10 @@ def lose_message(
             why="Its network is reliable.",
             instead="Set the constant `lossy` to true.",
         )
-    index = _date_messages(moments).get(packet, len(moments) - 1)
-    steps = [moment.taken for moment in moments]
+    index = _date_messages(states).get(packet, len(states) - 1)
+    steps = [state.taken for state in states]
     if index == 0:
-        source = game.system.declaration.initial[0]
+        source = simulator.system.declaration.initial[0]
         lost = next(
             outgoing
             for outgoing in model.first_sends()
@@ -81,9 +81,9 @@ def lose_message(
         before = arguments["lost"]["#set"]
         steps[0] = (source.name, {"lost": {"#set": [*before, *encode(frozenset({lost}), kind)["#set"]]}})
         return tuple(steps)
-    moment, world = moments[index], moments[index - 1].state
-    trigger, already_lost = _find_trigger(moment)
-    effects = model.begun_step(world, trigger)[2][1]
+    state, world = states[index], states[index - 1].state
+    trigger, already_lost = _find_trigger(state)
+    _world, _node, (_local, effects) = model.begun_step(world, trigger)
     lost = next(
         outgoing
         for outgoing in model.would_send(world, trigger)
@@ -96,9 +96,9 @@ def lose_message(
     return tuple(steps)
 
 
-def _find_trigger(moment: TraceState) -> tuple[Any, frozenset[Any]]:
+def _find_trigger(state: TraceState) -> tuple[Any, frozenset[Any]]:
     """Return the event that triggered a node's step, and the set of outputs that the step already loses."""
-    name, arguments = moment.taken[0], moment.arguments
+    name, arguments = state.action_name, state.arguments
     match name:
         case "network_loses":
             return arguments

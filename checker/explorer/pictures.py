@@ -74,7 +74,7 @@ def _build_prefix(model: Model[Any], states: Sequence[TraceState]) -> TracePrefi
     def extend(_: Any, index: int) -> Any:
         old, new = states[index : index + 2]
         arguments = dict(zip(new.taken[1], new.arguments, strict=True))
-        return build_step(model, new.taken[0], arguments, old.state, new.state)
+        return build_step(model, new.action_name, arguments, old.state, new.state)
 
     fold(states[1:], "step", None, extend)
     steps = tuple(state.memo["step"] for state in states[1:])
@@ -224,15 +224,17 @@ def _convert_timeline(model: Model[Any], view: Timeline) -> JSON:
 
 def narrate(spec: str, model: Model[Any], states: Sequence[TraceState]) -> str | None:
     """Return the narration of the last step, if the trace so far is the beginning of a featured trace of `spec`."""
-    runs = [
-        run for run in _read_featured_traces() if run["spec"] == spec and len(run["steps"]) >= len(states)
+    featured = [
+        trace
+        for trace in _read_featured_traces()
+        if trace["spec"] == spec and len(trace["steps"]) >= len(states)
     ]
-    taken = runs and json.loads(json.dumps([state.taken for state in states[1:]]))
+    taken = featured and json.loads(json.dumps([state.taken for state in states[1:]]))
     constants = constants_of(model)
-    for run in runs:
-        steps = run["steps"][: len(states)]
+    for trace in featured:
+        steps = trace["steps"][: len(states)]
         # The explorer raises the network's capacity, which changes no step.
-        required = {name: value for name, value in run["constants"].items() if name != "max_in_flight"}
+        required = {name: value for name, value in trace["constants"].items() if name != "max_in_flight"}
         if (
             all(constants.get(name) == value for name, value in required.items())
             and [[step["action"], step.get("arguments", {})] for step in steps[1:]] == taken

@@ -97,7 +97,7 @@ def describe_step(
 
 def _describe_process_step(simulator: Simulator, after: TraceState, arrows: Sequence[Arrow]) -> str:
     """Word a call with its values, and any other step with its await and its fault."""
-    step = simulator.system.processes.steps[after.taken[0]]
+    step = simulator.system.processes.steps[after.action_name]
     instance = simulator.system.processes.instance_of(step, after.arguments)
     is_named = bool(instance.identity) and isinstance(instance.identity[0], str)
     actor = f"{step.process.name} {instance.identity[0]}" if is_named else instance.name
@@ -193,8 +193,9 @@ def _list_lost(model: Model[Any], before: TraceState, after: TraceState) -> list
     texts: dict[int, str] = {}
     if "begun" in arguments:
         with suppress(Exception):  # without its text, a message is still shown as lost
-            step = build_step(model, after.taken[0], arguments, before.state, after.state)
-            for index, effect in enumerate(model.begun_step(step.before, step.arguments["begun"])[2][1]):
+            step = build_step(model, after.action_name, arguments, before.state, after.state)
+            _world, _node, (_local, effects) = model.begun_step(step.before, step.arguments["begun"])
+            for index, effect in enumerate(effects):
                 if isinstance(effect, Send | Reply):
                     texts[index] = (
                         label_message(model, effect.message) if isinstance(effect, Send) else "reply"

@@ -34,7 +34,7 @@ PAUSE = 8
 MAX_PROPERTY_S = 0.15
 """Clients pause while the properties of a state take longer. Linearizability soon takes minutes as its history grows."""
 
-MEMORY = 100
+REPETITION_WINDOW = 100
 """The number of recent steps in which a repetition is noticed."""
 
 TIMEOUT, CRASH, RESTART = "timer_fires", "node_crashes", "node_restarts"
@@ -76,8 +76,8 @@ def schedule(
     choices = [choice for choice in simulator.choices(states[-1].state, faults, commands) if choice.changes]
     if not is_cluster:
         return _choose_randomly(choices, states, Random(f"{seed} {len(states)}"))
-    changes = (index for index, state in enumerate(states) if state.taken[0] in faults)
-    since = max(since, len(states) - MEMORY, *changes)
+    changes = (index for index, state in enumerate(states) if state.action_name in faults)
+    since = max(since, len(states) - REPETITION_WINDOW, *changes)
     return _choose_in_cluster(simulator, choices, states, isolated, since)
 
 
@@ -90,8 +90,8 @@ def _choose_randomly(
         return Stop(StopReason.BOUND, choices[0].bound) if choices else Stop(StopReason.QUIESCENCE)
     visited = {state.state for state in states}
     allowed = [choice for choice in allowed if choice.after not in visited] or allowed
-    name = random.choice(sorted({choice.taken[0] for choice in allowed}))
-    return random.choice([choice for choice in allowed if choice.taken[0] == name])
+    name = random.choice(sorted({choice.action_name for choice in allowed}))
+    return random.choice([choice for choice in allowed if choice.action_name == name])
 
 
 def _choose_in_cluster(
@@ -106,11 +106,11 @@ def _choose_in_cluster(
     similar = [(before, after) for before, after in recent if before.state.nodes == world.nodes]
     taken_here = [after.taken for before, after in similar if _summarize(before.state) == summary]
     # Messages that circulate for ever, such as a token, must not keep requests and timers waiting.
-    last_event = max(n for n in range(since, len(states)) if n == since or states[n].taken[0] != DELIVER)
+    last_event = max(n for n in range(since, len(states)) if n == since or states[n].action_name != DELIVER)
     is_circulating = any(state.state == world for state in states[last_event:-1])
     bound, repeats, has_settled = "", is_circulating, False
     for choice in rank_choices(simulator, choices, states):
-        name = choice.taken[0]
+        name = choice.action_name
         if has_settled and name != REQUEST:
             continue
         if name == DELIVER and (is_circulating or crosses(choice.arguments[0], isolated)):
@@ -134,9 +134,9 @@ def _is_wanted(simulator: Any, last: TraceState, after: Any) -> bool:
     """True if clients make a request of their own accord. Beyond the spec's number, it must give a node work."""
     if after.requests <= (simulator.declared or simulator.model).requests:
         return True
-    before, is_quick = last.state, last.memo.get("seconds", 0) < MAX_PROPERTY_S
+    before, is_cheap_to_check = last.state, last.memo.get("seconds", 0) < MAX_PROPERTY_S
     has_effect = before.nodes != after.nodes or dict(iter_in_flight(before)) != dict(iter_in_flight(after))
-    return has_effect and is_quick and after.requests <= simulator.model.requests
+    return has_effect and is_cheap_to_check and after.requests <= simulator.model.requests
 
 
 def _summarize(world: Any) -> tuple[Any, ...]:
@@ -151,15 +151,15 @@ def rank_choices(
     """Sort the steps of a cluster by when they are due. The model's own actions take turns with the timers."""
     sent = {message.packet: message.step for message in list_messages(states)}
     timers, commands = _date_timers(simulator, states), offer_commands(simulator, states) or {}
-    events = [(index, state) for index, state in enumerate(states) if state.taken[0] != DELIVER]
-    steps = {(state.taken[0], state.arguments): index for index, state in events}
-    uses = {(state.taken[0], value): index for index, state in events for value in state.arguments}
+    events = [(index, state) for index, state in enumerate(states) if state.action_name != DELIVER]
+    steps = {(state.action_name, state.arguments): index for index, state in events}
+    uses = {(state.action_name, value): index for index, state in events for value in state.arguments}
     world, model = states[-1].state, cast(Any, simulator.declared or simulator.model)
-    pause = len(states) - max((index for index, state in events if state.taken[0] == REQUEST), default=0)
+    pause = len(states) - max((index for index, state in events if state.action_name == REQUEST), default=0)
     is_due = world.requests < model.requests or pause > PAUSE * len(world.nodes)
 
     def rank(choice: Choice) -> tuple[int, ...]:
-        name, arguments = choice.taken[0], choice.arguments
+        name, arguments = choice.action_name, choice.arguments
         last_uses = [uses.get((name, value), 0) for value in arguments]
         if name == DELIVER:
             return 0, sent[arguments[0]]
@@ -179,9 +179,9 @@ def list_timers(simulator: Simulator, states: Sequence[TraceState], isolated: Co
     choices = simulator.choices(world, others, offer_commands(simulator, states))
     summary, resets, first = _summarize(world), set[str](), None
     for choice in rank_choices(simulator, (each for each in choices if not each.bound), states):
-        if choice.taken[0] == DELIVER:
+        if choice.action_name == DELIVER:
             if not crosses(choice.arguments[0], isolated):
-                resets.update(_list_settings(simulator, world, choice, choice.after))
+                resets.update(_list_timers_set(simulator, world, choice, choice.after))
         elif format_value(choice.arguments) not in resets and _summarize(choice.after) != summary:
             first = first or choice.arguments
     return [
@@ -196,8 +196,8 @@ def _date_timers(simulator: Simulator, states: Sequence[TraceState]) -> dict[str
 
     def extend(dates: dict[str, tuple[int, bool]], index: int) -> dict[str, tuple[int, bool]]:
         before, step = states[max(0, index - 1)].state, states[index]
-        fired = [format_value(step.arguments)] if step.taken[0] == TIMEOUT else []
-        keys = [*fired, *_list_settings(simulator, before, step, step.state)] if index else []
+        fired = [format_value(step.arguments)] if step.action_name == TIMEOUT else []
+        keys = [*fired, *_list_timers_set(simulator, before, step, step.state)] if index else []
         new = [
             format_value((n, t)) for n, timers in step.state.timers.items() for t in timers - before.timers[n]
         ]
@@ -206,11 +206,11 @@ def _date_timers(simulator: Simulator, states: Sequence[TraceState]) -> dict[str
     return fold(states, "timers", {}, extend)
 
 
-def _list_settings(simulator: Simulator, before: Any, move: Choice | TraceState, after: Any) -> list[str]:
+def _list_timers_set(simulator: Simulator, before: Any, move: Choice | TraceState, after: Any) -> list[str]:
     """Return the timers that a step sets, as texts: effects hold the spec's values, and states frozen ones."""
     model: Any = simulator.drawing
     arguments = dict(zip(move.taken[1], move.arguments, strict=True))
-    step = build_step(model, move.taken[0], arguments, before, after)
+    step = build_step(model, move.action_name, arguments, before, after)
     if step.message is not None:
         event: Any = Packet(step.sender, step.node, step.message)
     elif step.timer is not None:

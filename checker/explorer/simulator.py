@@ -78,6 +78,11 @@ class TraceState:
     arrows: tuple[Arrow, ...] | None = None
 
     @property
+    def action_name(self) -> str:
+        """The name of the action, or of the function that built an initial state."""
+        return self.taken[0]
+
+    @property
     def move(self) -> Move:
         """The step and its resulting state, in the form that searches and explanations use."""
         return Move(self.state, self.action, () if self.action is None else self.arguments)
@@ -121,6 +126,11 @@ class Choice:
     arguments: Arguments
     after: State
 
+    @property
+    def action_name(self) -> str:
+        """The name of the action."""
+        return self.taken[0]
+
 
 @define(eq=False)
 class Simulator:
@@ -146,9 +156,8 @@ class Simulator:
 
     def __attrs_post_init__(self) -> None:
         guesses = guesses_for(type(self.model), constants_of(self.model))
-        if (
-            self.declared is not None and not guesses.samples
-        ):  # each outgrown guess costs a replay of the trace
+        # Start with wide guesses in free play, because each outgrown one costs a replay of the trace.
+        if self.declared is not None and not guesses.samples:
             guesses.samples = frozenset(ascii_lowercase)
             guesses.saturate()
         declaration = declare_tabulated(self.model) if self.is_tabulated else declare(self.model)
@@ -181,10 +190,10 @@ class Simulator:
                 if state is not None:
                     yield self._build_initial(source, arguments, state)
 
-    def _list_arguments(self, source: Action, given: dict[str, Any]) -> Iterable[Arguments]:
-        """List the arguments of an initial state. With lifted bounds, `every(...)` is one value, like the given one."""
+    def _list_arguments(self, source: Action, original: dict[str, Any]) -> Iterable[Arguments]:
+        """List the arguments of an initial state. With lifted bounds, `every(...)` is one value, like the `original`."""
         parameters = tuple(
-            evolve(each, function=lambda _, each=each: [resize(each.type, given.get(each.name))])
+            evolve(each, function=lambda _, each=each: [resize(each.type, original.get(each.name))])
             if self.declared is not None and is_any_value(self.model, each)
             else each
             for each in source.parameters
@@ -195,10 +204,10 @@ class Simulator:
         """Execute a trace of the same cluster with other bounds."""
         first, *steps = (state.taken for state in states)
         source = next(each for each in self.system.declaration.initial if each.name == first[0])
-        given = zip(source.parameters, states[0].arguments, strict=True)
+        pairs = zip(source.parameters, states[0].arguments, strict=True)
         resized = {
             each.name: encode(resize(each.type, value), each.type)
-            for each, value in given
+            for each, value in pairs
             if is_any_value(self.model, each)
         }
         return self.follow([(first[0], {**first[1], **resized}), *steps])
@@ -247,21 +256,21 @@ class Simulator:
         if self._cache_size > MAX_CACHED_STATES:
             self._initial_cache, self._latest, self._cache_size = {}, (), 0
         shared = takewhile(lambda pair: pair[0].taken == pair[1], zip(self._latest, steps, strict=False))
-        moments = [moment for moment, _ in shared]
-        cache = moments[-1].successors if moments else self._initial_cache
-        for number, taken in enumerate(steps[len(moments) :], len(moments)):
+        states = [state for state, _ in shared]
+        cache = states[-1].successors if states else self._initial_cache
+        for number, taken in enumerate(steps[len(states) :], len(states)):
             text = json.dumps(taken, sort_keys=True)
-            moment = cache.get(text)
-            if moment is None:
+            state = cache.get(text)
+            if state is None:
                 try:
-                    moment = self.take(moments[-1], taken) if moments else self._start(taken)
+                    state = self.take(states[-1], taken) if states else self._start(taken)
                 except StepRefused as error:
-                    return Execution(tuple(moments), RefusedStep(number, error.what, error.why))
-                cache[text] = moment
+                    return Execution(tuple(states), RefusedStep(number, error.what, error.why))
+                cache[text] = state
                 self._cache_size += 1
-            moments.append(moment)
-            cache = moment.successors
-        self._latest = tuple(moments)
+            states.append(state)
+            cache = state.successors
+        self._latest = tuple(states)
         return Execution(self._latest)
 
     def _align(self, steps: Sequence[NamedStep]) -> Sequence[NamedStep]:
@@ -285,20 +294,20 @@ class Simulator:
         if self.system.declaration.adapter is not None and not self.is_out_of_bounds(before.state):
             self.system.available(index, before.state)  # widens the types of the parameters, if necessary
         arguments = _decode_arguments(self.system.declaration.actions[index], data)
-        described = f"take {self.system.describe(index, arguments)}"
+        attempt = f"take {self.system.describe(index, arguments)}"
         if self.is_out_of_bounds(before.state):
-            raise StepRefused(described, ["the previous state is outside the bounds of its types"])
+            raise StepRefused(attempt, ["the previous state is outside the bounds of its types"])
         if not self.system.inside(before.state):
-            raise StepRefused(described, ["the previous state is outside the declared boundary"])
+            raise StepRefused(attempt, ["the previous state is outside the declared boundary"])
         try:
             state = take_step(self.system, index, arguments, before.state)
         except StepRefused:
             for packet in filter(None, map(extract_packet, arguments)):
                 if isinstance(before.state, World) and packet not in dict(iter_in_flight(before.state)):
-                    raise StepRefused(described, [f"no such message is in flight: {show(packet)}"]) from None
+                    raise StepRefused(attempt, [f"no such message is in flight: {show(packet)}"]) from None
             raise
         if bound := self._forbidding_bound(before.state, index, arguments, state):
-            raise StepRefused(described, [f"it would exceed a bound of the model: {bound}"])
+            raise StepRefused(attempt, [f"it would exceed a bound of the model: {bound}"])
         return self._build_state(before.state, index, arguments, state)
 
     def is_out_of_bounds(self, state: State) -> bool:
@@ -315,13 +324,12 @@ class Simulator:
         if fault.bound is None:
             raise self.system.not_in_type(fault, state, before, index, arguments)
         old, new = self._evaluate_properties(None, before), self._evaluate_properties(before, state)
-        return (
-            "" if any(old.get(name, True) and not holds for name, holds in new.items()) else bound_text(fault)
-        )
+        violates = any(old.get(name, True) and not holds for name, holds in new.items())
+        return "" if violates else bound_text(fault)
 
     def _build_state(self, before: State, index: int, arguments: Arguments, state: State) -> TraceState:
         taken = encode_step(self.system.declaration.actions[index], arguments)
-        event = self._event(index, arguments, state)
+        event = self._build_event(index, arguments, state)
         start, truth = process_time(), self._evaluate_properties(before, state)
         return TraceState(
             state, taken, index, arguments, event, truth, memo={"seconds": process_time() - start}
@@ -362,22 +370,22 @@ class Simulator:
                 continue
             if index not in cache:
                 is_limited = commands is not None and action.name == REQUEST
-                meant = (lambda arguments: arguments[1] in (commands or ())) if is_limited else None
+                is_offered = (lambda arguments: arguments[1] in (commands or ())) if is_limited else None
                 cache[index] = [
                     Choice(
                         encode_step(action, arguments),
-                        self._event(index, arguments, state),
+                        self._build_event(index, arguments, state),
                         action.fault,
                         state != before,
                         self._forbidding_bound(before, index, arguments, state),
                         arguments,
                         state,
                     )
-                    for arguments, state in self.system.transitions(index, before, meant)
+                    for arguments, state in self.system.transitions(index, before, is_offered)
                 ]
             yield from cache[index]
 
-    def _event(self, index: int, arguments: Arguments, state: State) -> Event:
+    def _build_event(self, index: int, arguments: Arguments, state: State) -> Event:
         """Return the lane and the label of a step in the sequence chart.
 
         If the model gives none, the lane is the first argument whose sort is a map key in the state, such as

@@ -119,7 +119,7 @@ def _render_family(family: Family) -> str:
     by_class = {entry.cls: entry for entry in family.entries}
     main = [entry for entry in family.entries if entry.variant_of not in by_class]
     items = "".join(
-        _render_spec(entry, [variant for variant in family.entries if _root(variant, by_class) is entry])
+        _render_spec(entry, [variant for variant in family.entries if _find_root(variant, by_class) is entry])
         for entry in main
     )
     title = family.name.replace("_", " ").capitalize()
@@ -129,10 +129,10 @@ def _render_family(family: Family) -> str:
     )
 
 
-def _root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
+def _find_root(entry: Entry, by_class: dict[type, Entry]) -> Entry | None:
     """Return the original model at the top of an entry's chain of variants; None if it is not a variant."""
     parent = by_class.get(entry.variant_of) if entry.variant_of else None
-    return None if parent is None else _root(parent, by_class) or parent
+    return None if parent is None else _find_root(parent, by_class) or parent
 
 
 def _render_spec(entry: Entry, variants: list[Entry]) -> str:

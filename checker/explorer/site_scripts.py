@@ -35,9 +35,8 @@ def bundle(entries: Iterable[str], replacements: Mapping[str, str]) -> str:
         source = replacements[name] if name in replacements else (PAGE / name).read_text(encoding="utf-8")
         for names, imported in IMPORT.findall(source):
             add(imported, (*importers, name))
-            if missing := {part.split()[0] for part in names.split(",") if part.strip()} - {
-                *exports[imported]
-            }:
+            wanted = {part.split()[0] for part in names.split(",") if part.strip()}
+            if missing := wanted.difference(exports[imported]):
                 raise InternalError(f"{name} imports `{min(missing)}`, which {imported} does not export")
         exports[name] = [exported for _, exported in EXPORT.findall(source)]
         body = EXPORT.sub(r"\1", IMPORT.sub(_rewrite_import, source))

@@ -49,13 +49,13 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
     def _show(self) -> None:
         if not self.game.is_current():
             self.game = Simulator(self.game.model, self.game.is_tabulated)
-        played = self.game.follow(self.steps)
-        moments = played.states
-        self.steps = self.steps if played.refused else tuple(moment.taken for moment in moments)
-        run = trace_of(self.game.system.declaration, [moment.move for moment in moments], "behaviour")
-        last = moments[-1]
+        execution = self.game.follow(self.steps)
+        states = execution.states
+        self.steps = self.steps if execution.refused else tuple(state.taken for state in states)
+        trace = trace_of(self.game.system.declaration, [state.move for state in states], "behaviour")
+        last = states[-1]
         rows = "".join(
-            f"<tr><td>{escape(name)}</td><td>{escape(show(getattr(run.steps[-1].visible, name)))}</td></tr>"
+            f"<tr><td>{escape(name)}</td><td>{escape(show(getattr(trace.steps[-1].visible, name)))}</td></tr>"
             for name, _ in self.game.system.processes.state_type.fields
         )
         kinds = {prop.name: prop.kind for prop in self.game.system.declaration.properties}
@@ -71,7 +71,7 @@ class Stepper(VBox):  # type: ignore[misc]  # ipywidgets has no types
         back = Button(description="back", disabled=len(self.steps) == 1)
         back.on_click(lambda _: self.back())
         self.children = (
-            HTML(html(run)) if len(moments) > 1 else HTML("Initial state. Each button is a possible step."),
+            HTML(html(trace)) if len(states) > 1 else HTML("Initial state. Each button is a possible step."),
             HTML(f"<p>{escape(indicators)}</p><table>{rows}</table>"),
             HBox([*buttons, back], layout=Layout(flex_flow="row wrap")),
             HTML(f"{more} more steps are possible." if more else ""),

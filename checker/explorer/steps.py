@@ -34,54 +34,56 @@ DELIVER_COPY = "network_delivers_a_copy"
 
 
 def group_enabled_steps(
-    game: Simulator, moments: Sequence[TraceState], isolated: Collection[str] = ()
+    simulator: Simulator, states: Sequence[TraceState], isolated: Collection[str] = ()
 ) -> dict[str, Any]:
     """Return the enabled steps at the end of a trace, grouped by where the page shows their buttons.
 
     The `moves` entry is true if any of these steps changes the state, and is not an optional fault.
     """
-    state = moments[-1].state
-    cluster = isinstance(game.model, Cluster)
-    excluded = LOSSY_ACTIONS if cluster else frozenset[str]()
+    state = states[-1].state
+    is_cluster = isinstance(simulator.model, Cluster)
+    excluded = LOSSY_ACTIONS if is_cluster else frozenset[str]()
     arrivals: dict[str, dict[str, Any]] = {}
     cards: dict[str, list[dict[str, Any]]] = {}
     others: list[dict[str, Any]] = []
-    moves, is_optional = False, has_optional_faults(game.system.declaration.state)
-    for choice in game.choices(state, excluded, offer_commands(game, moments)):
+    moves, is_optional = False, has_optional_faults(simulator.system.declaration.state)
+    for choice in simulator.choices(state, excluded, offer_commands(simulator, states)):
         moves = moves or (choice.changes and not choice.bound and not (choice.fault and is_optional))
         step = _encode_choice(choice)
         name, parameters = choice.taken
         arguments = dict(zip(parameters, choice.arguments, strict=True))
         # A bare name such as `phase1b 0` says little.
-        is_labelled = name in game.system.processes.steps or has_own_label(
-            game.drawing, name, arguments, choice.after
+        is_labelled = name in simulator.system.processes.steps or has_own_label(
+            simulator.drawing, name, arguments, choice.after
         )
-        if not cluster and not is_labelled:
-            step["caption"] = build_caption(game.drawing, name, arguments, state, choice.after)
-        if cluster and choice.taken[0] in (DELIVER, DELIVER_COPY):
-            key = json.dumps(choice.taken[1]["packet"])
-            arrivals.setdefault(key, {})["again" if choice.taken[0] == DELIVER_COPY else "deliver"] = step
+        if not is_cluster and not is_labelled:
+            step["caption"] = build_caption(simulator.drawing, name, arguments, state, choice.after)
+        if is_cluster and name in (DELIVER, DELIVER_COPY):
+            key = json.dumps(parameters["packet"])
+            arrivals.setdefault(key, {})["again" if name == DELIVER_COPY else "deliver"] = step
         elif choice.event.at is not None:
             cards.setdefault(show(choice.event.at), []).append(step)
         else:
             others.append(step)
     return {
-        "messages": _messages(game, moments, arrivals, isolated) if cluster else [],
+        "messages": _encode_messages(simulator, states, arrivals, isolated) if is_cluster else [],
         "cards": cards,
         "others": others,
         "moves": moves,
     }
 
 
-def offer_commands(game: Simulator, moments: Sequence[TraceState]) -> dict[Any, int] | None:
+def offer_commands(simulator: Simulator, states: Sequence[TraceState]) -> dict[Any, int] | None:
     """Return the commands that clients have in free play, with their ranks; None if they have all.
 
     Those whose parts were used longest ago come first, so requests differ. Each class has as many as it had before
     the bounds were lifted, and at least two.
     """
-    if (declared := game.declared) is None or REQUEST not in game.system.action_names:
+    if (declared := simulator.declared) is None or REQUEST not in simulator.system.action_names:
         return None
-    kind = game.system.declaration.actions[game.system.action_names.index(REQUEST)].parameters[1].type
+    kind = (
+        simulator.system.declaration.actions[simulator.system.action_names.index(REQUEST)].parameters[1].type
+    )
 
     def split(command: Any) -> list[Any]:
         fields = attrs.asdict(command, recurse=False) if attrs.has(type(command)) else {"": command}
@@ -93,8 +95,8 @@ def offer_commands(game: Simulator, moments: Sequence[TraceState]) -> dict[Any, 
             sizes = Counter(
                 type(each).__name__ for old in find_command_type(declared) for each in old.members()
             )
-        elif moments[index].taken[0] == REQUEST:
-            uses = uses | dict.fromkeys(split(moments[index].arguments[1]), index)
+        elif states[index].action_name == REQUEST:
+            uses = uses | dict.fromkeys(split(states[index].arguments[1]), index)
         else:
             return offer
         ranks, counts = dict[Any, int](), Counter[str]()
@@ -106,14 +108,14 @@ def offer_commands(game: Simulator, moments: Sequence[TraceState]) -> dict[Any, 
                 ranks[command] = len(ranks)
         return uses, sizes, ranks
 
-    return fold(moments, "commands", ({}, Counter(), {}), extend)[2]
+    return fold(states, "commands", ({}, Counter(), {}), extend)[2]
 
 
 def _encode_choice(choice: Choice) -> dict[str, Any]:
     """Convert a step to JSON for its button."""
     sender = None if choice.event.sender is None else show(choice.event.sender)
     return {
-        "do": [choice.taken[0], dict(choice.taken[1])],
+        "do": [choice.action_name, dict(choice.taken[1])],
         "label": choice.event.label,
         "from": sender,
         "fault": choice.fault,
@@ -122,20 +124,20 @@ def _encode_choice(choice: Choice) -> dict[str, Any]:
     }
 
 
-def _messages(
-    game: Simulator,
-    moments: Sequence[TraceState],
+def _encode_messages(
+    simulator: Simulator,
+    states: Sequence[TraceState],
     arrivals: dict[str, dict[str, Any]],
     isolated: Collection[str],
 ) -> list[dict[str, Any]]:
     """Return the messages in flight, each with the steps that deliver, duplicate or lose it."""
-    actions = {action.name: action for action in game.system.declaration.actions}
+    actions = {action.name: action for action in simulator.system.declaration.actions}
     if DELIVER not in actions:
         return []
     kind = actions[DELIVER].parameters[0].type
-    down = moments[-1].state.down
+    down = states[-1].state.down
     entries = []
-    for sent in list_messages(moments):
+    for sent in list_messages(states):
         packet = encode(sent.packet, kind)
         is_held = crosses(sent.packet, isolated)
         steps = {} if is_held else arrivals.get(json.dumps(packet), {})
@@ -150,7 +152,7 @@ def _messages(
             {
                 "from": show(sent.packet.sender),
                 "to": show(sent.packet.to),
-                "text": format_label(sent.packet.message, game.model),
+                "text": format_label(sent.packet.message, simulator.model),
                 "whole": show(sent.packet.message),
                 "copies": sent.copies,
                 "since": sent.step,
@@ -177,36 +179,36 @@ CLUSTER_GUARDS = {
 """Descriptions of the guards of `Cluster`, whose source code would mean little to someone reading a protocol."""
 
 
-def _describe_cluster_guard(game: Simulator, action: Action) -> str | None:
+def _describe_cluster_guard(simulator: Simulator, action: Action) -> str | None:
     """Return the description of a built-in `Cluster` guard, or None if the model defines the action itself."""
     own = vars(Cluster).get(action.name)
     return (
         CLUSTER_GUARDS.get(action.name)
-        if isinstance(game.model, Cluster) and own is action.function
+        if isinstance(simulator.model, Cluster) and own is action.function
         else None
     )
 
 
-def group_disabled_steps(game: Simulator, state: State) -> list[dict[str, Any]]:
+def group_disabled_steps(simulator: Simulator, state: State) -> list[dict[str, Any]]:
     """Return the disabled steps of a state, grouped by reason."""
-    declaration = game.system.declaration
-    if game.is_out_of_bounds(state):
+    declaration = simulator.system.declaration
+    if simulator.is_out_of_bounds(state):
         return [{"why": "this state is outside the bounds of its types", "steps": ["every step"]}]
-    if not game.system.inside(state):
+    if not simulator.system.inside(state):
         doc = " ".join(constraint.doc or constraint.name for constraint in declaration.boundary)
         return [{"why": f"this state is outside the boundary of the model: {doc}", "steps": ["every step"]}]
     by_reason: dict[str, list[str]] = {}
     for index, action in enumerate(declaration.actions):
-        if isinstance(game.model, Cluster) and action.name in LOSSY_ACTIONS:
+        if isinstance(simulator.model, Cluster) and action.name in LOSSY_ACTIONS:
             continue
-        possible = list(islice(game.system.available(index, state), MAX_ARGUMENTS))
+        possible = list(islice(simulator.system.available(index, state), MAX_ARGUMENTS))
         if not possible and action.parameters:
             by_reason.setdefault("a parameter has no possible value", []).append(action.name)
         for arguments in possible:
-            if game.system.apply(index, state, arguments) is None:
-                why = _describe_cluster_guard(game, action)
+            if simulator.system.apply(index, state, arguments) is None:
+                why = _describe_cluster_guard(simulator, action)
                 if why is None:
                     disabled = diagnose_disabled(declaration, action, state, arguments)
                     why = disabled.lines[0] if disabled.guard is None else format_guard(disabled.guard)
-                by_reason.setdefault(why, []).append(game.system.describe(index, arguments))
+                by_reason.setdefault(why, []).append(simulator.system.describe(index, arguments))
     return [{"why": why, "steps": steps} for why, steps in by_reason.items()]

@@ -24,25 +24,25 @@ from checker.tools.replay.tabulated import find_start, list_steps, require_tabul
 SUFFIX = ".run.json"
 
 
-def steps_of_file(game: Simulator, recorded: RecordedTrace) -> tuple[NamedStep, ...]:
+def steps_of_file(simulator: Simulator, recorded: RecordedTrace) -> tuple[NamedStep, ...]:
     """Return the steps of a saved trace."""
-    game = game.for_steps(list_steps(recorded))
-    declaration = game.system.declaration
+    simulator = simulator.for_steps(list_steps(recorded))
+    declaration = simulator.system.declaration
     if declaration.tabulation is not None:
         require_tabulated(declaration, recorded)
-        return _find_tabulated_start(game, recorded), *list_steps(recorded)
+        return _find_tabulated_start(simulator, recorded), *list_steps(recorded)
     kind = declaration.state
 
     def state(number: int) -> State:
         return decode_recorded(recorded.steps[number]["state"], kind, f"steps[{number}].state", bounded=False)
 
-    taken = [_find_initial_step(game, state(0))]
+    taken = [_find_initial_step(simulator, state(0))]
     for number, step in enumerate(recorded.steps[1:], start=1):
         name: Any = step["action"]
         if name is not None:
             taken.append((str(name), step.get("arguments", {})))
         elif state(number) != state(number - 1):
-            taken.append(_infer_step(game, state(number - 1), state(number), number))
+            taken.append(_infer_step(simulator, state(number - 1), state(number), number))
     return tuple(taken)
 
 
@@ -54,10 +54,10 @@ def load_featured() -> dict[str, RecordedTrace]:
 
 def load_examples(spec: str) -> dict[str, RecordedTrace]:
     """Return the featured traces of one spec, by name."""
-    return {name: run for name, run in load_featured().items() if run.spec == spec}
+    return {name: trace for name, trace in load_featured().items() if trace.spec == spec}
 
 
-def steps_of_property(game: Simulator, model: Model[Any], name: str) -> tuple[NamedStep, ...]:
+def steps_of_property(simulator: Simulator, model: Model[Any], name: str) -> tuple[NamedStep, ...]:
     """Check a property, and return the steps of its counterexample or witness; raise CallError if there is none."""
     result = check_model(model, properties=[name])[name]
     if result.trace is None:
@@ -67,16 +67,16 @@ def steps_of_property(game: Simulator, model: Model[Any], name: str) -> tuple[Na
             why=f"The verdict of a check is: {result.verdict} ({result.evidence}).",
             instead="Leave out `--property` to begin at an initial state.",
         )
-    return steps_of_trace(game, result.trace)
+    return steps_of_trace(simulator, result.trace)
 
 
-def steps_of_trace(game: Simulator, trace: Trace) -> tuple[NamedStep, ...]:
+def steps_of_trace(simulator: Simulator, trace: Trace) -> tuple[NamedStep, ...]:
     """Return the steps of a trace of this model, without any final stuttering."""
     first, *others = trace.steps
     steps = [encode_trace_step(step) for step in others if step.action is not None]
     if (tables := getattr(first.state, "__quorate_tables__", None)) is not None:
         return ("start", {"number": tables.initial().index(first.state)}), *steps
-    return _find_initial_step(game, first.state), *steps
+    return _find_initial_step(simulator, first.state), *steps
 
 
 def encode_trace_step(step: Step) -> NamedStep:
@@ -85,17 +85,17 @@ def encode_trace_step(step: Step) -> NamedStep:
     return str(step.action), {name: encode(value, kind) for (name, value), kind in pairs}
 
 
-def _find_initial_step(game: Simulator, state: State) -> NamedStep:
+def _find_initial_step(simulator: Simulator, state: State) -> NamedStep:
     """Return the initial-state function and the arguments that produce `state`."""
-    step = next((moment.taken for moment in game.starts(None) if moment.state == state), None)
+    step = next((each.taken for each in simulator.starts(None) if each.state == state), None)
     if step is None:
         raise _no_beginning_error()
     return step
 
 
-def _find_tabulated_start(game: Simulator, recorded: RecordedTrace) -> NamedStep:
-    starts = list(game.starts(None))
-    index = find_start(game.system.declaration, [start.state for start in starts], recorded)
+def _find_tabulated_start(simulator: Simulator, recorded: RecordedTrace) -> NamedStep:
+    starts = list(simulator.starts(None))
+    index = find_start(simulator.system.declaration, [start.state for start in starts], recorded)
     if index is None:
         raise _no_beginning_error()
     return starts[index].taken
@@ -109,11 +109,11 @@ def _no_beginning_error() -> CallError:
     )
 
 
-def _infer_step(game: Simulator, before: State, after: State, number: int) -> NamedStep:
+def _infer_step(simulator: Simulator, before: State, after: State, number: int) -> NamedStep:
     """Return a step from `before` to `after`; raise CallError if there is none."""
-    move = find_step(game.system, before, after)
+    move = find_step(simulator.system, before, after)
     if move is not None and move.action is not None:
-        return encode_step(game.system.declaration.actions[move.action], move.arguments)
+        return encode_step(simulator.system.declaration.actions[move.action], move.arguments)
     raise CallError(
         "explore/no-step",
         f"no action leads to state {number} of the trace",

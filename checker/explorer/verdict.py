@@ -9,6 +9,7 @@ from collections.abc import Collection, Sequence
 from typing import Any
 
 from checker.engine.search.search import DEADLOCK
+from checker.explorer.bounds import REQUEST
 from checker.explorer.links import MAX_STEPS
 from checker.explorer.packets import iter_in_flight
 from checker.explorer.scene import first_sentence
@@ -110,11 +111,11 @@ def is_blocked(simulator: Simulator, state: Any, commands: Collection[Any] | Non
         return False
     if any(not hasattr(Cluster, action.name) and not action.fault for action in declaration.actions):
         return False
-    requests = [index for index, action in enumerate(declaration.actions) if action.name == "client_requests"]
+    requests = [index for index, action in enumerate(declaration.actions) if action.name == REQUEST]
     events: list[Any] = [packet for packet, _ in iter_in_flight(state)]
     events += [Firing(node, timer) for node in state.timers for timer in state.timers[node]]
-    asked = (given for index in requests for given in simulator.system.available(index, state))
-    events += [Asking(*given) for given in asked if commands is None or given[1] in commands]
+    offered = (arguments for index in requests for arguments in simulator.system.available(index, state))
+    events += [Asking(*arguments) for arguments in offered if commands is None or arguments[1] in commands]
     for event in events:  # the list grows
         node = event.to if isinstance(event, Packet) else event.node
         if node in state.down:

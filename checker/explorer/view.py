@@ -69,29 +69,29 @@ def build_frame(
     }
 
 
-def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any]:
+def build_chart(simulator: Simulator, states: Sequence[TraceState]) -> dict[str, Any]:
     """Return the trace as a sequence chart, with one row per step.
 
     The row for a message delivery refers to the step that sent the message.
     """
-    lanes = [show(lane) for lane in game.drawing.lanes(moments[0].state)]
-    if not lanes or game.system.processes.instances:
-        cards = Cards(game.drawing, game.system.processes).build(moments[0].state, None)
+    lanes = [show(lane) for lane in simulator.drawing.lanes(states[0].state)]
+    if not lanes or simulator.system.processes.instances:
+        cards = Cards(simulator.drawing, simulator.system.processes).build(states[0].state, None)
         lanes = [card["name"] for card in cards["cards"]]
     violations: dict[int, list[str]] = {}
-    for indicator in build_indicators(game, moments, stuck=False):
+    for indicator in build_indicators(simulator, states, stuck=False):
         if indicator["state"] == "violated":
             violations.setdefault(indicator["since"], []).append(indicator["name"])
-    _track_messages(moments)
+    _track_messages(states)
     last = max(violations, default=0)
-    decisive = _find_decisive_step(game, moments[: last + 1], violations[last][0]) if violations else None
+    decisive = _find_decisive_step(simulator, states[: last + 1], violations[last][0]) if violations else None
     rows = []
-    for index, (moment, arrows) in enumerate(zip(moments, list_arrows(game, moments), strict=True)):
-        event = moment.event
-        at, sender, sent = moment.memo.get("row", (None, None, None))
+    for index, (state, arrows) in enumerate(zip(states, list_arrows(simulator, states), strict=True)):
+        event = state.event
+        at, sender, sent = state.memo.get("row", (None, None, None))
         if arrows and arrows[0].fate == "received":
             sender, at = arrows[0].sender, arrows[0].receiver
-        fault = moment.action is not None and game.system.declaration.actions[moment.action].fault
+        fault = state.action is not None and simulator.system.declaration.actions[state.action].fault
         is_decisive = decisive is not None and decisive.step == index
         row = {"label": event.label, "at": at, "from": sender, "sent": sent, "fault": fault}
         rows.append(
@@ -104,21 +104,24 @@ def build_chart(game: Simulator, moments: Sequence[TraceState]) -> dict[str, Any
     return {"lanes": lanes, "rows": rows}
 
 
-def _track_messages(moments: Sequence[TraceState]) -> None:
-    """Give each step a `row`: its lane, and the sender and the sending step of its message. The tracker moves on."""
-    start = next((index for index in reversed(range(len(moments))) if "tracker" in moments[index].memo), 0)
-    tracker = moments[start].memo.pop("tracker", None) or MessageTracker(moments[0].state)
-    for index, moment in enumerate(moments[start + 1 :], start + 1):
-        lanes = (None if lane is None else show(lane) for lane in (moment.event.at, moment.event.sender))
-        moment.memo["row"] = (*lanes, tracker.after(index, moment.arguments, moment.state))
-    moments[-1].memo["tracker"] = tracker
+def _track_messages(states: Sequence[TraceState]) -> None:
+    """Give each step a `row`: its lane, and the sender and the sending step of its message.
+
+    The last state keeps the tracker, so that a longer trace continues from there.
+    """
+    start = next((index for index in reversed(range(len(states))) if "tracker" in states[index].memo), 0)
+    tracker = states[start].memo.pop("tracker", None) or MessageTracker(states[0].state)
+    for index, state in enumerate(states[start + 1 :], start + 1):
+        lanes = (None if lane is None else show(lane) for lane in (state.event.at, state.event.sender))
+        state.memo["row"] = (*lanes, tracker.after(index, state.arguments, state.state))
+    states[-1].memo["tracker"] = tracker
 
 
-def _find_decisive_step(game: Simulator, moments: Sequence[TraceState], violated: str) -> Decisive | None:
+def _find_decisive_step(simulator: Simulator, states: Sequence[TraceState], violated: str) -> Decisive | None:
     """Return the last step of a counterexample that the correct protocol would not take. The result is cached."""
-    memo = moments[-1].memo
+    memo = states[-1].memo
     if "decisive" not in memo:
         memo["decisive"] = decisive_step(
-            game.system.declaration, [moment.move for moment in moments], violated
+            simulator.system.declaration, [state.move for state in states], violated
         )
     return cast("Decisive | None", memo["decisive"])

@@ -252,7 +252,7 @@ def _grade_decisive_step(exercise: Exercise, answer: str) -> Grade:
         )
     simulator = build_simulator(exercise)
     states = build_given_trace(exercise, simulator)
-    decisive = decisive_step(simulator.system.declaration, [moment.move for moment in states], exercise.goal)
+    decisive = decisive_step(simulator.system.declaration, [state.move for state in states], exercise.goal)
     if decisive is None:
         raise CallError(
             "exercise/malformed",

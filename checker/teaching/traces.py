@@ -51,39 +51,41 @@ def read_exercise_trace(exercise: Exercise) -> RecordedTrace:
     )
 
 
-def build_given_trace(exercise: Exercise, game: Simulator) -> tuple[TraceState, ...]:
+def build_given_trace(exercise: Exercise, simulator: Simulator) -> tuple[TraceState, ...]:
     """Return the states of the exercise's trace: its saved trace, its listed steps, or the shortest trace to
     its goal.
     """
     if exercise.trace:
-        steps = steps_of_file(game, read_exercise_trace(exercise))
+        steps = steps_of_file(simulator, read_exercise_trace(exercise))
     elif exercise.goal and not exercise.steps:
-        steps = steps_of_property(game, game.model, exercise.goal)
+        steps = steps_of_property(simulator, simulator.model, exercise.goal)
     else:
-        steps = parse_steps(game, exercise.steps)
-    return _follow(game, steps)
+        steps = parse_steps(simulator, exercise.steps)
+    return _follow(simulator, steps)
 
 
 def build_shown_trace(exercise: Exercise) -> Trace | None:
     """Return the trace shown with the question, or None if the exercise has none or the trace is the answer."""
     if exercise.kind in ("reach", "fix", "assumptions", "lab"):
         return None
-    game = build_simulator(exercise)
+    simulator = build_simulator(exercise)
     return trace_of(
-        game.system.declaration, [each.move for each in build_given_trace(exercise, game)], "behaviour"
+        simulator.system.declaration,
+        [each.move for each in build_given_trace(exercise, simulator)],
+        "behaviour",
     )
 
 
 def parse_steps(
-    game: Simulator, texts: Iterable[str], after: Sequence[TraceState] = ()
+    simulator: Simulator, texts: Iterable[str], after: Sequence[TraceState] = ()
 ) -> tuple[NamedStep, ...]:
     """Parse and take typed steps, starting in the first initial state; raise CallError for an impossible step.
 
     With `after`, the steps continue that trace, and the result starts with its steps.
     """
-    moments = list(after or game.follow(()).states)
+    states = list(after or simulator.follow(()).states)
     for number, text in enumerate(texts, start=1):
-        enabled = _label_steps(game, moments[-1].state)
+        enabled = _label_steps(simulator, states[-1].state)
         matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
             raise CallError(
@@ -95,7 +97,7 @@ def parse_steps(
                 instead=f"Check the step: {nearest(text, [name for names, _ in enabled for name in names])}",
             )
         try:
-            first, *others = (game.take(moments[-1], step) for _, step in matches)
+            first, *others = (simulator.take(states[-1], step) for _, step in matches)
         except StepRefused as error:
             raise _refused_step_error(RefusedStep(number, error.what, error.why)) from error
         if any(other.state != first.state for other in others):
@@ -103,21 +105,21 @@ def parse_steps(
             raise CallError(
                 "exercise/no-step", f"step {number}, `{text}`, is ambiguous", instead=f"Write {calls}."
             )
-        moments.append(first)
-    return tuple(moment.taken for moment in moments)
+        states.append(first)
+    return tuple(state.taken for state in states)
 
 
-def _label_steps(game: Simulator, state: State) -> list[tuple[list[str], NamedStep]]:
+def _label_steps(simulator: Simulator, state: State) -> list[tuple[list[str], NamedStep]]:
     """Return the enabled steps of a state, each with the names that a student may type.
 
     These are its text in a counterexample, a call without keywords, and its label in the explorer. The label of an
     await needs no location, so it survives edits of the spec.
     """
     steps = []
-    for choice in game.choices(state):
+    for choice in simulator.choices(state):
         action, _ = choice.taken
         names = [
-            game.system.describe(game.system.action_names.index(action), choice.arguments),
+            simulator.system.describe(simulator.system.action_names.index(action), choice.arguments),
             f"{action}({', '.join(map(show, choice.arguments))})",
         ]
         if choice.event.at is not None:
@@ -141,13 +143,13 @@ def _normalise_loosely(text: str) -> str:
     return re.sub(f"[{QUOTES}]", "", _normalise(text)).rstrip(".,;").lower()
 
 
-def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
+def parse_answer_trace(simulator: Simulator, answer: str) -> tuple[TraceState, ...]:
     """Return the trace of an answer, which is an explorer link, a saved trace, or a file with one step per line."""
     is_file = os.path.isfile(answer)
     advice = "Give a saved trace, or a file with a step on each line."
     text = read_text(answer, "exercise/no-run", advice, limit=MAX_ANSWER_BYTES) if is_file else answer
     if (link := re.search(r"(?:^|#|&)run=([\w-]+)", text)) is not None:
-        return _follow(game, decode_link(link[1]).steps)
+        return _follow(simulator, decode_link(link[1]).steps)
     if not is_file:
         if "/" not in answer and "#" not in answer and len(answer) < 40:
             raise CallError(
@@ -155,7 +157,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
                 f"`{answer}` is neither a file nor a link",
                 instead="Give a link from `quorate explore`, or a file with a step on each line.",
             )
-        return _follow(game, decode_link(answer.rpartition("#")[2]).steps)
+        return _follow(simulator, decode_link(answer.rpartition("#")[2]).steps)
     if text.lstrip().startswith("{"):
         try:
             data = parse(text)
@@ -165,7 +167,7 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
                 f"the file `{answer}` is not a saved trace: {error}",
                 instead="Save the trace again.",
             ) from error
-        return _follow(game, steps_of_file(game, read_trace(data)))
+        return _follow(simulator, steps_of_file(simulator, read_trace(data)))
     steps = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
     if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(
@@ -173,21 +175,21 @@ def parse_answer_trace(game: Simulator, answer: str) -> tuple[TraceState, ...]:
             f"the file `{answer}` contains {f'more than {MAX_ANSWER_STEPS:,}' if steps else 'no'} steps",
             instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
         )
-    return _follow(game, parse_steps(game, steps))
+    return _follow(simulator, parse_steps(simulator, steps))
 
 
-def _follow(game: Simulator, steps: Sequence[NamedStep]) -> tuple[TraceState, ...]:
+def _follow(simulator: Simulator, steps: Sequence[NamedStep]) -> tuple[TraceState, ...]:
     """Return the states that the steps lead through; raise CallError for an impossible step."""
-    played = game.follow(steps)
-    if played.refused is not None:
-        raise _refused_step_error(played.refused)
-    return played.states
+    execution = simulator.follow(steps)
+    if execution.refused is not None:
+        raise _refused_step_error(execution.refused)
+    return execution.states
 
 
-def _refused_step_error(parted: RefusedStep) -> CallError:
+def _refused_step_error(refused: RefusedStep) -> CallError:
     return CallError(
         "exercise/no-step",
-        f"the trace ends before step {parted.step}: the model cannot {parted.what}",
-        why="; ".join(parted.why) + ".",
+        f"the trace ends before step {refused.step}: the model cannot {refused.what}",
+        why="; ".join(refused.why) + ".",
         instead="Choose a different step at that point.",
     )
