@@ -79,7 +79,9 @@ class SpecMachine(RuleBasedStateMachine):
 
     def choices(self, action: int) -> list[Choice]:
         """Return the argument tuples for which an action is enabled."""
-        return [Choice(witness, self.system.describe(action, witness)) for witness in self._enabled[action]]
+        return [
+            Choice(arguments, self.system.describe(action, arguments)) for arguments in self._enabled[action]
+        ]
 
     def _repr_step(self, rule: Any, data: Any, result: Any) -> str:
         """Format a step for Hypothesis, without the parameter name that it would otherwise print."""
@@ -275,10 +277,10 @@ def _build_rule(action: int, title: str) -> Any:
         self.take(action, choice.value)
 
     step.__name__ = step.__qualname__ = title
-    witness = st.runner().flatmap(lambda machine: st.sampled_from(machine.choices(action)))
+    arguments = st.runner().flatmap(lambda machine: st.sampled_from(machine.choices(action)))
     make_rule: Any = rule
     enabled: Callable[[Any], bool] = lambda machine: machine.is_enabled(action)  # noqa: E731
-    return precondition(enabled)(make_rule(**{CHOICE: witness})(step))
+    return precondition(enabled)(make_rule(**{CHOICE: arguments})(step))
 
 
 def _find_docstring(declaration: Declaration, name: str) -> str:

@@ -43,9 +43,9 @@ def pytest_runtest_makereport(
         relevant = [result for result in _get_recent(CHECKS) if not result.holds]
         relevant = relevant or [result for result in _get_recent(CHECKS) if result.warnings]
         for result in relevant[-MAX_SHOWN:]:
-            _add(report, f"quorate: {result.spec}", _text(result))
+            _add_section(report, f"quorate: {result.spec}", _format_result(result))
         for validation in [*_get_recent(VALIDATIONS)][-MAX_SHOWN:]:
-            _add(report, f"quorate validate: {validation.spec}", str(validation))
+            _add_section(report, f"quorate validate: {validation.spec}", str(validation))
     return report
 
 
@@ -55,7 +55,7 @@ def _get_recent(module: str) -> MutableSequence[Any]:
     return results
 
 
-def _add(report: pytest.TestReport, title: str, text: str) -> None:
+def _add_section(report: pytest.TestReport, title: str, text: str) -> None:
     """Add a section to the failure itself, so that `--show-capture=no` does not hide it."""
     add: Any = getattr(report.longrepr, "addsection", None)
     if add is None:
@@ -64,7 +64,7 @@ def _add(report: pytest.TestReport, title: str, text: str) -> None:
         add(title, text)
 
 
-def _text(result: Result) -> str:
+def _format_result(result: Result) -> str:
     """Render the command-line report, or a plain list if the report module cannot be imported."""
     try:
         checks, real = import_module("checker.report.checks"), import_module("checker.report.implementation")

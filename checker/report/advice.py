@@ -19,12 +19,12 @@ def advice(result: Result, proof: Proof) -> list[str]:
     return [text for rule in _RULES if (text := rule(result, proof)) is not None]
 
 
-def _names(names: Iterable[str]) -> str:
+def _join_names(names: Iterable[str]) -> str:
     return ", ".join(dict.fromkeys(names))
 
 
 def _false_lemmas(result: Result, proof: Proof) -> str | None:
-    names = _names(prop.name for prop in result.violated if prop.kind == "lemma")
+    names = _join_names(prop.name for prop in result.violated if prop.kind == "lemma")
     return (
         f"{names}: a lemma that a reachable state violates proves nothing. Weaken it, or drop it."
         if names
@@ -33,7 +33,7 @@ def _false_lemmas(result: Result, proof: Proof) -> str | None:
 
 
 def _missing_lemmas(result: Result, proof: Proof) -> str | None:
-    names = _names(failure.conjunct for failure in proof.failures if failure.reachable is False)
+    names = _join_names(failure.conjunct for failure in proof.failures if failure.reachable is False)
     if not names:
         return None
     text = (
@@ -41,21 +41,21 @@ def _missing_lemmas(result: Result, proof: Proof) -> str | None:
         "counterexample to induction does not"
     )
     if proof.cut:
-        return f"{text}. The search for lemmas did not finish ({proof.cut}): {_longer(proof)}."
+        return f"{text}. The search for lemmas did not finish ({proof.cut}): {_suggest_more_time(proof)}."
     if proof.candidates == 0:
         more = ", with more `--timeout`" if result.stopped else ""
         return f"{text}; or let `--find-lemmas` look for one{more}."
     return f"{text}; the {proof.candidates:,} candidates that were tried are not enough."
 
 
-def _longer(proof: Proof) -> str:
+def _suggest_more_time(proof: Proof) -> str:
     """Say how to give the lemma search more time. Without `--find-lemmas` it has its own time limit."""
     more = more_of([proof.cut])
     return f"allow {more}" if more else "`--find-lemmas` gives it all the time that `--timeout` allows"
 
 
 def _undecided_failures(result: Result, proof: Proof) -> str | None:
-    names = _names(failure.conjunct for failure in proof.failures if failure.reachable is None)
+    names = _join_names(failure.conjunct for failure in proof.failures if failure.reachable is None)
     if not names:
         return None
     return (
@@ -66,7 +66,9 @@ def _undecided_failures(result: Result, proof: Proof) -> str | None:
 
 
 def _unreached(result: Result, proof: Proof) -> str | None:
-    names = _names(prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds)
+    names = _join_names(
+        prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds
+    )
     if not names or result.stopped:  # a witness may still exist within the planned depth
         return None
     return f"{names}: search deeper with `--method bmc` and a larger `--depth`, or `quorate check`."
@@ -74,7 +76,7 @@ def _unreached(result: Result, proof: Proof) -> str | None:
 
 def _unknown(result: Result, proof: Proof) -> str | None:
     reached = {prop.name for prop in result.properties if prop.kind == "sometimes"}
-    undecided = _names(
+    undecided = _join_names(
         each.conjunct
         for each in proof.obligations
         if each.outcome == "unknown" and each.conjunct not in reached
@@ -105,12 +107,12 @@ def _fairness(result: Result, proof: Proof) -> str | None:
     if not undecided:
         return None
     refinements = [name.removesuffix(FAIRNESS) for name in undecided]
-    every = "".join(f" --property {name}" for name in refinements)
-    alone = "".join(f" --property {name}{STEPS}" for name in refinements)
-    return f"{_names(undecided)}: let `quorate check{every}` decide; `{alone.strip()}` proves only the safety part."
+    full_options = "".join(f" --property {name}" for name in refinements)
+    safety_options = "".join(f" --property {name}{STEPS}" for name in refinements)
+    return f"{_join_names(undecided)}: let `quorate check{full_options}` decide; `{safety_options.strip()}` proves only the safety part."
 
 
-def _paste(result: Result, proof: Proof) -> str | None:
+def _unsaved_lemmas(result: Result, proof: Proof) -> str | None:
     if not (count := sum(bool(lemma.source) for lemma in proof.found)):
         return None
     return f"keep the {counted(count, 'lemma')} found, to skip the search: `--save-lemmas FILE`, or copy from `--verbose`."
@@ -124,5 +126,5 @@ _RULES: list[Callable[[Result, Proof], str | None]] = [
     _unknown,
     _bounded,
     _fairness,
-    _paste,
+    _unsaved_lemmas,
 ]

@@ -85,12 +85,12 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         "exit_code": result.exit_code if exit_code is None else exit_code,
         "stopped": result.stopped,
         "stop_reason": stop_code(result.stopped),
-        "states": None if result.states is None else _states(result.states),
-        "symmetry": _symmetry(result.symmetry),
-        "compaction": _compaction(result),
+        "states": None if result.states is None else _encode_states(result.states),
+        "symmetry": _encode_symmetry(result.symmetry),
+        "compaction": _encode_compaction(result),
         "seconds": round(result.seconds, 3),
-        "properties": [_property(prop) for prop in result.properties],
-        "goals": [_property(goal) for goal in result.goals],
+        "properties": [_encode_property(prop) for prop in result.properties],
+        "goals": [_encode_property(goal) for goal in result.goals],
         "actions": {a.name: {"taken": a.taken, "added": a.added} for a in result.actions},
         "bounds_reached": [
             {
@@ -104,12 +104,12 @@ def result_data(result: Result, exit_code: int | None = None) -> dict[str, Any]:
         ],
         "notes": list(result.notes),
         "warnings": list(result.warnings),
-        "diagnostics": [_diagnostic(each) for each in (result.stopped, *result.notes) if each],
+        "diagnostics": [_encode_diagnostic(each) for each in (result.stopped, *result.notes) if each],
         "not_native": result.not_native,
-        "unfinished": None if result.unfinished is None else _unfinished(result.unfinished),
+        "unfinished": None if result.unfinished is None else _encode_unfinished(result.unfinished),
         "larger_bounds": larger_data(result.larger_bounds),
         "cluster": cluster_data(None if result.of_real_nodes else result.cluster),
-        "proof": None if result.proof is None else _proof(result.proof),
+        "proof": None if result.proof is None else _encode_proof(result.proof),
         "packages": [asdict(package) for package in result.packages],
         "from_cache": result.from_cache or None,
     }
@@ -120,7 +120,7 @@ def constants_data(constants: Iterable[tuple[str, Any]]) -> dict[str, Any]:
     return {name: encode_plain(value) for name, value in constants}
 
 
-def _diagnostic(diagnostic: Diagnostic) -> dict[str, Any]:
+def _encode_diagnostic(diagnostic: Diagnostic) -> dict[str, Any]:
     at = diagnostic.at
     return {
         "code": diagnostic.code.value,
@@ -131,7 +131,7 @@ def _diagnostic(diagnostic: Diagnostic) -> dict[str, Any]:
     }
 
 
-def _states(states: Counts) -> dict[str, Any]:
+def _encode_states(states: Counts) -> dict[str, Any]:
     return {
         "distinct": states.distinct,
         "generated": states.generated,
@@ -140,7 +140,7 @@ def _states(states: Counts) -> dict[str, Any]:
     }
 
 
-def _unfinished(progress: Unfinished) -> dict[str, Any]:
+def _encode_unfinished(progress: Unfinished) -> dict[str, Any]:
     return {
         "complete_depth": progress.complete_depth or None,
         "saved_in": progress.saved_in or None,
@@ -150,13 +150,13 @@ def _unfinished(progress: Unfinished) -> dict[str, Any]:
     }
 
 
-def _proof(proof: Proof) -> dict[str, Any]:
+def _encode_proof(proof: Proof) -> dict[str, Any]:
     return {
         "method": proof.method,
         "depth": proof.depth,
         "invariant": list(proof.invariant),
-        "obligations": [_obligation(each) for each in proof.obligations],
-        "failures": [_failure(each) for each in proof.failures],
+        "obligations": [_encode_obligation(each) for each in proof.obligations],
+        "failures": [_encode_failure(each) for each in proof.failures],
         "found": [{"name": each.name, "text": each.text, "source": each.source} for each in proof.found],
         "candidates": proof.candidates,
         "candidates_cut": proof.cut or None,
@@ -172,7 +172,7 @@ def _proof(proof: Proof) -> dict[str, Any]:
     }
 
 
-def _obligation(obligation: Obligation) -> dict[str, Any]:
+def _encode_obligation(obligation: Obligation) -> dict[str, Any]:
     return {
         "conjunct": obligation.conjunct,
         "action": obligation.action or None,
@@ -183,7 +183,7 @@ def _obligation(obligation: Obligation) -> dict[str, Any]:
     }
 
 
-def _failure(failure: InductionFailure) -> dict[str, Any]:
+def _encode_failure(failure: InductionFailure) -> dict[str, Any]:
     return {
         "conjunct": failure.conjunct,
         "action": failure.action or None,
@@ -196,16 +196,16 @@ def _failure(failure: InductionFailure) -> dict[str, Any]:
     }
 
 
-def _symmetry(used: SymmetryUsed | None) -> dict[str, Any] | None:
+def _encode_symmetry(used: SymmetryUsed | None) -> dict[str, Any] | None:
     return None if used is None else {"sorts": dict(used.sorts), "samples": used.samples}
 
 
-def _compaction(result: Result) -> dict[str, Any] | None:
+def _encode_compaction(result: Result) -> dict[str, Any] | None:
     used = result.compaction
     return None if used is None else {"bits": used.bits, "missed_probability": used.missed}
 
 
-def _property(prop: PropertyResult) -> dict[str, Any]:
+def _encode_property(prop: PropertyResult) -> dict[str, Any]:
     return {
         "name": prop.name,
         "title": prop.title,
@@ -244,12 +244,12 @@ def trace_data(trace: Trace) -> dict[str, Any]:
             {"assumption": each.assumption, "how": each.how, "steps": list(each.steps)}
             for each in trace.fairness
         ],
-        "beside": None if trace.beside is None else _beside(trace.beside),
+        "beside": None if trace.beside is None else _encode_beside(trace.beside),
         "decisive": trace.decisive and asdict(trace.decisive),
     }
 
 
-def _beside(trace: Trace) -> dict[str, Any]:
+def _encode_beside(trace: Trace) -> dict[str, Any]:
     """Convert the abstract trace of a refinement to JSON data. Each step says how it maps to the abstract model."""
     data = trace_data(trace)
     for step, counterpart in zip(data["steps"], trace.counterparts, strict=True):

@@ -18,38 +18,38 @@ from checker.result.trace import KeptAssumption, Trace
 
 START = "an initial state"
 
-FEWEST_TOGETHER = 5
+MIN_MERGED = 5
 """Minimum number of similar fairness assumptions that are merged into one row."""
 
-_NAMED = {"temporal": "the temporal property ", "refinement": "the refinement "}
+_KIND_PREFIXES = {"temporal": "the temporal property ", "refinement": "the refinement "}
 """Prefixes for the kinds of property whose name alone would not show the kind."""
 
-UNASSUMED = "no fairness is assumed: a behaviour may stop in any state, even if an action is enabled"
+NO_FAIRNESS = "no fairness is assumed: a behaviour may stop in any state, even if an action is enabled"
 
 
 def size_of(trace: Trace) -> str:
     """Describe the length of a trace: `of 3 steps`, or `of 1 step, then a loop of 4 forever`."""
     count = len(trace.steps) - 1
     if trace.loop is None:
-        return f"of {_steps(count)}"
+        return f"of {_format_steps(count)}"
     if trace.stops:
-        return f"of {_steps(count)}, then stuttering forever"
-    return f"of {_steps(trace.loop)}, then a loop of {count - trace.loop} forever"
+        return f"of {_format_steps(count)}, then stuttering forever"
+    return f"of {_format_steps(trace.loop)}, then a loop of {count - trace.loop} forever"
 
 
-def _steps(count: int) -> str:
+def _format_steps(count: int) -> str:
     return f"{count} step{'s' * (count != 1)}"
 
 
 def violation_lines(
     prop: PropertyResult, width: int, *, verbose: bool = False, mark: tuple[int, str] | None = None
 ) -> list[Line]:
-    """Format a violation: its trace, its reason and its hints. `mark` is a remark for one step number."""
+    """Format a violation: its trace, its reason and its hints. `mark` is a note for one step number."""
     heading = [] if prop.trace is None else trace_lines(prop.trace, width, verbose=verbose, mark=mark)
     reason = reason_lines(prop, width)
     if verbose:
         size = "" if prop.trace is None else f": {prop.trace.kind} {size_of(prop.trace)}"
-        title = f"{_NAMED.get(prop.kind, '')}{prop.title} is violated{size}"
+        title = f"{_KIND_PREFIXES.get(prop.kind, '')}{prop.title} is violated{size}"
         heading = [*wrapped(title, width, 0, "bold red"), *heading]
         reason = [each for text in prop.why for each in wrapped(text, width, hang=4)]
     reason = _add_stacks(prop, reason, width, verbose=verbose)
@@ -129,7 +129,7 @@ def trace_lines(
 def fairness_lines(fairness: Sequence[KeptAssumption], width: int) -> list[Line]:
     """Explain why a lasso is fair: list each assumption and how the loop satisfies it."""
     if not fairness:
-        return wrapped(UNASSUMED, width)
+        return wrapped(NO_FAIRNESS, width)
     rows = (wrapped(f"{assumption}: {how}", width, 2) for assumption, how in _merge_similar(fairness))
     return [line("fair, because", "bold"), *(each for row in rows for each in row)]
 
@@ -142,7 +142,7 @@ def _merge_similar(fairness: Sequence[KeptAssumption]) -> list[tuple[str, str]]:
     for assumption in fairness:
         count = alike[assumption.kind, assumption.how]
         title = assumption.assumption
-        if assumption.kind and count >= FEWEST_TOGETHER:
+        if assumption.kind and count >= MIN_MERGED:
             all_ = "all " if count == of_kind[assumption.kind] else ""
             among = "" if all_ else f" of {of_kind[assumption.kind]:,}"
             title = f"{assumption.kind} for {all_}{count:,}{among} values"

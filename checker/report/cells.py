@@ -38,8 +38,8 @@ def format_legend(marks: Iterable[Text]) -> str:
 def format_cell(cell: Cell, warnings: Sequence[str] = ()) -> Text:
     """Return a cell's coloured symbol. `warnings` are the warnings of the cell's model."""
     if cell.holds and warnings:
-        return Text(_mark(cell) + WARNING_MARK, "yellow")
-    return Text(_mark(cell), _style(cell))
+        return Text(_choose_symbol(cell) + WARNING_MARK, "yellow")
+    return Text(_choose_symbol(cell), _choose_style(cell))
 
 
 def format_notes(columns: Iterable[tuple[str, WithoutOne | ComparedModel]], width: int) -> list[Line]:
@@ -68,7 +68,7 @@ def describe_pass(cells: Sequence[Cell], warnings: Sequence[str]) -> str:
 
 def label_hint(cell: Cell) -> str:
     """Return the words that introduce the suggested `quorate check` command, such as "a counterexample"."""
-    return "more on this" if _mark(cell) == NEVER else "a counterexample"
+    return "more on this" if _choose_symbol(cell) == NEVER else "a counterexample"
 
 
 def is_violated(cell: Cell) -> bool:
@@ -76,7 +76,7 @@ def is_violated(cell: Cell) -> bool:
     return cell.verdict.evidence is Evidence.VIOLATED
 
 
-def _mark(cell: Cell) -> str:
+def _choose_symbol(cell: Cell) -> str:
     match cell.verdict.evidence:
         case Evidence.VIOLATED if cell.steps is None and not cell.lasso:
             return NEVER
@@ -88,7 +88,7 @@ def _mark(cell: Cell) -> str:
             return "✓" if cell.holds else "?"
 
 
-def _style(cell: Cell) -> str:
+def _choose_style(cell: Cell) -> str:
     if is_violated(cell):
         return "bold red"
     return "green" if cell.holds else "yellow"

@@ -111,8 +111,8 @@ class CheckReport(Report):
         caveats += f"; {counted(len(warnings), 'warning')}" * bool(warnings)
         named, limits = headline(self.outcomes) + caveats, escape(summarise_limits(warnings))
         counts = headline(self.outcomes, with_names=False) + caveats
-        least = counted(len(self.outcomes), "spec") + caveats
-        return fit_verdict_line(code, named + f" ({limits})" * bool(limits), named, counts, least)
+        shortest = counted(len(self.outcomes), "spec") + caveats
+        return fit_verdict_line(code, named + f" ({limits})" * bool(limits), named, counts, shortest)
 
     def text_of(
         self, outcome: Outcome, width: int = WIDTH, *, colour: bool = False, is_alone: bool = True
@@ -160,7 +160,7 @@ class CheckReport(Report):
             {
                 "schema": "quorate.results/1",
                 "exit_code": exit_code(self.outcomes),
-                "results": [_data(checked) for checked in self.outcomes],
+                "results": [_encode_outcome(checked) for checked in self.outcomes],
             }
         )
 
@@ -176,7 +176,7 @@ class CheckReport(Report):
         )
 
 
-def _data(outcome: Outcome) -> dict[str, Any]:
+def _encode_outcome(outcome: Outcome) -> dict[str, Any]:
     from checker.report import as_json
 
     if isinstance(outcome, Checked):
@@ -197,7 +197,7 @@ def findings_of(outcome: Outcome) -> list[Finding]:
     """Return the findings of one spec."""
     if isinstance(outcome, NotChecked):
         return [_error_finding(outcome.spec, problem) for problem in outcome.error.problems]
-    return [*_verdicts(outcome.result), *_caveats(outcome)]
+    return [*_list_verdicts(outcome.result), *_list_caveats(outcome)]
 
 
 def _error_finding(spec: str, problem: Problem) -> Finding:
@@ -206,22 +206,22 @@ def _error_finding(spec: str, problem: Problem) -> Finding:
     return Finding(spec, problem.code, "error", "not checked", problem.what, file, line, details)
 
 
-def _subject(result: Result) -> str:
+def _format_subject(result: Result) -> str:
     constants = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
     return f"{result.spec} ({constants})" if constants else result.spec
 
 
-def _verdicts(result: Result) -> Iterator[Finding]:
-    subject = _subject(result)
+def _list_verdicts(result: Result) -> Iterator[Finding]:
+    subject = _format_subject(result)
     for prop in result.properties:
-        file, line = place(_place(result, prop))
+        file, line = place(_locate(result, prop))
         message = prop.evidence or prop.doc or str(prop.verdict)
         violated = prop.verdict.evidence is Evidence.VIOLATED
         if violated and prop.doc:
             message = f"{message}. {prop.doc}"
-        details = _counterexample(prop) if violated else ""
+        details = _format_counterexample(prop) if violated else ""
         yield Finding(
-            subject, prop.name, _level(result, prop), str(prop.verdict), message, file, line, details
+            subject, prop.name, _choose_level(result, prop), str(prop.verdict), message, file, line, details
         )
     if not result.properties:
         file, line = place(dict(result.places).get(""))
@@ -230,7 +230,7 @@ def _verdicts(result: Result) -> Iterator[Finding]:
         yield Finding(subject, "exploration", level, str(result.verdict), message, file, line)
 
 
-def _level(result: Result, prop: PropertyResult) -> Level:
+def _choose_level(result: Result, prop: PropertyResult) -> Level:
     """Return the severity of a property's finding.
 
     An undecided property is a note if a violation ended the run, and otherwise a warning.
@@ -242,7 +242,7 @@ def _level(result: Result, prop: PropertyResult) -> Level:
     return "note" if result.violated else "warning"
 
 
-def _place(result: Result, prop: PropertyResult) -> Location | None:
+def _locate(result: Result, prop: PropertyResult) -> Location | None:
     """Return the source location for a property's finding.
 
     A deadlock has no method, so the last action of its trace is used. The fallback is the model's class.
@@ -252,7 +252,7 @@ def _place(result: Result, prop: PropertyResult) -> Location | None:
     return places.get(prop.name) or places.get(last or "") or places.get("")
 
 
-def _counterexample(prop: PropertyResult) -> str:
+def _format_counterexample(prop: PropertyResult) -> str:
     """Format the reason for a violation, its trace and any hints."""
     parts = ["\n".join(prop.why)]
     if prop.trace is not None:
@@ -261,17 +261,17 @@ def _counterexample(prop: PropertyResult) -> str:
     return "\n\n".join(part.strip("\n") for part in parts if part)
 
 
-def _caveats(checked: Checked) -> Iterator[Finding]:
+def _list_caveats(checked: Checked) -> Iterator[Finding]:
     """Yield a finding for each caveat of a result, and an error if --strict or --strict-bounds rejects the pass."""
     result = checked.result
     file, line = place(dict(result.places).get(""))
     if checked.exit_code != result.exit_code:
         why = "--strict or --strict-bounds rejects this pass because of a warning or a reached bound"
-        yield Finding(_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
+        yield Finding(_format_subject(result), junit.STRICT, "error", "not accepted", why, file, line)
     for label, message in list_caveats_with_coverage(result):
         level: Level = "warning" if label == "warning" else "note"
         about_run = (label, message) in cache_note(result)
-        yield Finding(_subject(result), label, level, label, message, file, line, about_run=about_run)
+        yield Finding(_format_subject(result), label, level, label, message, file, line, about_run=about_run)
 
 
 def headline(outcomes: Sequence[Outcome], *, with_names: bool = True) -> str:

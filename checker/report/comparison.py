@@ -92,7 +92,7 @@ def _build_table(comparison: Comparison) -> tuple[RenderableType, str]:
     marks = []
     for name in comparison.properties:
         cells = [(model.cell(name), model.caveats) for model in comparison.models]
-        row = [Text("·", "dim") if cell is None else format_cell(cell, doubts) for cell, doubts in cells]
+        row = [Text("·", "dim") if cell is None else format_cell(cell, caveats) for cell, caveats in cells]
         table.add_row(Text(name), *row)
         marks += row
     return table, format_legend(marks)

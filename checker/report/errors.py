@@ -25,7 +25,7 @@ from checker.frontend.display.escaping import escape
 from checker.lang.errors import Location, Problem, QuorateError, counted
 
 WIDTH = 100
-LONG = 400
+MAX_SOURCE_LINE = 400
 """Maximum number of characters shown of a source line."""
 MAX_TEXT = 10_000
 """Maximum length of a message, which may quote an arbitrarily long name from an input file."""
@@ -55,14 +55,14 @@ def render_problem(
     pen = _Pen(colour)
     lines = [f"{pen(f'{label}[{problem.code}]', RED)}{pen(': ' + escape(_clip(problem.what)), BOLD)}"]
     if problem.at is not None:
-        lines += _place(problem.at, pen)
+        lines += _format_location(problem.at, pen)
     for heading, style, text in (
         ("why", BLUE, problem.why),
         *(("note", BLUE, note) for note in problem.notes),
         ("instead", GREEN, problem.instead),
     ):
         if text:
-            lines += _paragraph(heading, style, text, pen, width)
+            lines += _wrap_paragraph(heading, style, text, pen, width)
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
@@ -76,24 +76,25 @@ class _Pen:
         return f"\x1b[{style}m{text}\x1b[0m" if self.colour else text
 
 
-def _place(at: Location, pen: _Pen) -> list[str]:
+def _format_location(at: Location, pen: _Pen) -> list[str]:
     """Format a location with its source line and carets under the offending code."""
-    given = at.source is not None
-    source = at.source if at.source is not None else _source_line(at)
+    has_own_source = at.source is not None
+    source = at.source if at.source is not None else _read_source_line(at)
     source = source.rstrip("\n")
-    number = "" if given else str(at.line)
+    number = "" if has_own_source else str(at.line)
     gutter = " " * len(number)
-    name = escape(at.file if given else f"{shorten(at.file)}:{at.line}:{at.column}")
+    name = escape(at.file if has_own_source else f"{shorten(at.file)}:{at.line}:{at.column}")
     lines = [f"{gutter}{pen('-->', BLUE)} {name}" if number else f" {pen('-->', BLUE)} {name}"]
     if not source:
         return lines
     end = at.end if at.end is not None else at.column + 1
     column = at.column
-    if len(source) > LONG:  # a whole file may be a single line
-        cut = max(0, column - LONG // 4)
-        source, column, end = source[cut : cut + LONG], column - cut, end - cut
+    if len(source) > MAX_SOURCE_LINE:  # a whole file may be a single line
+        cut = max(0, column - MAX_SOURCE_LINE // 4)
+        source, column, end = source[cut : cut + MAX_SOURCE_LINE], column - cut, end - cut
     column, end = (
-        len(escape(source[: max(0, each - 1)].ljust(min(each - 1, LONG + 1)))) + 1 for each in (column, end)
+        len(escape(source[: max(0, each - 1)].ljust(min(each - 1, MAX_SOURCE_LINE + 1)))) + 1
+        for each in (column, end)
     )
     source = escape(source)
     # Keep tabs in the padding, so that the carets line up with the source.
@@ -108,7 +109,7 @@ def _place(at: Location, pen: _Pen) -> list[str]:
     ]
 
 
-def _source_line(at: Location) -> str:
+def _read_source_line(at: Location) -> str:
     """Read the source line of a location. Only a regular file is reopened, since a pipe would block."""
     readable = at.file in linecache.cache or os.path.isfile(at.file)
     return linecache.getline(at.file, at.line) if readable else ""
@@ -117,10 +118,10 @@ def _source_line(at: Location) -> str:
 def _clip(text: str) -> str:
     if len(text) <= MAX_TEXT:
         return text
-    return f"{text[:LONG]}… ({len(text) - 2 * LONG:,} more characters) …{text[-LONG:]}"
+    return f"{text[:MAX_SOURCE_LINE]}… ({len(text) - 2 * MAX_SOURCE_LINE:,} more characters) …{text[-MAX_SOURCE_LINE:]}"
 
 
-def _paragraph(label: str, style: str, text: str, pen: _Pen, width: int) -> list[str]:
+def _wrap_paragraph(label: str, style: str, text: str, pen: _Pen, width: int) -> list[str]:
     """Wrap a labelled paragraph with a hanging indent, making paths relative to the working directory."""
     text = _clip(text).replace(f"{Path.cwd()}{os.sep}", "")
     indent = " " * (len(label) + 2)

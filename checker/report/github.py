@@ -15,21 +15,25 @@ from checker.report.findings import Finding
 
 def render(findings: Iterable[Finding]) -> str:
     """Render one workflow command for each error and warning."""
-    return "".join(f"{_command(finding)}\n" for finding in findings if finding.level in ("error", "warning"))
+    return "".join(
+        f"{_format_command(finding)}\n" for finding in findings if finding.level in ("error", "warning")
+    )
 
 
-def _command(finding: Finding) -> str:
+def _format_command(finding: Finding) -> str:
     properties = {"file": finding.file, "line": finding.line, "title": f"{finding.subject}: {finding.title}"}
-    given = ",".join(f"{name}={_property(str(value))}" for name, value in properties.items() if value)
+    assignments = ",".join(
+        f"{name}={_escape_property(str(value))}" for name, value in properties.items() if value
+    )
     message = f"{finding.message}\n\n{finding.details}" if finding.details else finding.message
-    return f"::{finding.level} {given}::{_data(message.rstrip())}"
+    return f"::{finding.level} {assignments}::{_escape_data(message.rstrip())}"
 
 
-def _data(text: str) -> str:
+def _escape_data(text: str) -> str:
     """Escape the message of a command, which a line break would otherwise end."""
     return escape(text.replace("%", "%25").replace("\r", "%0D").replace("\n", "%0A"))
 
 
-def _property(text: str) -> str:
+def _escape_property(text: str) -> str:
     """Escape a property value of a command, which a colon or comma would otherwise end."""
-    return _data(text).replace(":", "%3A").replace(",", "%2C")
+    return _escape_data(text).replace(":", "%3A").replace(",", "%2C")

@@ -42,6 +42,9 @@ MAX_LISTED = 12
 PREFIX_TAIL = 8
 """Number of operations shown from the end of the longest linearizable prefix."""
 
+MARGINS = 5
+"""Columns that every interval has beside its label: two ends, two spaces and one dash."""
+
 STYLES = {Verdict.HOLDS: "green", Verdict.VIOLATED: "bold red", Verdict.UNKNOWN: "yellow"}
 
 
@@ -60,12 +63,12 @@ def _format_report(judgement: Judgement, name: str, width: int) -> list[Line]:
     lines = [Line(((name, "bold"), (f"  {_describe_history(judgement)}", "")))]
     if judgement.violation is not None:
         lines += _format_violation(judgement.violation, judgement.object, judgement.model, width)
-    remarks = [
+    caveats = [
         *(f"note: {each}" for each in judgement.notes),
         *(f"warning: {each}" for each in judgement.warnings),
     ]
-    if remarks:
-        lines += [line(), *(each for remark in remarks for each in _wrapped(remark, width, 0, "yellow"))]
+    if caveats:
+        lines += [line(), *(each for caveat in caveats for each in _wrapped(caveat, width, 0, "yellow"))]
     if len(lines) > 1:
         lines.append(line())
     verdict = format_verdict_line(judgement.exit_code, escape(_summarise(judgement)))
@@ -212,25 +215,20 @@ def _draw_interval(bar: Bar) -> tuple[str, str]:
     return f"├{body[:-1]}{fill if bar.open else '┤'}", style
 
 
-MARGINS = 5
-
-
 def _list_operations(violation: Violation, helpers: Sequence[Operation], width: int) -> list[Line]:
     """List a violation's operations, one per line. Numbers show the order of their calls and returns."""
     operations = sorted([*_list_conflicting(violation), *helpers], key=lambda each: each.called)
     omitted, operations = len(operations[:-MAX_LISTED]), operations[-MAX_LISTED:]
-    moments = sorted(
-        moment for each in operations for moment in (each.called, each.returned) if moment is not None
-    )
+    times = sorted(time for each in operations for time in (each.called, each.returned) if time is not None)
     names = [escape(f"process {each.process}") for each in operations]
     column = max(map(len, names)) + 3
     conflicting = {id(each) for each in _list_conflicting(violation)}
     lines = _wrapped(f"{omitted:,} earlier ones, and then", width, 4) if omitted else []
     for each, name in zip(operations, names, strict=True):
-        end = "" if each.returned is None else moments.index(each.returned) + 1
+        end = "" if each.returned is None else times.index(each.returned) + 1
         suffix = "" if id(each) in conflicting else "   (may have taken effect or not)"
         mark = "  ✗" if each is violation.shown_culprit else ""
-        words = f"{moments.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{format_operation(each)}{suffix}{mark}"
+        words = f"{times.index(each.called) + 1:>3}-{end:<3} {name.ljust(column)}{format_operation(each)}{suffix}{mark}"
         lines += _wrapped(words, width, 4, "bold red" if mark else "", hang=8 + column)
     return lines
 
@@ -241,10 +239,10 @@ def _list_operations(violation: Violation, helpers: Sequence[Operation], width: 
 def render_json(judgement: Judgement, name: str) -> str:
     """Format the result as JSON, with the schema `quorate.history/1`."""
     with use_notation(judgement.notation):
-        return dump(_data(judgement, name))
+        return dump(_encode_judgement(judgement, name))
 
 
-def _data(judgement: Judgement, name: str) -> dict[str, Any]:
+def _encode_judgement(judgement: Judgement, name: str) -> dict[str, Any]:
     violation = judgement.violation
     return {
         "schema": SCHEMA,

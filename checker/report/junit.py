@@ -44,24 +44,26 @@ def render(result: Result, exit_code: int | None = None) -> str:
 
 def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     """Create the test suite for one result."""
-    cases = [_case(result, prop) for prop in result.properties] or [_exploration(result)]
+    cases = [_build_property_case(result, prop) for prop in result.properties] or [
+        _build_exploration_case(result)
+    ]
     if exit_code not in (None, result.exit_code):
         cases.append(_build_strict_case(result))
-    element = build_suite(result.spec + _constants(result), cases, f"{result.seconds:.3f}")
-    element.attrib.update(_file(result))
+    element = build_suite(result.spec + _format_constants(result), cases, f"{result.seconds:.3f}")
+    element.attrib.update(_build_file_attribute(result))
     failed = {failure.conjunct for failure in _failures(result)}
     if others := _format_induction_failures(result, failed - {prop.name for prop in result.properties}):
         add_output(element, others)
     return element
 
 
-def _constants(result: Result) -> str:
+def _format_constants(result: Result) -> str:
     """Format the constants as a suffix for names, so that two instances of a spec are distinct tests."""
     values = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
     return f" ({values})" if values else ""
 
 
-def _file(result: Result) -> dict[str, str]:
+def _build_file_attribute(result: Result) -> dict[str, str]:
     """Return the suite's `file` attribute, if the spec is below the current folder, as in a checkout."""
     at = dict(result.places).get("")
     name = "" if at is None else shorten(at.file)
@@ -69,22 +71,22 @@ def _file(result: Result) -> dict[str, str]:
 
 
 def _build_empty_case(result: Result, name: str, time: str = "0") -> ET.Element:
-    return build_case(result.spec, name + _constants(result), time)
+    return build_case(result.spec, name + _format_constants(result), time)
 
 
-def _case(result: Result, prop: PropertyResult) -> ET.Element:
-    case = _build_empty_case(result, stable_name(prop.name), _time(result, prop))
+def _build_property_case(result: Result, prop: PropertyResult) -> ET.Element:
+    case = _build_empty_case(result, stable_name(prop.name), _format_time(result, prop))
     message = f"{prop.verdict}: {prop.evidence}" if prop.evidence else str(prop.verdict)
     if prop.verdict.evidence is Evidence.VIOLATED:
         add_problem(case, "failure", "violated", message, _format_violation(result, prop))
     elif prop.holds:
-        add_output(case, "\n".join([message, *_reservations(result)]))
+        add_output(case, "\n".join([message, *_list_caveats(result)]))
     elif result.violated:
-        more = _format_induction_failures(result, {prop.name}) or _explain_undecided(result)
-        add_problem(case, "skipped", "inconclusive", f"not settled; {message}", more)
+        details = _format_induction_failures(result, {prop.name}) or _explain_undecided(result)
+        add_problem(case, "skipped", "inconclusive", f"not settled; {message}", details)
     else:
-        more = _format_induction_failures(result, {prop.name}) + "\n".join(_reservations(result))
-        add_problem(case, "error", "inconclusive", message, more)
+        details = _format_induction_failures(result, {prop.name}) + "\n".join(_list_caveats(result))
+        add_problem(case, "error", "inconclusive", message, details)
     return case
 
 
@@ -92,23 +94,23 @@ def _explain_undecided(result: Result) -> str:
     """Explain that a property is undecided because another one was violated, and how to continue."""
     names = ", ".join(item.name for item in result.violated)
     option = "--skip-property NAME" if result.of_real_nodes else "--keep-going"
-    more = f" {option} looks for further violations." if result.mode == "check" else ""
-    return f"This is not a pass: {names} ended the run before this was known.{more}"
+    details = f" {option} looks for further violations." if result.mode == "check" else ""
+    return f"This is not a pass: {names} ended the run before this was known.{details}"
 
 
 def _build_strict_case(result: Result) -> ET.Element:
     """Create the failing test case for a pass whose warnings are treated as errors."""
     case = _build_empty_case(result, STRICT)
     message = "every property holds, but with the following caveats"
-    add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
+    add_problem(case, "error", "inconclusive", message, "\n".join(_list_caveats(result)))
     return case
 
 
-def _reservations(result: Result) -> list[str]:
+def _list_caveats(result: Result) -> list[str]:
     return [f"{label}: {text}" for label, text in list_caveats_with_coverage(result)]
 
 
-def _time(result: Result, prop: PropertyResult) -> str:
+def _format_time(result: Result, prop: PropertyResult) -> str:
     """Return the solver time for one conjunct of a proof. A search has no time per property."""
     if result.proof is None:
         return "0"
@@ -130,13 +132,13 @@ def _format_induction_failures(result: Result, conjuncts: set[str]) -> str:
     return render_lines(lines) if lines else ""
 
 
-def _exploration(result: Result) -> ET.Element:
+def _build_exploration_case(result: Result) -> ET.Element:
     """Create the only test case of a run that checked no property."""
     case = _build_empty_case(result, "exploration")
     if not result.holds:
         message = f"{result.verdict}: {result.stopped or 'no property was checked'}"
-        add_problem(case, "error", "inconclusive", message, "\n".join(_reservations(result)))
-    add_output(case, "\n".join(_reservations(result)))
+        add_problem(case, "error", "inconclusive", message, "\n".join(_list_caveats(result)))
+    add_output(case, "\n".join(_list_caveats(result)))
     return case
 
 
@@ -146,7 +148,7 @@ def _format_violation(result: Result, prop: PropertyResult) -> str:
     """
     places = dict(result.places)
     at = places.get(prop.name) or places.get("")
-    heading = f"{prop.name} of {result.spec}{_constants(result)}{_format_location(at)}"
+    heading = f"{prop.name} of {result.spec}{_format_constants(result)}{_format_location(at)}"
     why = "\n".join(prop.why)
     trace = (
         ""

@@ -14,14 +14,16 @@ EMPTY = "-"
 
 def format_state(trace: Trace, number: int) -> str:
     """Format the summary of the lane that takes a step, after that step."""
-    state = _of_actor(trace, number)
-    return " ".join(text for text in (_words(state), _boxes(state)) if text not in ("", EMPTY))
+    state = _find_actor_state(trace, number)
+    return " ".join(text for text in (_format_words(state), _format_boxes(state)) if text not in ("", EMPTY))
 
 
 def tabulate_states(trace: Trace) -> tuple[str, list[str]]:
     """Return a header, and a row for each step: the acting lane's summary, and a column for the boxes of each lane."""
-    table = [[_boxes(state) for state in step.lanes] or [""] * len(trace.lanes) for step in trace.steps]
-    actors = [_words(_of_actor(trace, number)) for number in range(len(trace.steps))]
+    table = [
+        [_format_boxes(state) for state in step.lanes] or [""] * len(trace.lanes) for step in trace.steps
+    ]
+    actors = [_format_words(_find_actor_state(trace, number)) for number in range(len(trace.steps))]
     if not any(text not in ("", EMPTY) for row in table for text in row):
         return "", actors
     names = [show(lane) for lane in trace.lanes]
@@ -36,16 +38,16 @@ def tabulate_states(trace: Trace) -> tuple[str, list[str]]:
     ]
 
 
-def _words(state: LaneState | None) -> str:
+def _format_words(state: LaneState | None) -> str:
     return ", ".join(part for part in state or () if isinstance(part, str) and part)
 
 
-def _boxes(state: LaneState | None) -> str:
+def _format_boxes(state: LaneState | None) -> str:
     rows = [part for part in state or () if isinstance(part, tuple)]
     return " ".join("".join(f"[{item}]" for item in row) for row in rows if row) or EMPTY * bool(rows)
 
 
-def _of_actor(trace: Trace, number: int) -> LaneState | None:
+def _find_actor_state(trace: Trace, number: int) -> LaneState | None:
     step = trace.steps[number]
     if step.event is None or step.event.at not in trace.lanes or not step.lanes:
         return None

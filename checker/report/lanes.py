@@ -39,7 +39,7 @@ _COUNTERPARTS = {"stutter": "stutters", "initial": "an initial state", "state": 
 class _Row:
     """A step. Each of its `changes` has a text and the place of its statement. `place` stands in if they have none.
 
-    `numbers` is a range, such as `1-2`, if the row includes steps that have nothing to tell.
+    `numbers` is a range, such as `1-2`, if the row includes silent steps: those with no label and no changes.
     """
 
     number: int
@@ -67,7 +67,7 @@ class _Frame:
 def draw(
     trace: Trace, width: int = 100, *, verbose: bool = False, mark: tuple[int, str] | None = None
 ) -> list[Line]:
-    """Return the table. `mark` is a remark for one step number, and `verbose` adds the details of each step."""
+    """Return the table. `mark` is a note for one step number, and `verbose` adds the details of each step."""
     rows = [_describe(trace, number, verbose=verbose) for number in range(1, len(trace.steps))]
     title = "changes" * any(row.changes for row in rows)
     if not title and any(step.lanes for step in trace.steps):  # as for real nodes, and in exercises
@@ -151,7 +151,7 @@ def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
 
 
 def _fold(rows: Sequence[_Row], marked: Container[int | None]) -> list[_Row]:
-    """Merge each step that has nothing to tell with an adjacent step of its process, unless either is `marked`."""
+    """Merge each silent step with an adjacent step of its process, unless either is `marked`."""
     folded: list[_Row] = []
     for row in rows:
         last = folded[-1] if folded else None
@@ -173,8 +173,8 @@ def _list_details(trace: Trace, number: int) -> Iterator[str]:
         yield f"by {format_action(step)}"
     yield from dict.fromkeys([step.source, *(f"{each.place}  {each.text}" for each in step.statements)])
     shown = changes(before.visible, step.visible, bookkeeping=False)
-    found = [] if trace.has_processes else changes(before.visible, step.visible)
-    yield ", ".join(text for _, text in format_changes([c for c in found if c not in shown], full=True))
+    all_changes = [] if trace.has_processes else changes(before.visible, step.visible)
+    yield ", ".join(text for _, text in format_changes([c for c in all_changes if c not in shown], full=True))
     yield step.outcome or format_state(trace, number)
 
 
@@ -195,8 +195,8 @@ def _counterpart_lines(trace: Trace, number: int, width: int, indent: int, *, ve
     if not number:
         text += f": {show(steps[0].state)}"
     elif counterpart == "none" or (verbose and counterpart == "step"):
-        found = format_changes(changes(steps[number - 1].state, steps[number].state), full=True)
-        text += f": {', '.join(change for _, change in found)}"
+        texts = format_changes(changes(steps[number - 1].state, steps[number].state), full=True)
+        text += f": {', '.join(change for _, change in texts)}"
     return wrapped(f"│ {text}", width, indent, "bold red" if counterpart == "none" else "dim")
 
 
@@ -207,7 +207,7 @@ def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict
     """Return the lines for each step number, and the header under -1."""
     files = Counter(_file_of(place) for row in rows for place in row.places)
     digits, options = max(len(row.numbers) for row in rows), []
-    # The name of the usual file moves to the header if that saves rows.
+    # The name of the most common file moves to the header if that saves rows.
     for file in ("", *(name for name, _ in files.most_common(1))):
         groups = ((row, group) for row in rows for _, group in groupby(row.places, _file_of))
         source = max((len(_join_places(group, row, file)) for row, group in groups), default=0)
@@ -224,9 +224,9 @@ def _lay_out(trace: Trace, rows: Sequence[_Row], width: int, title: str) -> dict
         below = frame.below or " " * len(start)
         labels = [start + first.text, *(below + each.text for each in rest)]
         for label, right in zip_longest(labels, _pack(row, room - split - GAP)):
-            text, made_by = right or ("", [])
+            text, places = right or ("", [])
             body = f"{label or below:<{split}}{' ' * GAP}{text}".rstrip()
-            cells.append((row, body, _join_places(made_by, row, file)))
+            cells.append((row, body, _join_places(places, row, file)))
     header = f"{frame.header:<{split}}{' ' * GAP}{title}".rstrip()
     end = min(room, max(len(header), *(len(body) for _, body, _ in cells)))
     header = f"{header:<{min(end, width - digits - 2 * GAP - len(file))}}{' ' * GAP}{file}".rstrip()
@@ -249,18 +249,18 @@ def _list_frames(trace: Trace, rows: Sequence[_Row], room: int) -> Iterator[_Fra
             sizes = (max(len(name), min(each, cap)) + GAP for name, each in zip(names, widths, strict=True))
             offsets = dict(zip(names, accumulate(sizes, initial=0), strict=False))
             if {row.actor for row in rows} <= offsets.keys():
-                yield _Frame(_place(offsets), [" " * offsets[row.actor] for row in rows])
+                yield _Frame(_format_header(offsets), [" " * offsets[row.actor] for row in rows])
     elif names:
         columns = [*accumulate((max(MIN_LANE, len(name) + 1) for name in names), initial=0)][:-1]
         lanes = dict(zip(trace.lanes, columns, strict=True))
         below = "".join("│" if index in columns else " " for index in range(columns[-1] + 1 + GAP))
         starts = [_draw_event(trace.steps[row.number], lanes, below) for row in rows]
-        yield _Frame(_place(dict(zip(names, columns, strict=True))), starts, below)
+        yield _Frame(_format_header(dict(zip(names, columns, strict=True))), starts, below)
     longest = max(len(row.actor) for row in rows)
     yield _Frame("", [row.actor.ljust(longest and longest + GAP) for row in rows])
 
 
-def _place(columns: dict[str, int]) -> str:
+def _format_header(columns: dict[str, int]) -> str:
     row = ""
     for text, column in columns.items():
         row = row[:column].ljust(column) + text
@@ -332,8 +332,8 @@ def _file_of(place: str) -> str:
     return place.rpartition(":")[0]
 
 
-def _join_places(places: Iterable[str], row: _Row, usual: str) -> str:
-    """Format places in one file as `lock.py:26,27`, or as `:26,27` if their row runs only in the `usual` file."""
+def _join_places(places: Iterable[str], row: _Row, main_file: str) -> str:
+    """Format places in one file as `lock.py:26,27`, or as `:26,27` if their row runs only in `main_file`."""
     first, *rest = [*dict.fromkeys(filter(None, places))] or [""]
-    first = first.removeprefix(usual) if {*map(_file_of, row.places)} == {usual} else first
+    first = first.removeprefix(main_file) if {*map(_file_of, row.places)} == {main_file} else first
     return ",".join([first, *(each.rpartition(":")[2] for each in rest)])

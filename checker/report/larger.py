@@ -37,13 +37,15 @@ def list_instances(result: Result) -> list[Row]:
     faults = {
         name: show(value) for name, value in sorted(result.constants) if name in _format_faults(cluster)
     }
-    own = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
+    base = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
     outcome = "not finished" if result.stopped else "holds" if result.holds else "no violation"
-    rows = [Row(own | _format_faults(cluster), outcome + _format_exceptions(cluster))]
-    rows += [Row(own, outcome)] if cluster and cluster.bounded else []  # a bounded search took the exceptions
+    rows = [Row(base | _format_faults(cluster), outcome + _format_exceptions(cluster))]
+    rows += (
+        [Row(base, outcome)] if cluster and cluster.bounded else []
+    )  # a bounded search took the exceptions
     simulated = [attempt for attempt in attempts if attempt.sample and attempt.sample.nodes]
     for attempt in (attempt for attempt in attempts if attempt not in simulated):
-        values = own | {name: show(value) for name, value in attempt.constants}
+        values = base | {name: show(value) for name, value in attempt.constants}
         values |= {IN_FLIGHT: "any"} if attempt.unbounded else {}
         row = Row(values | _format_faults(attempt.cluster), _format_outcome(attempt))
         rows += [row] * (row not in rows)
@@ -62,8 +64,8 @@ def _format_exceptions(size: ClusterSize | None) -> str:
 def _format_outcome(attempt: WithLarger) -> str:
     """Walks that were stopped are listed with what they covered, not as a search that could be finished."""
     if (sample := attempt.sample) is not None:
-        remarks = [f"{sample.abandoned:,} abandoned"] * bool(sample.abandoned) + [attempt.said]
-        text = ", ".join(filter(None, [f"sampled: {counted(sample.walks, 'random walk')}", *remarks]))
+        notes = [f"{sample.abandoned:,} abandoned"] * bool(sample.abandoned) + [attempt.said]
+        text = ", ".join(filter(None, [f"sampled: {counted(sample.walks, 'random walk')}", *notes]))
     else:
         text = "cannot be checked" if attempt.outcome == "refused" else attempt.outcome
         text += _format_exceptions(attempt.cluster)
@@ -140,8 +142,8 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
 
     def format_command(name: str, attempts: Sequence[WithLarger], *options: str) -> str:
         raised = {name: show(value) for attempt in attempts for name, value in attempt.constants}
-        spec, *given = arguments
-        kept = [text for text in given if text.partition("=")[0].strip() not in raised]
+        spec, *assignments = arguments
+        kept = [text for text in assignments if text.partition("=")[0].strip() not in raised]
         constants = (word for text in (*kept, *map("=".join, raised.items())) for word in ("-c", text))
         return shlex.join(["quorate", name, spec, *constants, *options])
 
@@ -165,7 +167,7 @@ def cluster_data(size: ClusterSize | None) -> dict[str, Any] | None:
     return None if size is None else asdict(size) | {"bounded": list(size.bounded)}
 
 
-def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
+def larger_data(attempts: Sequence[WithLarger]) -> list[dict[str, Any]]:
     """Convert the checks with larger bounds to JSON data."""
     return [
         {
@@ -179,5 +181,5 @@ def larger_data(tried: Sequence[WithLarger]) -> list[dict[str, Any]]:
             "unbounded_network": attempt.unbounded,
             "cluster": cluster_data(attempt.cluster),
         }
-        for attempt in tried
+        for attempt in attempts
     ]

@@ -46,6 +46,6 @@ def lines_of(lines: Iterable[Line]) -> RenderableType:
 def table_of(*columns: tuple[str, bool], gap: int = GAP) -> Table:
     """Create a borderless table. Each column is a pair of its title and whether it is right-aligned."""
     table = Table(box=None, pad_edge=False, padding=(0, gap, 0, 0), show_edge=False, header_style="dim")
-    for title, numbers in columns:
-        table.add_column(title, justify="right" if numbers else "left", overflow="fold")
+    for title, is_numeric in columns:
+        table.add_column(title, justify="right" if is_numeric else "left", overflow="fold")
     return table

@@ -10,31 +10,31 @@ from checker.result.library_run import LibraryResult
 from checker.result.result import Result
 
 WIDTH = 160
-ID = 42
+ID_WIDTH = 42
 
 
 def line_of(checked: LibraryResult, *, colour: bool = False) -> str:
     """Format the outcome of one model, or how it differs from the manifest, followed by the warnings of a pass."""
-    good = checked.difference is None
+    is_expected = checked.difference is None
     outcome = (
         _describe(checked.result)
-        if good and checked.result is not None
+        if is_expected and checked.result is not None
         else f"NOT AS EXPECTED: {checked.difference}"
     )
-    mark = ("✓ ", "green") if good else ("✗ ", "bold red")
-    line = Line((mark, (checked.spec.ljust(ID), ""), (" " + outcome, "")))
-    warnings = [Line(((f"  warning: {text}", "bold yellow"),)) for text in _warnings(checked)]
+    mark = ("✓ ", "green") if is_expected else ("✗ ", "bold red")
+    line = Line((mark, (checked.spec.ljust(ID_WIDTH), ""), (" " + outcome, "")))
+    warnings = [Line(((f"  warning: {text}", "bold yellow"),)) for text in _list_warnings(checked)]
     return render_lines([line, *warnings], width=WIDTH, colour=colour)
 
 
-def _warnings(checked: LibraryResult) -> tuple[str, ...]:
+def _list_warnings(checked: LibraryResult) -> tuple[str, ...]:
     """Return the warnings of a model that has no violation."""
     return () if checked.result is None or checked.result.violated else checked.result.warnings
 
 
 def _describe(result: Result) -> str:
     if not result.violated:
-        return f"{result.verdict}, {_states(result):,} states, {result.seconds:.1f} s"
+        return f"{result.verdict}, {_count_states(result):,} states, {result.seconds:.1f} s"
     (prop,) = result.violated
     assert prop.trace is not None
     length = (
@@ -45,7 +45,7 @@ def _describe(result: Result) -> str:
     return f"violated as expected: {prop.name}, {length}, {result.seconds:.1f} s"
 
 
-def _states(result: Result) -> int:
+def _count_states(result: Result) -> int:
     assert result.states is not None
     return result.states.represented or result.states.distinct
 
@@ -53,7 +53,7 @@ def _states(result: Result) -> int:
 def total(results: Sequence[LibraryResult], seconds: float, *, interrupted: bool) -> str:
     """Summarise how many models were checked and how many differed from the manifest."""
     wrong = sum(checked.difference is not None for checked in results)
-    warned = sum(bool(_warnings(checked)) for checked in results)
+    warned = sum(bool(_list_warnings(checked)) for checked in results)
     warnings = f", {warned} with warnings" if warned else ""
     outcome = f"{wrong} not as expected" if wrong else "all as expected"
     return f"{len(results)} models, {outcome}{warnings}; {seconds:.0f} s" + (

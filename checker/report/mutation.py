@@ -92,7 +92,7 @@ def _count_outcomes(mutation: Mutation) -> str:
     if not mutation.total:
         return "there is nothing to mutate, so nothing was tested"
     of_steps = mutation.about == "steps"
-    item, several = ("mutant", "mutants") if of_steps else ("part of a property", "parts of properties")
+    singular, plural = ("mutant", "mutants") if of_steps else ("part of a property", "parts of properties")
     survive = sum(item.survives for item in mutation.tried)
     fates = Counter(item.fate for item in mutation.tried if item.accepted is None)
     numbers = {
@@ -102,7 +102,7 @@ def _count_outcomes(mutation: Mutation) -> str:
         "undecided": fates["undecided"],
         "not tried": mutation.total - len(mutation.tried),
     }
-    parts = [f"{mutation.total} {item if mutation.total == 1 else several}"]
+    parts = [f"{mutation.total} {singular if mutation.total == 1 else plural}"]
     parts.append(f"{fates['noticed']} {'killed' if of_steps else 'needed'}")
     parts += [f"{number} {what}" for what, number in numbers.items() if number or what == "survive"]
     count = len(mutation.unmutated)

@@ -22,7 +22,7 @@ from checker.tools.history.judgement import Judgement
 COLOURS = {True: "#24803c", False: "#c62828", None: "#a26200"}
 """The colours for holds, violated and undecided, readable on light and dark pages."""
 
-MOST_RUNS = 3
+MAX_TRACES = 3
 """Maximum number of traces drawn. The table lists every violation."""
 
 
@@ -30,76 +30,80 @@ def html(shown: Any) -> str:
     """Render an instance of an `InNotebook` subclass as HTML."""
     match shown:
         case Result():
-            return _result(shown)
+            return _render_result(shown)
         case PropertyResult():
-            return _table(("property", "verdict", "evidence"), [_row(shown)]) + _violation(shown, "")
+            return _table(("property", "verdict", "evidence"), [_render_row(shown)]) + _render_violation(
+                shown, ""
+            )
         case Trace():
-            return _run(shown.model or shown.kind, shown)
+            return _render_trace(shown.model or shown.kind, shown)
         case Difference():
-            return _difference(shown)
+            return _render_difference(shown)
         case Judgement():
             return _image(picture.render(shown, str(shown.object)), shown.words)
         case _:
             raise TypeError(f"a notebook shows no {type(shown).__name__}")
 
 
-def _result(result: Result) -> str:
+def _render_result(result: Result) -> str:
     constants = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
-    parts = [_headline(result.spec, str(result.verdict), _state(result)), _small(constants)]
-    parts.append(_table(("property", "verdict", "evidence"), [_row(prop) for prop in result.properties]))
+    parts = [_headline(result.spec, str(result.verdict), _classify(result)), _small(constants)]
+    parts.append(
+        _table(("property", "verdict", "evidence"), [_render_row(prop) for prop in result.properties])
+    )
     parts += [_small(f"{label}: {text}") for label, text in list_caveats_with_coverage(result)]
     drawn = [prop for prop in result.violated if prop.trace is not None]
-    parts += [_violation(prop, result.spec) for prop in drawn[:MOST_RUNS]]
+    parts += [_render_violation(prop, result.spec) for prop in drawn[:MAX_TRACES]]
     return "".join(parts)
 
 
-def _state(result: Result | PropertyResult) -> bool | None:
+def _classify(result: Result | PropertyResult) -> bool | None:
     """Return True if a result holds, False if it is violated, and None if it is undecided."""
     if result.verdict.evidence is Evidence.VIOLATED:
         return False
     return True if result.holds else None
 
 
-def _row(prop: PropertyResult) -> tuple[str, str, str]:
-    return escape(prop.title), _coloured(str(prop.verdict), _state(prop)), escape(prop.evidence)
+def _render_row(prop: PropertyResult) -> tuple[str, str, str]:
+    return escape(prop.title), _coloured(str(prop.verdict), _classify(prop)), escape(prop.evidence)
 
 
-def _violation(prop: PropertyResult, spec: str) -> str:
+def _render_violation(prop: PropertyResult, spec: str) -> str:
     """Render the reason for a violation and its trace; empty if there is no counterexample."""
     if prop.trace is None or prop.verdict.evidence is not Evidence.VIOLATED:
         return ""
     why = "\n".join(outline(prop.why))
     name = f"{spec}: {prop.title}" if spec else prop.title
-    return f"<p><b>{escape(prop.title)}</b>: {escape(prop.doc)}</p>{_plain(why)}{_run(name, prop.trace)}"
+    return f"<p><b>{escape(prop.title)}</b>: {escape(prop.doc)}</p>{_preformatted(why)}{_render_trace(name, prop.trace)}"
 
 
-def _run(name: str, trace: Trace) -> str:
+def _render_trace(name: str, trace: Trace) -> str:
     title = f"{name}, {trace.kind} {size_of(trace)}"
     return _image(sequence.picture(sequence.Run(title, trace)), title)
 
 
-def _difference(found: Difference) -> str:
-    summary = difference.format_headline(found)
-    state = {0: True, 1: False}.get(found.exit_code)
+def _render_difference(diff: Difference) -> str:
+    summary = difference.format_headline(diff)
+    state = {0: True, 1: False}.get(diff.exit_code)
     rows = [
         (
             escape(prop.name),
             *(
-                "" if version is None else _coloured(str(version.verdict), _state(version))
+                "" if version is None else _coloured(str(version.verdict), _classify(version))
                 for version in (prop.old, prop.new)
             ),
             escape(prop.outcome),
         )
-        for prop in found.properties
+        for prop in diff.properties
     ]
-    lost = [prop.new for prop in found.lost if prop.new is not None]
-    if found.mixture is not None and found.mixture.refuted is not None:
-        lost.append(found.mixture.refuted)
+    lost = [prop.new for prop in diff.lost if prop.new is not None]
+    if diff.mixture is not None and diff.mixture.refuted is not None:
+        lost.append(diff.mixture.refuted)
     return "".join(
         [
-            _headline(f"{found.old} → {found.new}", summary, state),
-            _table(("property", found.old, found.new, ""), rows),
-            *(_violation(prop, found.new) for prop in lost[:MOST_RUNS]),
+            _headline(f"{diff.old} → {diff.new}", summary, state),
+            _table(("property", diff.old, diff.new, ""), rows),
+            *(_render_violation(prop, diff.new) for prop in lost[:MAX_TRACES]),
         ]
     )
 
@@ -119,7 +123,7 @@ def _small(text: str) -> str:
     return f"<p><small>{escape(text)}</small></p>" if text else ""
 
 
-def _plain(text: str) -> str:
+def _preformatted(text: str) -> str:
     return f"<pre>{escape(text)}</pre>" if text else ""
 
 

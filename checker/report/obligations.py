@@ -1,7 +1,7 @@
 """Renders the obligations of a proof as a table, both in the report and live while the proof runs.
 
     conjunct           initial   rm_prepares   tm_commits
-    consistency    ✓ 0.01    ✓ 0.02        ✗ 0.11
+    consistency        ✓ 0.01    ✓ 0.02        ✗ 0.11
 
 If that is too wide, each conjunct shows its counts, its total time and its slowest action instead.
 """
@@ -56,9 +56,7 @@ def cells_of(obligations: Iterable[Obligation]) -> dict[tuple[str, str], Cell]:
     for each in obligations:
         key = (each.conjunct, each.step)
         cell = cells.get(key, Cell("proved", 0.0))
-        worst: Outcome = "proved"
-        for outcome in ("unknown", "refuted"):
-            worst = outcome if outcome in (cell.outcome, each.outcome) else worst
+        worst = max(cell.outcome, each.outcome, key=("proved", "unknown", "refuted").index)
         cells[key] = Cell(worst, cell.seconds + each.seconds)
     return cells
 
@@ -143,7 +141,7 @@ def progress_view(progress: ProofProgress, seconds: float, *, width: int, height
     grid = Grid(cells_of(finished), conjuncts, actions, "initial", waiting=True)
     rows, hidden = conjuncts, 0
     if len(conjuncts) + 6 > height:
-        rows = [name for name in conjuncts if not _done(grid, name)]
+        rows = [name for name in conjuncts if not _is_proved(grid, name)]
         hidden = len(conjuncts) - len(rows)
     expected = len(progress.conjuncts) * len(progress.actions)
     text = f"{progress.phase}   {len(finished)}{f' of {expected}' if expected else ''} obligations"
@@ -156,6 +154,6 @@ def progress_view(progress: ProofProgress, seconds: float, *, width: int, height
     return Group(*parts)
 
 
-def _done(grid: Grid, conjunct: str) -> bool:
+def _is_proved(grid: Grid, conjunct: str) -> bool:
     cells = [grid.cells.get((conjunct, action)) for action in grid.actions]
     return all(cell is not None and cell.outcome == "proved" for cell in cells)

@@ -28,20 +28,27 @@ FIRST: dict[Method, str] = {"induction": "initial", "k-induction": "first steps"
 
 def proof_parts(result: Result, proof: Proof, width: int) -> list[RenderableType]:
     """Return the summary of a proof, the lemmas found and the table of obligations."""
-    parts: list[RenderableType] = [lines_of(_summary(result, proof, width))]
+    parts: list[RenderableType] = [lines_of(_format_summary(result, proof, width))]
     if proof.obligations:
         parts += [Text(), obligations_table(_merge_unprintable(proof), FIRST[proof.method], width)]
-    rest = [*_open(proof.obligations, width), *_bounds(proof, width), *_found(proof)]
+    rest = [
+        *_format_undecided(proof.obligations, width),
+        *_format_bounds(proof, width),
+        *_format_lemmas(proof),
+    ]
     return [*parts, lines_of(rest)] if rest else parts
 
 
 def brief_proof_lines(result: Result, proof: Proof, width: int) -> list[Line]:
     """Format the limits of a proof, its first counterexample to induction unless a property is false, and the advice."""
-    lines = [*_bounds(proof, width)[1:], *_cross_checks(proof, width)]
+    lines = [*_format_bounds(proof, width)[1:], *_format_cross_checks(proof, width)]
     if proof.failures and not result.violated:
         first, others = proof.failures[0], len(proof.failures) - 1
         more = f" ({others} more with --verbose)" * bool(others)
-        lines += [line(), *wrapped(f"{first.trace.kind}: {_claim(first)}{more}", width, 0, "bold yellow")]
+        lines += [
+            line(),
+            *wrapped(f"{first.trace.kind}: {_describe_failure(first)}{more}", width, 0, "bold yellow"),
+        ]
         lines += [*_trace_lines(first, width, verbose=False), line()]
         lines += [each for text in outline(first.why) for each in wrapped(text, width, hang=4)]
         lines += wrapped(_describe_reachability(first), width)
@@ -53,7 +60,7 @@ def failures_of(result: Result, proof: Proof, width: int) -> list[Line]:
     return [
         each
         for failure in proof.failures
-        for each in failure_lines(failure, width, repeated=_repeated(failure, result))
+        for each in failure_lines(failure, width, repeated=_is_repeated(failure, result))
     ]
 
 
@@ -65,7 +72,7 @@ def next_lines(result: Result, proof: Proof, width: int) -> list[Line]:
 # -- what was done --
 
 
-def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
+def _format_summary(result: Result, proof: Proof, width: int) -> list[Line]:
     method = proof.method if proof.depth is None else f"{proof.method}, depth {proof.depth}"
     solvers = ", ".join(proof.solvers) or result.engine
     counts = [
@@ -88,13 +95,15 @@ def _summary(result: Result, proof: Proof, width: int) -> list[Line]:
         lines += wrapped(
             f"lemmas: {counted(proof.candidates, 'candidate')} tried, {len(proof.found)} kept", width
         )
-    return lines + _cross_checks(proof, width)
+    return lines + _format_cross_checks(proof, width)
 
 
-def _cross_checks(proof: Proof, width: int) -> list[Line]:
+def _format_cross_checks(proof: Proof, width: int) -> list[Line]:
     """Format the outcomes of --recheck and --emit."""
     emitted = [] if proof.emitted is None else [f"verification conditions: {proof.emitted}"]
-    return [each for text in (*_agreed(proof.obligations), *emitted) for each in wrapped(text, width)]
+    return [
+        each for text in (*_describe_agreement(proof.obligations), *emitted) for each in wrapped(text, width)
+    ]
 
 
 def _merge_unprintable(proof: Proof) -> list[Obligation]:
@@ -104,7 +113,7 @@ def _merge_unprintable(proof: Proof) -> list[Obligation]:
     return [evolve(each, conjunct=title) if each.conjunct in internal else each for each in proof.obligations]
 
 
-def _agreed(obligations: Sequence[Obligation]) -> list[str]:
+def _describe_agreement(obligations: Sequence[Obligation]) -> list[str]:
     """Format lines that say which solvers agreed, and on how many obligations."""
     groups = Counter(
         each.solvers for each in obligations if len(each.solvers) > 1 and each.outcome != "unknown"
@@ -115,7 +124,7 @@ def _agreed(obligations: Sequence[Obligation]) -> list[str]:
     ]
 
 
-def _open(obligations: Iterable[Obligation], width: int) -> list[Line]:
+def _format_undecided(obligations: Iterable[Obligation], width: int) -> list[Line]:
     """List the undecided obligations with the reasons."""
     lines = []
     for each in obligations:
@@ -125,7 +134,7 @@ def _open(obligations: Iterable[Obligation], width: int) -> list[Line]:
     return [line(), *lines] if lines else []
 
 
-def _found(proof: Proof) -> list[Line]:
+def _format_lemmas(proof: Proof) -> list[Line]:
     """Format the discovered lemmas as source code to paste into the spec."""
     lemmas = [lemma for lemma in proof.found if lemma.source]
     if not lemmas:
@@ -138,7 +147,7 @@ def _found(proof: Proof) -> list[Line]:
     return lines
 
 
-def _bounds(proof: Proof, width: int) -> list[Line]:
+def _format_bounds(proof: Proof, width: int) -> list[Line]:
     if not proof.bounds:
         return []
     title = "bounds that a step can exceed: the proof covers only states within them"
@@ -154,7 +163,7 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
 
     With `repeated`, the states are omitted, because a full counterexample later in the report ends with them.
     """
-    lines = [line(), *wrapped(f"{failure.trace.kind}: {_claim(failure)}", width, 0, "bold yellow")]
+    lines = [line(), *wrapped(f"{failure.trace.kind}: {_describe_failure(failure)}", width, 0, "bold yellow")]
     if failure.why:
         lines += [line(), line("  why", "bold")]
         lines += [each for text in failure.why for each in wrapped(text, width, 4, hang=4)]
@@ -163,7 +172,7 @@ def failure_lines(failure: InductionFailure, width: int, repeated: bool = False)
         lines += wrapped("it is the last state of the counterexample below", width, 2)
     else:
         lines += _trace_lines(failure, width, verbose=True)
-        lines += [line(), *wrapped(_size(failure), width, 2)] if failure.action else [line()]
+        lines += [line(), *wrapped(_describe_distance(failure), width, 2)] if failure.action else [line()]
     return [*lines, *wrapped(_describe_reachability(failure), width, 2, "bold")]
 
 
@@ -177,7 +186,7 @@ def _describe_reachability(failure: InductionFailure) -> str:
     return f"reachable: {answer}. {failure.explanation}".rstrip(". ") + "."
 
 
-def _claim(failure: InductionFailure) -> str:
+def _describe_failure(failure: InductionFailure) -> str:
     if not failure.action:
         return f"an initial state violates {failure.conjunct}"
     if len(failure.trace.steps) == 1:
@@ -186,14 +195,14 @@ def _claim(failure: InductionFailure) -> str:
     return f"{action} does not preserve {failure.conjunct}"
 
 
-def _size(failure: InductionFailure) -> str:
+def _describe_distance(failure: InductionFailure) -> str:
     if failure.resists_search:
         return "the lemma search found no lemma that excludes its first state"
     fewest = ", which is the minimum" if failure.minimal else ""
     return f"its first state differs from the initial state in {counted(failure.differing, 'part')}{fewest}"
 
 
-def _repeated(failure: InductionFailure, result: Result) -> bool:
+def _is_repeated(failure: InductionFailure, result: Result) -> bool:
     """True if the report already shows this induction failure, as the end of a full counterexample."""
     size = len(failure.trace.steps)
     states = [step.state for step in failure.trace.steps]

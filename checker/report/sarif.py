@@ -36,25 +36,25 @@ def render(findings: Sequence[Finding]) -> str:
     run = {
         "tool": {"driver": driver},
         "columnKind": "unicodeCodePoints",
-        "results": [_result(one, titles.index(one.title)) for one in findings],
+        "results": [_encode_result(one, titles.index(one.title)) for one in findings],
     }
     return json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2) + "\n"
 
 
-def _result(finding: Finding, rule: int) -> dict[str, Any]:
+def _encode_result(finding: Finding, rule: int) -> dict[str, Any]:
     text = f"{finding.subject}: {finding.message}"
     return {
         "ruleId": finding.title,
         "ruleIndex": rule,
         "kind": "fail",
         "level": finding.level,
-        "message": {"text": _plain(f"{text}\n\n{finding.details}".rstrip())},
+        "message": {"text": _escape(f"{text}\n\n{finding.details}".rstrip())},
         "locations": [{"physicalLocation": _locate(finding)}],
         "partialFingerprints": {FINGERPRINT: _fingerprint(finding)},
     }
 
 
-def _plain(text: str) -> str:
+def _escape(text: str) -> str:
     """Escape text as section 3.11 of the standard requires: double the braces, and keep brackets from forming links."""
     return text.replace("{", "{{").replace("}", "}}").replace("](", "\\](")
 
@@ -88,7 +88,7 @@ def _locate_in_project(subject: str) -> tuple[str, int]:
 
 def _fingerprint(finding: Finding) -> str:
     """Return a hash that identifies a finding even if its line moves within the file."""
-    claim = [finding.subject, finding.title, finding.level, finding.file or ""]
+    identity = [finding.subject, finding.title, finding.level, finding.file or ""]
     if finding.verdict == "survives":  # surviving mutants differ only in their messages
-        claim.append(finding.message)
-    return hashlib.sha256("\0".join(claim).encode(errors="backslashreplace")).hexdigest()[:32]
+        identity.append(finding.message)
+    return hashlib.sha256("\0".join(identity).encode(errors="backslashreplace")).hexdigest()[:32]

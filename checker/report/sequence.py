@@ -22,7 +22,7 @@ from checker.result.trace import Event, Step, Trace
 ROW, TOP, LEFT, PITCH = 26, 64, 44, 96
 """In pixels: the distance between steps, the top margin, the left margin, and the distance between lanes."""
 
-LONGEST_NOTE = 60
+MAX_NOTE_WIDTH = 60
 """Maximum line length of a Mermaid note."""
 
 
@@ -34,7 +34,7 @@ class Run:
     trace: Trace
 
 
-def _laned(run: Run) -> Trace:
+def _ensure_lanes(run: Run) -> Trace:
     """Return the trace, adding a single lane for all steps if the model defines none."""
     trace = run.trace
     if trace.lanes:
@@ -56,12 +56,12 @@ def _lane_name(lane: Any) -> str:
     return lane if isinstance(lane, str) else show(lane)
 
 
-def _markers(trace: Trace, number: int) -> list[str]:
+def _list_markers(trace: Trace, number: int) -> list[str]:
     """Return the markers after a step: the start or end of a loop, and the point of no return."""
     return [
-        remark
-        for remark in (loop_marker(trace, number), decisive_marker(trace, number))
-        if remark is not None
+        marker
+        for marker in (loop_marker(trace, number), decisive_marker(trace, number))
+        if marker is not None
     ]
 
 
@@ -70,42 +70,46 @@ def _markers(trace: Trace, number: int) -> list[str]:
 
 def mermaid(run: Run) -> str:
     """Render a trace as a Mermaid sequence diagram."""
-    trace = _laned(run)
-    ids = {lane: f"p{place}" for place, lane in enumerate(trace.lanes)}
+    trace = _ensure_lanes(run)
+    ids = {lane: f"p{index}" for index, lane in enumerate(trace.lanes)}
     across = ",".join(dict.fromkeys((ids[trace.lanes[0]], ids[trace.lanes[-1]])))
-    lines = ["---", f"title: {_quoted(run.title)}", "---", "sequenceDiagram"]
-    lines += [f"    participant {ids[lane]} as {_escaped(_lane_name(lane))}" for lane in trace.lanes]
+    lines = ["---", f"title: {_quote(run.title)}", "---", "sequenceDiagram"]
+    lines += [f"    participant {ids[lane]} as {_escape(_lane_name(lane))}" for lane in trace.lanes]
     for number, step in enumerate(trace.steps):
         if step.action is not None:
             lines += _mermaid_step(trace, number, step, ids, across)
-        lines += [f"    Note over {across}: {_noted(marker)}" for marker in _markers(trace, number)]
+        lines += [
+            f"    Note over {across}: {_format_note(marker)}" for marker in _list_markers(trace, number)
+        ]
     return "\n".join(lines) + "\n"
 
 
 def _mermaid_step(trace: Trace, number: int, step: Step, ids: dict[Any, str], across: str) -> list[str]:
     event, label = step.event, f"{number}. {step_label(number, step)}"
     if event is None or event.at not in ids:
-        return [f"    Note over {across}: {_noted(label)}"]
+        return [f"    Note over {across}: {_format_note(label)}"]
     state = format_state(trace, number)
     if event.sender in ids and event.sender != event.at:
-        arrow = f"    {ids[event.sender]}->>{ids[event.at]}: {_escaped(label)}"
-        return [arrow, *([f"    Note over {ids[event.at]}: {_noted(state)}"] if state else [])]
-    return [f"    Note over {ids[event.at]}: {_noted(label)}{f'<br/>{_noted(state)}' if state else ''}"]
+        arrow = f"    {ids[event.sender]}->>{ids[event.at]}: {_escape(label)}"
+        return [arrow, *([f"    Note over {ids[event.at]}: {_format_note(state)}"] if state else [])]
+    return [
+        f"    Note over {ids[event.at]}: {_format_note(label)}{f'<br/>{_format_note(state)}' if state else ''}"
+    ]
 
 
-def _noted(words: str) -> str:
-    return "<br/>".join(map(_escaped, textwrap.wrap(words, LONGEST_NOTE, break_long_words=False)))
+def _format_note(text: str) -> str:
+    return "<br/>".join(map(_escape, textwrap.wrap(text, MAX_NOTE_WIDTH, break_long_words=False)))
 
 
-def _escaped(words: str) -> str:
+def _escape(text: str) -> str:
     """Escape the characters and keywords that Mermaid would read as syntax or HTML."""
-    coded = re.sub(r"[#;<>&\"%{}`\\]", lambda found: f"#{ord(found[0])};", " ".join(words.split()))
+    coded = re.sub(r"[#;<>&\"%{}`\\]", lambda match: f"#{ord(match[0])};", " ".join(text.split()))
     return re.sub(r"\bend\b", "e#110;d", coded, flags=re.IGNORECASE)
 
 
-def _quoted(words: str) -> str:
+def _quote(text: str) -> str:
     """Quote text as a YAML string."""
-    return '"' + " ".join(words.split()).replace("\\", "\\\\").replace('"', '\\"') + '"'
+    return '"' + " ".join(text.split()).replace("\\", "\\\\").replace('"', '\\"') + '"'
 
 
 # -- SVG --
@@ -113,7 +117,7 @@ def _quoted(words: str) -> str:
 
 def picture(run: Run) -> str:
     """Render a trace as an SVG sequence diagram."""
-    trace = _laned(run)
+    trace = _ensure_lanes(run)
     labels = [
         step.event.label if step.event and _is_sent(step.event) else step_label(number, step)
         for number, step in enumerate(trace.steps)
@@ -122,25 +126,25 @@ def picture(run: Run) -> str:
     column = max(map(len, labels[1:]), default=0) + GAP
     header = header and " " * column + header
     texts = [f"{label:<{column}}{state}".rstrip() for label, state in zip(labels, states, strict=True)]
-    markers = [_markers(trace, number) for number in range(len(labels))]
-    places = {lane: LEFT + PITCH * (place + 0.5) for place, lane in enumerate(trace.lanes)}
+    markers = [_list_markers(trace, number) for number in range(len(labels))]
+    lane_xs = {lane: LEFT + PITCH * (index + 0.5) for index, lane in enumerate(trace.lanes)}
     label_x = LEFT + PITCH * len(trace.lanes) + 8
     longest = max(map(len, [*texts[1:], header, *(text for each in markers for text in each)]), default=0)
-    rows, height = _rows(markers)
+    rows, height = _place_rows(markers)
     width = max(label_x + longest * svg.LETTER + 16, 16 + len(run.title) * 10)
     drawing = svg.picture(width, height, run.title)
     svg.text(drawing, 16, 24, run.title, "title")
     svg.text(drawing, label_x, TOP - 16, header, "quiet")
-    for lane, x in places.items():
+    for lane, x in lane_xs.items():
         svg.text(drawing, x, TOP - 16, _lane_name(lane), middle=True)
         svg.line(drawing, (x, TOP - 8), (x, height - 12), "lane")
     for number, step in enumerate(trace.steps):
         if step.action is not None:
-            _draw_step(drawing, number, step, places, rows)
+            _draw_step(drawing, number, step, lane_xs, rows)
             svg.text(drawing, 12, rows[number] + 4, f"{number:>3}", "quiet")
             svg.text(drawing, label_x, rows[number] + 4, texts[number])
-        for place, marker in enumerate(markers[number], start=1):
-            y = rows[number] + ROW * place
+        for index, marker in enumerate(markers[number], start=1):
+            y = rows[number] + ROW * index
             svg.line(drawing, (LEFT, y), (label_x - 8, y), "late")
             svg.text(drawing, label_x, y + 4, marker, "bad")
     return svg.serialise(drawing)
@@ -151,7 +155,7 @@ def _is_sent(event: Event) -> bool:
     return event.sender is not None and event.sender != event.at
 
 
-def _rows(markers: list[list[str]]) -> tuple[list[float], float]:
+def _place_rows(markers: list[list[str]]) -> tuple[list[float], float]:
     """Return the y coordinate of each step, leaving room for its markers, and the total height."""
     rows, y = [], float(TOP - ROW / 2)
     for each in markers:
@@ -161,13 +165,13 @@ def _rows(markers: list[list[str]]) -> tuple[list[float], float]:
 
 
 def _draw_step(
-    drawing: ET.Element, number: int, step: Step, places: dict[Any, float], rows: list[float]
+    drawing: ET.Element, number: int, step: Step, lane_xs: dict[Any, float], rows: list[float]
 ) -> None:
     event, y = step.event, rows[number]
-    if event is None or event.at not in places:
+    if event is None or event.at not in lane_xs:
         return
-    if event.sender in places and event.sender != event.at:
+    if event.sender in lane_xs and event.sender != event.at:
         start_y = y if event.sent is None else rows[event.sent]
-        svg.arrow(drawing, (places[event.sender], start_y), (places[event.at], y), "arrow", "head")
-    dot = {"class": "dot", "cx": f"{places[event.at]:.1f}", "cy": f"{y:.1f}", "r": "4"}
+        svg.arrow(drawing, (lane_xs[event.sender], start_y), (lane_xs[event.at], y), "arrow", "head")
+    dot = {"class": "dot", "cx": f"{lane_xs[event.at]:.1f}", "cy": f"{y:.1f}", "r": "4"}
     ET.SubElement(drawing, "circle", dot)

@@ -46,9 +46,9 @@ def draw_stories(trace: Trace, width: int, indent: int, *, verbose: bool) -> dic
     return lines
 
 
-def _wrap(text: str, width: int, place: int) -> list[str]:
+def _wrap(text: str, width: int, place_width: int) -> list[str]:
     """Wrap a text whose first line leaves room for its place."""
-    first = wrapped(text, max(width - place - 2, 20))[0].text
+    first = wrapped(text, max(width - place_width - 2, 20))[0].text
     return [first, *(each.text for each in wrapped(text[len(first) :].strip(), width, 2, hang=0))]
 
 

@@ -29,10 +29,10 @@ from checker.result.trace import Trace
 
 WIDTH = 100
 
-NARROWEST_EVIDENCE = 30
+MIN_EVIDENCE_WIDTH = 30
 """Minimum width of the evidence column in the table of properties."""
 
-_GOOD, _BAD, _OPEN = "green", "bold red", "yellow"
+_GOOD, _BAD, _UNDECIDED = "green", "bold red", "yellow"
 
 _COMPLETE = (Evidence.EXHAUSTIVE, Evidence.WITHIN_BOUNDS)
 """The verdicts that only a finished search can give."""
@@ -48,11 +48,15 @@ def render(
     if not verbose:
         return render_brief(result, width=width, colour=colour, witnesses=witnesses)
     verdict = wrapped(_describe_verdict(result), width, 0, verdict_style(result))
-    parts = [lines_of([*_heading(result, width), *verdict]), Text(), *_tables(result, width)]
+    parts = [lines_of([*_format_heading(result, width), *verdict]), Text(), *_build_tables(result, width)]
     if result.proof is not None:
         parts += proof_parts(result, result.proof, width)
-    notes = [*_stopped(result), *list_caveats(result, verbose=True)]
-    blocks = [_bounds(result, width), table_lines(list_instances(result), width), label_lines(notes, width)]
+    notes = [*_list_stop_reason(result), *list_caveats(result, verbose=True)]
+    blocks = [
+        _format_bounds(result, width),
+        table_lines(list_instances(result), width),
+        label_lines(notes, width),
+    ]
     lines = [each for block in blocks if block for each in (line(), *block)]
     if result.proof is not None:
         lines += failures_of(result, result.proof, width)
@@ -60,7 +64,7 @@ def render(
         if prop.verdict.evidence is Evidence.VIOLATED:
             lines += [line(), *violation_lines(prop, width, verbose=True)]
         elif witnesses and prop.trace is not None:
-            lines += _witness(prop, prop.trace, width, verbose=True)
+            lines += _format_witness(prop, prop.trace, width, verbose=True)
     if result.proof is not None:
         lines += [line(), *next_lines(result, result.proof, width)]
     return to_text([*parts, lines_of(lines)], width, colour)
@@ -79,17 +83,17 @@ def render_brief(
     `arguments` are the spec and the assignments of the command line. With them, the next command is suggested.
     """
     rows = list_instances(result)
-    lines = _heading(result, width, omitted=rows[0].values if rows else ())
+    lines = _format_heading(result, width, omitted=rows[0].values if rows else ())
     if result.violated:
-        lines += _violations(result, width)
+        lines += _format_violations(result, width)
     else:
-        lines += _summary(result, width)
+        lines += _format_summary(result, width)
         lines += [line(), *table_lines(rows, width), line()] if rows else []
         lines += label_lines(summarise_bounds(result), width)
     for prop in result.properties if witnesses else ():
         if prop.trace is not None and prop.verdict.evidence is not Evidence.VIOLATED:
-            lines += _witness(prop, prop.trace, width, verbose=False)
-    lines += label_lines([*_stopped(result), *list_caveats(result)], width)
+            lines += _format_witness(prop, prop.trace, width, verbose=False)
+    lines += label_lines([*_list_stop_reason(result), *list_caveats(result)], width)
     if result.proof is not None:
         lines += brief_proof_lines(result, result.proof, width)
     if arguments:  # not wrapped, so that it can be pasted
@@ -113,13 +117,13 @@ def verdict_style(result: PropertyResult | Result) -> str:
     """Return the style of a verdict: red if violated, green if it holds, and otherwise yellow."""
     if result.verdict.evidence is Evidence.VIOLATED:
         return _BAD
-    return _GOOD if result.holds else _OPEN
+    return _GOOD if result.holds else _UNDECIDED
 
 
 # -- parts of the report --
 
 
-def _heading(result: Result, width: int, omitted: Collection[str] = ()) -> list[Line]:
+def _format_heading(result: Result, width: int, omitted: Collection[str] = ()) -> list[Line]:
     """Return the spec with its constants, except the `omitted`. Those that a proof leaves free come first."""
     proof = result.proof
     sizes, bounds = ((), ()) if proof is None else (proof.any_size, proof.any_bound)
@@ -147,23 +151,23 @@ def join_names(names: Sequence[str]) -> str:
     return " and ".join(filter(None, (", ".join(names[:-1]), *names[-1:])))
 
 
-def _tables(result: Result, width: int) -> list[RenderableType]:
+def _build_tables(result: Result, width: int) -> list[RenderableType]:
     """Return the tables of properties and lemmas, the state counts and the table of actions."""
     parts: list[RenderableType] = []
     for title, lemmas in (("property", False), ("lemma", True)):
         properties = [prop for prop in result.properties if (prop.kind == "lemma") is lemmas]
         if properties:
-            parts += [_properties(properties, title, width), Text()]
+            parts += [_build_property_table(properties, title, width), Text()]
     if result.states is not None:
-        parts += [lines_of(_counts(result, result.states, width)), Text(), _actions(result)]
+        parts += [lines_of(_format_counts(result, result.states, width)), Text(), _build_action_table(result)]
     return parts
 
 
-def _summary(result: Result, width: int) -> list[Line]:
+def _format_summary(result: Result, width: int) -> list[Line]:
     """Return the properties grouped by outcome. A group that holds gets one line, however many it has."""
     groups: dict[tuple[str, str], list[str]] = {}
     for prop in sorted(result.properties, key=lambda prop: prop.kind == "lemma"):
-        groups.setdefault((_outcome(prop, result), verdict_style(prop)), []).append(prop.name)
+        groups.setdefault((_format_outcome(prop, result), verdict_style(prop)), []).append(prop.name)
     lines = []
     for (outcome, style), names in groups.items():
         text, count = f"{outcome}: {', '.join(names)}", len(names)
@@ -173,7 +177,7 @@ def _summary(result: Result, width: int) -> list[Line]:
     return lines
 
 
-def _violations(result: Result, width: int) -> list[Line]:
+def _format_violations(result: Result, width: int) -> list[Line]:
     """Return each counterexample once, with the reasons of all properties that it violates."""
     lines, traces = [], []
     for prop in result.violated:
@@ -186,7 +190,7 @@ def _violations(result: Result, width: int) -> list[Line]:
     return lines
 
 
-def _outcome(prop: PropertyResult, result: Result) -> str:
+def _format_outcome(prop: PropertyResult, result: Result) -> str:
     """Return a property's outcome for the summary, such as "holds". The verdict line has the weakest evidence."""
     if not prop.holds:
         is_explained = result.stopped is not None and prop.verdict.evidence is not Evidence.VIOLATED
@@ -196,11 +200,11 @@ def _outcome(prop: PropertyResult, result: Result) -> str:
     return "holds" if prop.verdict == result.verdict else f"holds ({prop.verdict})"
 
 
-def _properties(properties: Sequence[PropertyResult], title: str, width: int) -> RenderableType:
+def _build_property_table(properties: Sequence[PropertyResult], title: str, width: int) -> RenderableType:
     """Return a table of properties, or a list if the names leave too little room for the evidence."""
     rows = [(prop.name, prop.kind, str(prop.verdict)) for prop in properties]
     taken = sum(max(len(row[column_index]) for row in rows) + GAP for column_index in range(3))
-    if width - taken < NARROWEST_EVIDENCE:
+    if width - taken < MIN_EVIDENCE_WIDTH:
         return lines_of(each for prop in properties for each in _property_lines(prop, width))
     table = table_of((title, False), ("kind", False), ("verdict", False), ("evidence", False))
     for column in table.columns[:3]:
@@ -216,18 +220,18 @@ def _property_lines(prop: PropertyResult, width: int) -> list[Line]:
     return [Line(((prop.name, ""), (f"   {prop.kind}", "dim"))), *verdict]
 
 
-def _counts(result: Result, states: Counts, width: int) -> list[Line]:
+def _format_counts(result: Result, states: Counts, width: int) -> list[Line]:
     if result.cluster is not None and result.cluster.in_flight is None:
         return _count_sets(result, states, width)
     kind = "state" if result.symmetry is None else "orbit"
     distinct = counted(states.distinct, f"distinct {kind}") + ", "
     text = (
         f"{distinct if states.distinct else ''}{states.generated:,} generated, "
-        f"depth {states.depth}; {result.seconds:.2f} s ({result.mode}, engine {_engine(result)})"
+        f"depth {states.depth}; {result.seconds:.2f} s ({result.mode}, engine {_format_engine(result)})"
     )
     phases = ", ".join(f"{name} {seconds:.1f} s" for name, seconds in result.phases)
     times = wrapped(f"time: {phases}", width) if phases else []
-    return [*wrapped(text, width), *times, *_symmetry(result, states, width)]
+    return [*wrapped(text, width), *times, *_format_symmetry(result, states, width)]
 
 
 def _count_sets(result: Result, states: Counts, width: int) -> list[Line]:
@@ -245,13 +249,13 @@ def _count_sets(result: Result, states: Counts, width: int) -> list[Line]:
     return lines
 
 
-def _engine(result: Result) -> str:
+def _format_engine(result: Result) -> str:
     threads = f", {result.workers} workers" if result.workers > 1 else ""
     runs_coroutines = result.engine == "tables" and result.cluster is None  # data keeps the released name
     return f"{'asyncio' if runs_coroutines else result.engine}{threads}"
 
 
-def _symmetry(result: Result, states: Counts, width: int) -> list[Line]:
+def _format_symmetry(result: Result, states: Counts, width: int) -> list[Line]:
     """Return the line about symmetry reduction and how it was verified, if it was used."""
     used = result.symmetry
     if used is None:
@@ -268,23 +272,23 @@ def _symmetry(result: Result, states: Counts, width: int) -> list[Line]:
     return wrapped(text, width)
 
 
-def _actions(result: Result) -> Table:
+def _build_action_table(result: Result) -> Table:
     table = table_of(("action", False), ("taken", True), ("added", True), ("", False))
-    early = not any(prop.verdict.evidence in _COMPLETE for prop in result.properties) and (
+    ended_early = not any(prop.verdict.evidence in _COMPLETE for prop in result.properties) and (
         bool(result.violated) or result.stopped is not None
     )
     for action in result.actions:
-        never = action.taken == 0 and not action.optional
+        is_untaken = action.taken == 0 and not action.optional
         table.add_row(
-            Text(action.title or action.name, _OPEN if never else ""),
+            Text(action.title or action.name, _UNDECIDED if is_untaken else ""),
             f"{action.taken:,}",
             f"{action.added:,}",
-            Text(("not taken so far" if early else "NEVER TAKEN") if never else "", "bold yellow"),
+            Text(("not taken so far" if ended_early else "NEVER TAKEN") if is_untaken else "", "bold yellow"),
         )
     return table
 
 
-def _bounds(result: Result, width: int) -> list[Line]:
+def _format_bounds(result: Result, width: int) -> list[Line]:
     if not result.bounds_reached:
         return []
     lines = [line("bounds reached: states beyond them were not explored", "bold yellow")]
@@ -295,7 +299,7 @@ def _bounds(result: Result, width: int) -> list[Line]:
     return lines
 
 
-def _stopped(result: Result) -> list[tuple[str, str]]:
+def _list_stop_reason(result: Result) -> list[tuple[str, str]]:
     return [("stopped", result.stopped)] if result.stopped else []
 
 
@@ -308,7 +312,7 @@ def label_lines(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     ]
 
 
-def _witness(prop: PropertyResult, trace: Trace, width: int, *, verbose: bool) -> list[Line]:
+def _format_witness(prop: PropertyResult, trace: Trace, width: int, *, verbose: bool) -> list[Line]:
     title = f"{prop.name} is reached at depth {len(trace.steps)}"
     return [line(), line(title, "bold"), *trace_lines(trace, width, verbose=verbose)]
 
@@ -330,7 +334,7 @@ def render_sections(
 ) -> str:
     """Render a title, a description and two-column sections."""
     parts: list[Any] = [Text(title, "bold")]
-    parts.append(lines_of(_paragraphs(doc, width)))
+    parts.append(lines_of(_wrap_paragraphs(doc, width)))
     for section in sections:
         table = table_of(("", False), ("", False))
         table.show_header = False
@@ -343,6 +347,6 @@ def render_sections(
     return to_text(parts, width, colour)
 
 
-def _paragraphs(text: str, width: int) -> list[Line]:
+def _wrap_paragraphs(text: str, width: int) -> list[Line]:
     """Wrap a text, keeping its own line breaks."""
     return [piece for each in text.splitlines() for piece in wrapped(each, width, hang=0) or [line()]]

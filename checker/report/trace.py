@@ -82,12 +82,12 @@ def named_lines(parts: Sequence[tuple[str, Any]], width: int, indent: int) -> li
 def list_parts(value: Any) -> list[tuple[str, Any]]:
     """Return the fields of a record or the entries of a map, merging keys that have the same value."""
     if isinstance(value, Map):
-        alike: dict[Any, list[str]] = {}
+        keys_by_value: dict[Any, list[str]] = {}
         for key, item in entries_of(value):
-            alike.setdefault(item, []).append(f"[{show(key)}]")
-        if len(alike) == 1 and len(entries_of(value)) == len(value) > 1:
-            return [("each", item) for item in alike]
-        return [(" ".join(keys), item) for item, keys in alike.items()]
+            keys_by_value.setdefault(item, []).append(f"[{show(key)}]")
+        if len(keys_by_value) == 1 and len(entries_of(value)) == len(value) > 1:
+            return [("each", item) for item in keys_by_value]
+        return [(" ".join(keys), item) for item, keys in keys_by_value.items()]
     if attrs.has(type(value)):
         return [(each.name, getattr(value, each.name)) for each in attrs.fields(type(value))]
     return []
@@ -96,35 +96,42 @@ def list_parts(value: Any) -> list[tuple[str, Any]]:
 # -- changes --
 
 
-def change_lines(found: Sequence[Change], width: int, indent: int) -> list[Line]:
+def change_lines(differences: Sequence[Change], width: int, indent: int) -> list[Line]:
     """Format changes in full, one path on each line."""
-    return [each for _, text in format_changes(found, full=True) for each in wrapped(text, width, indent)]
+    return [
+        each for _, text in format_changes(differences, full=True) for each in wrapped(text, width, indent)
+    ]
 
 
-def format_changes(found: Sequence[Change], *, full: bool = False) -> list[tuple[str, str]]:
+def format_changes(differences: Sequence[Change], *, full: bool = False) -> list[tuple[str, str]]:
     """Return each changed path with its text: `seats 1 -> 0`, `locked = True` or `holders + c2 - c1`.
 
     Unless `full`, the old value is given only if it tells the reader something at little cost.
     """
     texts: dict[str, str] = {}
-    for change in found:
+    for change in differences:
         path, old, new = change.path, change.before, change.after
         if change.member:
             member = f"+ {show(new)}" if old is ABSENT else f"- {show(old)}"
             texts[path] = f"{texts.get(path, path)} {member}"
         elif (
-            not full and isinstance(old, tuple) and isinstance(new, tuple) and (edit := _edit(path, old, new))
+            not full
+            and isinstance(old, tuple)
+            and isinstance(new, tuple)
+            and (edit := _format_sequence_edit(path, old, new))
         ):
             texts[path] = edit
         else:
-            is_cheap = len(found) == 1 and len(show(old) + show(new)) <= SHORT_PAIR
-            is_telling = old is not None and old is not NO_ENTRY and not isinstance(old, bool) and is_cheap
-            has_old = full or is_telling or type(old) is int or new is None or new is NO_ENTRY
+            is_cheap = len(differences) == 1 and len(show(old) + show(new)) <= SHORT_PAIR
+            is_informative = (
+                old is not None and old is not NO_ENTRY and not isinstance(old, bool) and is_cheap
+            )
+            has_old = full or is_informative or type(old) is int or new is None or new is NO_ENTRY
             texts[path] = f"{path} {show(old)} -> {show(new)}" if has_old else f"{path} = {show(new)}"
     return list(texts.items())
 
 
-def _edit(path: str, old: tuple[Any, ...], new: tuple[Any, ...]) -> str:
+def _format_sequence_edit(path: str, old: tuple[Any, ...], new: tuple[Any, ...]) -> str:
     """Format a change of a sequence that has only grown, lost items at one end, or changed in one item."""
     if new[: len(old)] == old:
         return " + ".join([path, *map(show, new[len(old) :])])

@@ -151,14 +151,14 @@ def _format_unlogged(result: Validation, width: int) -> list[Line]:
     return lines if more <= 0 else [*lines, line(f"      and {more} more")]
 
 
-def _format_violation(broken: LogViolation, width: int) -> list[Line]:
-    at = "in the initial state" if broken.step == 0 else f"after step {broken.step}"
-    where = at if broken.line is None else f"{at}, at {broken.line}"
-    lines = [line(), *wrapped(f"{broken.name} is violated {where}", width, 0, "bold red")]
-    lines += wrapped(broken.doc, width, 2)
-    for text in broken.why:
+def _format_violation(violation: LogViolation, width: int) -> list[Line]:
+    at = "in the initial state" if violation.step == 0 else f"after step {violation.step}"
+    where = at if violation.line is None else f"{at}, at {violation.line}"
+    lines = [line(), *wrapped(f"{violation.name} is violated {where}", width, 0, "bold red")]
+    lines += wrapped(violation.doc, width, 2)
+    for text in violation.why:
         lines += wrapped(text, width, 4, hang=4)
-    if not broken.sure:
+    if not violation.sure:
         lines += wrapped("another behaviour may explain the log without this violation", width)
     return lines
 
@@ -242,7 +242,7 @@ def _result_data(result: Validation) -> dict[str, Any]:
         "refusals": [_refusal_data(refusal) for refusal in result.refusals],
         "state": {name: show(value) for name, value in result.state},
         "available": list(result.available),
-        "violated": None if result.broken is None else _broken_data(result.broken),
+        "violated": None if result.broken is None else _violation_data(result.broken),
         "bounds_reached": [{"bound": bound, "first": step} for bound, step in result.bounds],
         "stopped": result.stopped,
         "notes": list(result.notes),
@@ -261,11 +261,11 @@ def _refusal_data(refusal: Refusal) -> dict[str, Any]:
     }
 
 
-def _broken_data(broken: LogViolation) -> dict[str, Any]:
+def _violation_data(violation: LogViolation) -> dict[str, Any]:
     return {
-        "property": broken.name,
-        "why": "\n".join(broken.why),
-        "step": broken.step,
-        "at": broken.line,
-        "by_every_explanation": broken.sure,
+        "property": violation.name,
+        "why": "\n".join(violation.why),
+        "step": violation.step,
+        "at": violation.line,
+        "by_every_explanation": violation.sure,
     }
