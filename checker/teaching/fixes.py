@@ -104,8 +104,8 @@ def build_plan(exercise: Exercise) -> Plan:
     """Validate an exercise against its spec. The plan is reused until the exercise or the spec's file changes."""
     file = Path(file_and_name(exercise.spec)[0])
     stamp = (file.resolve(), file.stat().st_mtime_ns) if is_path(exercise.spec) and file.is_file() else None
-    plans = _plans((repr(exercise), stamp))
-    if not plans:
+    slot = _get_plan_slot((repr(exercise), stamp))
+    if not slot:
         spec, sizes = find(exercise.spec), list_sizes(exercise)
         for size in sizes:
             try:
@@ -113,12 +113,13 @@ def build_plan(exercise: Exercise) -> Plan:
             except CallError as error:
                 problem = error.problem
                 raise malformed_error(exercise.file, problem.what, problem.instead) from error
-        plans.append(Plan(Interface(exercise, spec), sizes))
-    return plans[0]
+        slot.append(Plan(Interface(exercise, spec), sizes))
+    return slot[0]
 
 
 @lru_cache(maxsize=4)
-def _plans(_key: object) -> list[Plan]:
+def _get_plan_slot(_key: object) -> list[Plan]:
+    """Return the list that holds the plan for a key; it is empty until `build_plan` fills it."""
     return []
 
 
@@ -284,7 +285,7 @@ def _build_grade(
     """Give each size an equal share. A breach of the rules, or a failure of the required trace, fails every size."""
     texts = [_format_outcome(size, outcome) for size, outcome in zip(sizes, outcomes, strict=True)]
     reasons = [(required, required.text, sizes[0]), *zip(outcomes, texts, sizes, strict=True)]
-    worst, feedback, at = min(
+    worst, feedback, worst_size = min(
         [*reasons[1:], reasons[0]], key=lambda reason: (reason[0].status, reason[2].hidden)
     )
     voiding = [
@@ -306,9 +307,9 @@ def _build_grade(
     grade = combine_checks(checks, exercise.points, success)
     if grade.right:
         return grade
-    if at.hidden:
+    if worst_size.hidden:
         return evolve(grade, feedback=feedback, run=None)
-    return evolve(grade, feedback=feedback, run=worst.trace, constants=at.constants)
+    return evolve(grade, feedback=feedback, run=worst.trace, constants=worst_size.constants)
 
 
 def _format_outcome(size: Size, outcome: Outcome) -> str:

@@ -46,8 +46,11 @@ def format_table(exercise: Exercise, marks: Sequence[Mark]) -> str:
         score = "-" if mark.grade is None else f"{round(mark.grade.score, 2):g}"
         student, feedback = escape(mark.entry.student), escape(_format_feedback(mark))
         rows.append((student, f"{score}/{exercise.points:g}", _describe_status(mark), feedback))
-    name, points, result = (max(len(row[column]) for row in rows) for column in range(3))
-    lines = [f"{a:{min(name, MAX_NAME_COLUMN)}}  {b:>{points}}  {c:{result}}  {d}" for a, b, c, d in rows]
+    name_width, points_width, status_width = (max(len(row[column]) for row in rows) for column in range(3))
+    lines = [
+        f"{name:{min(name_width, MAX_NAME_COLUMN)}}  {points:>{points_width}}  {status:{status_width}}  {text}"
+        for name, points, status, text in rows
+    ]
     return "\n".join([*lines, "", summarise_marks(marks), ""])
 
 

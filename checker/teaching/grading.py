@@ -169,11 +169,11 @@ def is_same_value(answer: str, actual: str) -> bool:
     """True if two texts denote the same value, ignoring spaces, quotes, case and the order of a set's members."""
     texts = (re.sub("''|\"\"", "ε", text) for text in (answer, actual))  # or `['']` would equal `[]`
     left, right = (re.sub(rf"[\s{QUOTES}]", "", text).lower() for text in texts)
-    members = _members(left)
-    return left == right or (members is not None and members == _members(right))
+    members = _split_members(left)
+    return left == right or (members is not None and members == _split_members(right))
 
 
-def _members(text: str) -> list[str] | None:
+def _split_members(text: str) -> list[str] | None:
     """Return the sorted members of a set literal, or None if the text is not a set."""
     if text[:1] != "{" or text[-1:] != "}":
         return None

@@ -59,15 +59,15 @@ class Driver:
         self._cls, self._fields, self._timers = cls, field_hints(cls), timers_of(cls)
         self._mutable = [name for name, hint in self._fields.items() if is_mutable_hint(hint)]
         records = [value for module in modules for value in vars(module).values() if is_record_class(value)]
-        codes = [each for each in records if issubclass(each, BaseNode)]
-        handled = [each for code in codes for each in handled_types(code, "message")]
+        node_classes = [each for each in records if issubclass(each, BaseNode)]
+        handled = [each for node_class in node_classes for each in handled_types(node_class, "message")]
         handled += [each for each in records if name_message(each) in lab.messages]
         self._sendable = {each: name for name, each in _name_classes(handled).items()}
         self._classes = {kind: _name_classes(handled_types(cls, kind)) for kind in ("message", "request")}
         if fixed_fields(cls):
             what = "a lab has no `Role` and no `Ordering`"
             raise node_error(what, "Derive from BaseNode, and use other fields.", source.at_class(cls))
-        for error in find_mistakes([cls], tuple(handled), codes):
+        for error in find_mistakes([cls], tuple(handled), node_classes):
             raise error
         for name in self._timers:
             if lab.timers is not None and name not in lab.timers:

@@ -68,8 +68,8 @@ def decode(data: Any, hint: Any, path: str) -> Any:
         return cls([decode(item, each, f"{path}[...]") for item, each in _pair_items(data, hint)])
     if isinstance(data, dict) and is_record_class(cls):
         return build(cls, {name: decode(data.get(name), each, f"{path}.{name}") for name, each in arguments})
-    given = "no value" if data is None else f"the value {data!r:.60}"
-    raise TypeError(f"the lab gives `{path}` {given}, but its type is {_format_hint(hint)}")
+    received = "no value" if data is None else f"the value {data!r:.60}"
+    raise TypeError(f"the lab gives `{path}` {received}, but its type is {_format_hint(hint)}")
 
 
 @memoize

@@ -57,8 +57,8 @@ def grade_path(exercise: Exercise, path: Path, limits: Limits, raises: Sequence[
         try:
             if (archive := _find_archive(exercise, path)) is not None:
                 path, problems = unpack_archive(archive, Path(scratch), MAX_MEMBER_BYTES)
-                for problem in problems.values():
-                    return _refuse(exercise, problem)
+                if problems:
+                    return _refuse(exercise, next(iter(problems.values())))
             return _grade_unpacked(exercise, path, limits)
         except CallError as error:
             if error.problem.code in ("exercise/malformed", *raises) or is_environment_error(error):

@@ -34,8 +34,8 @@ def format_exercise_list(exercises: Iterable[Exercise], width: int = WIDTH, colo
         lines += [line(), line(lecture, "bold")]
         for exercise in group:
             lines += wrapped(f"{exercise.id:24}{exercise.title}", width, 2, hang=24)
-    end = "`quorate exercise NAME` shows an exercise, and `quorate exercise NAME ANSWER` grades an answer."
-    return render_lines([*lines[1:], line(), *wrapped(end, width)], width=width, colour=colour)
+    footer = "`quorate exercise NAME` shows an exercise, and `quorate exercise NAME ANSWER` grades an answer."
+    return render_lines([*lines[1:], line(), *wrapped(footer, width)], width=width, colour=colour)
 
 
 def format_exercise(
@@ -43,20 +43,20 @@ def format_exercise(
 ) -> str:
     """Format a question with its trace and the instructions for answering."""
     lines = [line(exercise.title, "bold"), line(), *wrapped(exercise.question, width)]
-    run = build_shown_trace(exercise)
-    above = render_lines(lines, width=width, colour=colour)
-    if run is not None:
-        above += "\n" + format_trace(run, width, colour)
+    trace = build_shown_trace(exercise)
+    head = render_lines(lines, width=width, colour=colour)
+    if trace is not None:
+        head += "\n" + format_trace(trace, width, colour)
     rows = [("next", exercise.next)] if exercise.next else []
     spec = " -c ".join(map(quote, [exercise.spec, *exercise.assignments]))
     answer = ANSWER_FORMS[exercise.kind].format(spec=spec, id=quote(exercise.name))
     rows.append(("an answer is", f"{answer}: quorate exercise {quote(exercise.name)} ANSWER"))
     rows += [("hint", text) for text in exercise.hints if hint]
-    below = [line(), *(part for name, text in rows for part in wrapped(f"{name}: {text}", width))]
+    tail = [line(), *(part for name, text in rows for part in wrapped(f"{name}: {text}", width))]
     if solution:
         solution_text = exercise.solution.strip() or "(not in this file)"
-        below += [line("solution:"), *(line(f"  {text}") for text in solution_text.splitlines())]
-    return above + render_lines(below, width=width, colour=colour)
+        tail += [line("solution:"), *(line(f"  {text}") for text in solution_text.splitlines())]
+    return head + render_lines(tail, width=width, colour=colour)
 
 
 def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
@@ -75,13 +75,13 @@ def format_grade(grade: Grade, width: int = WIDTH, colour: bool = False) -> str:
     return text
 
 
-def format_trace(run: Trace, width: int = WIDTH, colour: bool = False) -> str:
+def format_trace(trace: Trace, width: int = WIDTH, colour: bool = False) -> str:
     """Format the steps of a trace, with the state of the nodes after each.
 
     Source lines are left out, because that of a broken variant would give the answer away.
     """
-    has_summaries = any(step.lanes for step in run.steps)
+    has_summaries = any(step.lanes for step in trace.steps)
     steps = tuple(
-        evolve(step, statements=(), shown=() if has_summaries else step.shown) for step in run.steps
+        evolve(step, statements=(), shown=() if has_summaries else step.shown) for step in trace.steps
     )
-    return render_lines(draw(evolve(run, steps=steps), width), width=width, colour=colour)
+    return render_lines(draw(evolve(trace, steps=steps), width), width=width, colour=colour)

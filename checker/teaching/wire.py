@@ -41,9 +41,8 @@ def find_modules(spec: type[Any]) -> list[ModuleType]:
         module = pending.pop()
         if module is None or module in modules:
             continue
-        if owner_of_module(module) in (Owner.USER, Owner.LIBRARY) or module.__name__.startswith(
-            "checker.lang."
-        ):
+        is_language = module.__name__.startswith("checker.lang.")
+        if owner_of_module(module) in (Owner.USER, Owner.LIBRARY) or is_language:
             modules[module] = None
             for value in vars(module).values():
                 if isinstance(value, ModuleType):
@@ -57,10 +56,8 @@ def find_classes(owner: Any, module: ModuleType) -> Iterator[type[Any]]:
     """Yield the classes that a module defines in `owner`, which is the module itself or a class, and nested ones."""
     prefix = f"{owner.__qualname__}." if isinstance(owner, type) else ""
     for name, value in list(vars(owner).items()):
-        if isinstance(value, type) and (value.__module__, value.__qualname__) == (
-            module.__name__,
-            prefix + name,
-        ):
+        expected = module.__name__, prefix + name
+        if isinstance(value, type) and (value.__module__, value.__qualname__) == expected:
             yield value
             yield from find_classes(value, module)
 

@@ -54,12 +54,12 @@ def read_scenarios(exercise: Exercise) -> list[Scenario]:
     _require_keys(exercise, "`lab`", lab, ("protocol", "checks", "hidden"))
     _require_keys(exercise, "`lab.hidden`", hidden, ("checks",))
     cls = _find_class(exercise)
-    visible, secret = lab.get("checks"), hidden.get("checks", [])
-    if not visible or not isinstance(visible, list) or not isinstance(secret, list):
+    visible, hidden_checks = lab.get("checks"), hidden.get("checks", [])
+    if not visible or not isinstance(visible, list) or not isinstance(hidden_checks, list):
         raise malformed_error(exercise.file, "it has no list of checks", "Add a `[[lab.checks]]` table.")
     return [
-        _read_scenario(exercise, check, cls, hidden=checks is secret)
-        for checks in (visible, secret)
+        _read_scenario(exercise, check, cls, hidden=checks is hidden_checks)
+        for checks in (visible, hidden_checks)
         for check in checks
     ]
 
@@ -97,7 +97,10 @@ def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bo
         raise malformed_error(exercise.file, "a check has no `name`")
     values = {"states": 0, **{key: getattr(cls, key) for key in hints if hasattr(cls, key)}, **check}
     ranges = {
-        key: x for key, hint in hints.items() if get_origin(hint) is Annotated for x in get_args(hint)[1:]
+        key: metadata
+        for key, hint in hints.items()
+        if get_origin(hint) is Annotated
+        for metadata in get_args(hint)[1:]
     }
     for key in (*RANGES, *hints):
         value, limits = values.get(key), RANGES.get(key) or ranges.get(key)

@@ -61,8 +61,8 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
         failures: dict[int, Player] = {}
         # The second pass only shows a check the traces that were found after it.
         order = [*range(len(scenarios))] * 2
-        for turn, index in enumerate(order):
-            scenario, is_first = scenarios[index], turn < len(scenarios)
+        for position, index in enumerate(order):
+            scenario, is_first = scenarios[index], position < len(scenarios)
             # No visible check depends on a hidden one, which students cannot run.
             known = [
                 player
@@ -74,10 +74,10 @@ def run_lab(exercise: Exercise, submission: Path, limits: Limits) -> Iterator[tu
             try:
                 check, player = _run_check(program, scenario, known, searches=is_first)
             except CallError as error:
-                yield _refuse(exercise, scenarios, scenario, _blame(error)), None
+                yield _refuse(exercise, scenarios, scenario, _describe_students_fault(error)), None
                 return
             if is_first or player:
-                checks[index : index + 1] = [check]
+                checks[index : index + 1] = [check]  # appends in the first pass, and replaces in the second
             if player:
                 failures[index] = player
         success = "No check has found a violation of safety, or a failure to make progress. That is a sample, and no proof."
@@ -151,7 +151,7 @@ def _run_check(
 
 
 def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[Stage]:
-    """The lab's own bounds cap those of the exhaustive searches, and replace those of the others."""
+    """Yield the searches of a check. The lab's bounds cap those of the exhaustive ones, and replace the others'."""
     rows = scenario.steps // STEPS_PER_ROW
     is_raft = system.manifest.family is Family.RAFT  # its views show a lost entry without an ending
     yield Stage("breadth first", Bounds(1), states=10_000, real_steps=rows // 20, endings=1, is_wide=True)
@@ -175,7 +175,7 @@ def _list_stages(scenario: Scenario, system: System, students: int) -> Iterator[
         yield Stage("unbounded network", large, real_steps=scenario.states, is_unbounded=True)
 
 
-def _blame(error: CallError) -> str:
+def _describe_students_fault(error: CallError) -> str:
     """Return what a solution has done to cause an error. Raises CallError if the fault is not the solution's."""
     problem = error.problem
     if problem.code in _UNPREDICTABLE:
@@ -191,7 +191,7 @@ def _blame(error: CallError) -> str:
 
 
 def _refuse(exercise: Exercise, scenarios: list[Scenario], broken: Scenario, reason: str) -> Grade:
-    """Earlier passes assumed a deterministic program, so none of them stands."""
+    """Fail every check: those that have passed assumed a deterministic program."""
     shown = (
         "The solution has crashed, hung or behaved unpredictably in a hidden check."
         if broken.hidden

@@ -73,7 +73,7 @@ class _Processes(Child):
             return CallError(
                 "exercise/broken-program", problem.what, notes=problem.notes, instead=problem.instead
             )
-        reason = process.stderr_tail.rpartition("\n")[2]  # the host's last words
+        reason = process.stderr_tail.rpartition("\n")[2]  # the last line explains the exit
         return CallError(
             "exercise/broken-program", f"`{self._file.name}` {failure}" + f": {reason}" * bool(reason)
         )
@@ -191,10 +191,8 @@ def _find_main_file(submission: Path) -> Path:
             else f"there is no file `{submission}`"
         )
         raise CallError("exercise/no-file", what, instead=_FORMS)
-    if (
-        sum(file.lstat().st_size for file in (submission.rglob("*") if is_folder else files))
-        > MAX_PROGRAM_BYTES
-    ):
+    size = sum(file.lstat().st_size for file in (submission.rglob("*") if is_folder else files))
+    if size > MAX_PROGRAM_BYTES:
         what = f"`{submission}` is larger than {MAX_PROGRAM_BYTES >> 20} MB"
         raise CallError("exercise/no-file", what, instead="Leave out what the program does not need to run.")
     return programs[0]

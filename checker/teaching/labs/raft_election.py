@@ -106,7 +106,7 @@ class _Server(SolutionNode):
 
     def _cast_vote(self, candidate: int) -> None:
         """A node that asks for votes or leads has voted for itself."""
-        term, earlier = self.state[:2]
+        term, earlier = self.state.term, self.state.vote
         if earlier not in (None, candidate):
             own = " (a candidate or leader has voted for itself)" * (self.me in (earlier, candidate))
             self.fail(
