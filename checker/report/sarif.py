@@ -28,7 +28,7 @@ def render(findings: Sequence[Finding]) -> str:
     """Render findings as a SARIF log with one run."""
     findings = [finding for finding in findings if finding.level != "pass" and not finding.about_run]
     findings = [evolve(finding, title=stable_name(finding.title)) for finding in findings]  # ids of alerts
-    titles = list(dict.fromkeys(one.title for one in findings))
+    titles = list(dict.fromkeys(finding.title for finding in findings))
     driver = {
         "name": "Quorate",
         "rules": [{"id": title, "shortDescription": {"text": title}} for title in titles],
@@ -36,7 +36,7 @@ def render(findings: Sequence[Finding]) -> str:
     run = {
         "tool": {"driver": driver},
         "columnKind": "unicodeCodePoints",
-        "results": [_encode_result(one, titles.index(one.title)) for one in findings],
+        "results": [_encode_result(finding, titles.index(finding.title)) for finding in findings],
     }
     return json.dumps({"$schema": SCHEMA, "version": "2.1.0", "runs": [run]}, indent=2) + "\n"
 
