@@ -108,9 +108,8 @@ def _check_or_report_error(
         click.echo(f"{escape(spec)}\n{text}", err=True, nl=False, color=colour)
         unfinished = error.problem.code == "run/unfinished"
         return NotChecked(spec, error, 3 if unfinished else 2), False
-    return _build_destination(options).with_exit_code(
-        result, started, _list_arguments(spec, options)
-    ), interrupted
+    checked = _build_destination(options).with_exit_code(result, started, _list_arguments(spec, options))
+    return checked, interrupted
 
 
 def _skip_spec(spec: str) -> Outcome:
@@ -160,7 +159,7 @@ def _load_and_check(
         assumption = relaxed(model, without)
         model, title = assumption.declaration, f"{identify(type(model))} without {assumption.name}"
     before()
-    cache = None if dependencies is None else _open_cache(spec, model, options, dependencies)
+    cache = None if dependencies is None else _new_cache(spec, model, options, dependencies)
     if cache is not None and (cached := cache.find()) is not None:
         return cached, False
     started = time.monotonic()
@@ -236,9 +235,7 @@ def _search_past_violation(
     return add_violated_invariant(model, result, search_options)
 
 
-def _open_cache(
-    spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies
-) -> VerdictCache:
+def _new_cache(spec: str, model: Any, options: Mapping[str, Any], dependencies: Dependencies) -> VerdictCache:
     relevant = {
         name: value for name, value in options.items() if name not in (*OUTPUT_OPTIONS, "brief", "no_cache")
     }

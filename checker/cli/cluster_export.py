@@ -50,10 +50,10 @@ def export(file: str, force: bool, folders: tuple[Path, ...], folder: Path) -> N
 def write(out: IO[bytes], folder: Path, folders: Sequence[Path]) -> str:
     """Write the state of a running store, or of stopped nodes. Returns a summary of the contents."""
     header = _write_stopped(out, folders) if folders else _write_running(out, folder)
-    revision = (
-        f", up to revision {header['state'].get('revision', 0)}" if header["service"] == "store" else ""
-    )
-    return format_contents(header["counts"]) + revision
+    summary = format_contents(header["counts"])
+    if header["service"] == "store":
+        summary += f", up to revision {header['state'].get('revision', 0)}"
+    return summary
 
 
 def _write_running(out: IO[bytes], folder: Path) -> Mapping[str, Any]:

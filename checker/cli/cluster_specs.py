@@ -101,7 +101,7 @@ def _format_event(event: Any) -> str:
     return "restarts" if isinstance(event, Start) else str(event)
 
 
-def _send_request(folder: Path, node: str, method: str, path: str, **request: Any) -> httpx.Response:
+def _send(folder: Path, node: str, method: str, path: str, **request: Any) -> httpx.Response:
     """Send one request to one node.
 
     Raises:
@@ -151,9 +151,7 @@ def request(
     code = 3
     for name in local.select_nodes(settings.read(folder), [node] if node else []):
         try:
-            response = _send_request(
-                folder, name, "POST", "/v1/requests", json=body, params={"instance": instance}
-            )
+            response = _send(folder, name, "POST", "/v1/requests", json=body, params={"instance": instance})
         except Unanswered as error:
             is_unknown = error.done is None
             click.echo(f"{name}: {'the outcome is unknown' if is_unknown else 'not done'}: {error}", err=True)
@@ -205,9 +203,7 @@ def state(ctx: click.Context, /, folder: Path, names: tuple[str, ...], instance:
     answers = {}
     for name in local.select_nodes(settings.read(folder), names):
         try:
-            answers[name] = _send_request(
-                folder, name, "GET", "/v1/state", params={"instance": instance}
-            ).json()
+            answers[name] = _send(folder, name, "GET", "/v1/state", params={"instance": instance}).json()
         except Unanswered:
             answers[name] = {"error": "does not answer"}
     lines = []

@@ -65,11 +65,8 @@ def resolve_disk_options(specs: Sequence[str], params: Mapping[str, Any]) -> tup
         )
     spec = specs[0] if specs else str(stored.get("spec", ""))
     saved = {name: stored[name] for name in SAVED if name in stored}
-    return spec, {
-        **params,
-        **saved,
-        "disk": _build_disk_options(folder, params, {"spec": spec, **saved}, resume=True),
-    }
+    disk = _build_disk_options(folder, params, {"spec": spec, **saved}, resume=True)
+    return spec, {**params, **saved, "disk": disk}
 
 
 def _resolve_new_search(specs: Sequence[str], params: Mapping[str, Any]) -> tuple[str, Mapping[str, Any]]:
@@ -80,10 +77,8 @@ def _resolve_new_search(specs: Sequence[str], params: Mapping[str, Any]) -> tupl
     partition_files.require_no_search(Path(params["disk"]))  # before the spec is compiled
     spec = str(Path(specs[0]).absolute()) if is_path(specs[0]) else specs[0]
     arguments = {"spec": spec, **{name: _to_json(params[name]) for name in SAVED}}
-    return specs[0], {
-        **params,
-        "disk": _build_disk_options(Path(params["disk"]), params, arguments, resume=False),
-    }
+    disk = _build_disk_options(Path(params["disk"]), params, arguments, resume=False)
+    return specs[0], {**params, "disk": disk}
 
 
 def _to_json(value: Any) -> Any:

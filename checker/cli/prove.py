@@ -173,11 +173,8 @@ def _save_lemmas(model: Model[Any], result: Result, target: Path) -> str:
     if not lemmas:
         return f"{target} was not written: there are no lemmas to save"
     save_lemmas(type(model), lemmas, target)
-    rest = (
-        f"; a spec cannot write the other {len(inferred) - len(lemmas)}"
-        if len(lemmas) < len(inferred)
-        else ""
-    )
+    unsaved = len(inferred) - len(lemmas)
+    rest = f"; a spec cannot write the other {unsaved}" if unsaved else ""
     return f"{counted(len(lemmas), 'lemma')} saved in {target}{rest}"
 
 

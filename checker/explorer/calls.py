@@ -54,8 +54,8 @@ def _iter_lowered(
         unanswered.add(task)
     elif step.outcome not in (Outcome.LATE, Outcome.DROPPED):
         unanswered.discard(task)
-    start, replayed_call = step.start, replayed and replayed.call
-    path = replayed_call.service if replayed_call else start.service if start else None
+    start, actual = step.start, replayed and replayed.call
+    path = actual.service if actual else start.service if start else None
     if path is None or step.outcome is Outcome.CRASH:
         return
     lanes = [
@@ -68,13 +68,9 @@ def _iter_lowered(
         return
     instance = view.instance_of(step, after.arguments)
     caller, service = instance.name, str(lanes[0])
-    if replayed_call:
-        request = f"`{call(replayed_call.method, replayed_call.arguments)}`"
-        reply = (
-            f"raises `{replayed_call.raised}`"
-            if replayed_call.raised
-            else _format_result(show(replayed_call.result))
-        )
+    if actual:
+        request = f"`{call(actual.method, actual.arguments)}`"
+        reply = f"raises `{actual.raised}`" if actual.raised else _format_result(show(actual.result))
     else:
         request, reply = strip_locations(quote(locate_await(start))) if start else "call", "returns"
     is_cut_off = step.outcome in (Outcome.LOST, Outcome.EXPIRES, Outcome.DROPPED)

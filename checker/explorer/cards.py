@@ -51,9 +51,8 @@ class Cards:
         shared = []
         for name, kind in self.state_type.fields:
             value, old = getattr(state, name), None if before is None else getattr(before, name)
-            if self.is_cluster and (
-                name in HIDDEN or (name == "replies" and not cast(Any, kind).item.count())
-            ):
+            is_hidden = self.is_cluster and name in HIDDEN
+            if is_hidden or (self.is_cluster and name == "replies" and not cast(Any, kind).item.count()):
                 continue
             if () in services or (name in service_fields and _has_only_services(value, (name,), services)):
                 continue
@@ -165,12 +164,9 @@ class Cards:
             card["fields"].append(self._build_field(name, value, old, has_old=has_old))
             return
         marks = durability(type(value))
-        for attribute in attrs.fields(type(value)):
-            previous = getattr(old, attribute.name, None)
-            field = self._build_field(
-                attribute.name, getattr(value, attribute.name), previous, has_old=has_old
-            )
-            card["fields"].append({**field, "volatile": not marks.get(attribute.name, True)})
+        for key in attrs.fields_dict(type(value)):
+            field = self._build_field(key, getattr(value, key), getattr(old, key, None), has_old=has_old)
+            card["fields"].append({**field, "volatile": not marks.get(key, True)})
 
     def _build_field(self, name: str, value: Any, old: Any, *, has_old: bool) -> dict[str, Any]:
         changed = has_old and value != old

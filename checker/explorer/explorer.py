@@ -89,7 +89,7 @@ class Explorer:
     _simulators: dict[tuple[str, ...], Simulator] = field(init=False, factory=dict)
     _relatives: dict[str, type[Model[Any]]] = field(init=False, factory=dict)
     _latest: tuple[str, LinkedTrace] = field(init=False, default=("", LinkedTrace()))
-    _search: BackgroundSearch | None = field(init=False, default=None)
+    _hunt: BackgroundSearch | None = field(init=False, default=None)
     _examples: list[dict[str, str]] | None = field(init=False, default=None)
 
     def get_simulator(self, trace: LinkedTrace) -> Simulator:
@@ -150,16 +150,13 @@ class Explorer:
         """
         if request.get("trace") is not None:
             request = {**request, "run": self._link_featured(str(request["trace"]))}
-        trace, simulator, execution, at = (
-            self._lift(request) if request.get("lift") else self._replay(request)
-        )
+        replay = self._lift if request.get("lift") else self._replay
+        trace, simulator, execution, at = replay(request)
         if request.get("take") is not None:
             taken = parse_step(request["take"])
             steps = () if request.get("anew") else tuple(state.taken for state in execution.states[: at + 1])
             execution = simulator.follow((*steps, taken))
-            return self._build_response(
-                trace.truncate(len(steps) - 1), simulator, execution, len(execution.states) - 1
-            )
+            trace, at = trace.truncate(len(steps) - 1), len(execution.states) - 1
         return self._build_response(trace, simulator, execution, at)
 
     @restart_if_outgrown
@@ -170,10 +167,8 @@ class Explorer:
         """
         trace, simulator, execution, at = self._lift(request)
         since, isolated = trace.find_partition(at)
-        seed = request.get("seed")
-        choice = schedule(
-            simulator, execution.states[: at + 1], isolated, since, seed if type(seed) is int else 0
-        )
+        seed, states = request.get("seed"), execution.states[: at + 1]
+        choice = schedule(simulator, states, isolated, since, seed if type(seed) is int else 0)
         if not isinstance(choice, Stop):
             return self._take(trace, simulator, execution, at, choice.taken)
         view = self._build_response(trace, simulator, execution, at)
@@ -215,9 +210,8 @@ class Explorer:
         states, others = execution.states[: at + 1], {*simulator.system.action_names} - {REQUEST}
         choices = simulator.choices(states[-1].state, others, offer_commands(simulator, states))
         if allowed := [choice for choice in choices if not choice.bound]:
-            return self._take(
-                trace, simulator, execution, at, rank_choices(simulator, allowed, states)[0].taken
-            )
+            first = rank_choices(simulator, allowed, states)[0]
+            return self._take(trace, simulator, execution, at, first.taken)
         raise CallError(
             "explore/no-step",
             "no node accepts a request here",
@@ -229,9 +223,8 @@ class Explorer:
     ) -> dict[str, Any]:
         """Return the view after steps that replace those after the state at index `at`."""
         prefix = tuple(state.taken for state in execution.states[: at + 1])
-        return self._build_response(
-            trace.truncate(at), simulator, simulator.follow((*prefix, *steps)), at + len(steps)
-        )
+        extended = simulator.follow((*prefix, *steps))
+        return self._build_response(trace.truncate(at), simulator, extended, at + len(steps))
 
     @restart_if_outgrown
     def lose(self, request: Mapping[str, Any]) -> dict[str, Any]:
@@ -247,15 +240,12 @@ class Explorer:
         """Change the constants and replay the trace, up to the first step that is no longer possible."""
         trace, _, _, at = self._replay(request)
         constants = {str(name): str(value) for name, value in dict(request.get("constants") or {}).items()}
-        lifted = trace.lifted and {
-            name: value for name, value in trace.lifted.items() if name not in constants
-        }
+        lifted = trace.lifted and {name: n for name, n in trace.lifted.items() if name not in constants}
         trace = evolve(trace, constants={**trace.constants, **constants}, lifted=lifted)
         simulator = self.get_simulator(trace)
         execution = simulator.follow(trace.steps)
-        return self._build_response(
-            trace, simulator, execution if execution.states else simulator.follow(()), at
-        )
+        execution = execution if execution.states else simulator.follow(())
+        return self._build_response(trace, simulator, execution, at)
 
     @restart_if_outgrown
     def why(self, request: Mapping[str, Any]) -> dict[str, Any]:
@@ -316,21 +306,20 @@ class Explorer:
         trace, simulator, execution, at = self._replay(request)
         model, states = simulator.model, execution.states[: at + 1]
         if isinstance(model, Cluster):
-            model, states = _prepare_search(
-                simulator, instantiate(self.cls, self._merge_constants(trace)), states
-            )
-        self._search = BackgroundSearch(model, states, on_progress=self.on_progress)
+            declared = instantiate(self.cls, self._merge_constants(trace))
+            model, states = _prepare_search(simulator, declared, states)
+        self._hunt = BackgroundSearch(model, states, on_progress=self.on_progress)
         if simulator.system.declaration.tabulation is None:
-            self._search.start()
+            self._hunt.start()
         else:
-            self._search.run_here(simulator.system.declaration)
+            self._hunt.run_here(simulator.system.declaration)
             if not simulator.is_current():
                 return self.hunt(request)
         return self.hunted({})
 
     def hunted(self, request: Mapping[str, Any]) -> dict[str, Any]:
         """Return the progress of the search, or its result with the steps that it found."""
-        search = self._search
+        search = self._hunt
         if search is None:
             return {"answer": {"found": False, "said": "No search has been started.", "more": []}}
         if request.get("stop"):
@@ -346,8 +335,8 @@ class Explorer:
 
     def end(self) -> None:
         """Stop the background search, if there is one."""
-        if self._search is not None:
-            self._search.stop()
+        if self._hunt is not None:
+            self._hunt.stop()
 
     @restart_if_outgrown
     def append(self, request: Mapping[str, Any]) -> dict[str, Any]:
@@ -374,19 +363,17 @@ class Explorer:
         if trace.lifted is not None or self.of_real_nodes or not isinstance(simulator.model, Cluster):
             return trace, simulator, execution, at
         # The constants of a featured trace are not the user's choice.
-        featured = [decode_link(each["run"]).constants for each in self._link_examples()]
-        chosen = [
-            name for name, text in trace.constants.items() if all(f.get(name) != text for f in featured)
-        ]
+        examples = [decode_link(example["run"]) for example in self._link_examples()]
+        featured = {assignment for example in examples for assignment in example.constants.items()}
+        chosen = [name for name, text in trace.constants.items() if (name, text) not in featured]
         declared = instantiate(self.cls, self._merge_constants(trace))
         bounds = lift_bounds(declared, [*chosen, *map(name_in, self.assignments)])
+        states = execution.states[: at + 1]
         for lifted in (bounds, {name: bounds[name] for name in bounds.keys() & {"crashes"}}):
             with suppress(QuorateError):  # the spec may refuse such constants
                 other = self.get_simulator(evolve(trace, lifted=lifted))
-                replay = other.adopt(execution.states[: at + 1])
-                if _list_violations(other, replay.states) == _list_violations(
-                    simulator, execution.states[: at + 1]
-                ):
+                replay = other.adopt(states)
+                if _list_violations(other, replay.states) == _list_violations(simulator, states):
                     return evolve(trace, lifted=lifted), other, replay, at
         return trace, simulator, execution, at
 
@@ -402,9 +389,8 @@ class Explorer:
         at = min(at, len(execution.states) - 1)
         steps = tuple(state.taken for state in execution.states)
         spec = "" if self.is_edited else self.name
-        view = build_view(
-            simulator, execution.states, at, execution.refused, spec, trace.find_partition(at)[1]
-        )
+        _, isolated = trace.find_partition(at)
+        view = build_view(simulator, execution.states, at, execution.refused, spec, isolated)
         if self.of_real_nodes:
             view["state"]["shared"] = []  # these are only indices into the search's tables
         trace = evolve(trace, steps=steps).truncate(len(steps) - 1)
@@ -484,9 +470,7 @@ def _prepare_search(
 ) -> tuple[Model[Any], tuple[TraceState, ...]]:
     """Return a cluster with small bounds for a search from the end of a trace, and the trace for that search."""
     # A constant that sizes the initial state shows in every state, so it takes a replay to lower it.
-    names = [
-        name for name, value in constants_of(simulator.model).items() if value != getattr(declared, name)
-    ]
+    names = [name for name, n in constants_of(simulator.model).items() if n != getattr(declared, name)]
     uses = classify_constants(declared, names) if simulator.declared else {}
     for name in (name for name, use in uses.items() if use is Use.CHOICE):
         for value in (getattr(declared, name) + extra for extra in (0, 3, 10, 30)):

@@ -224,11 +224,8 @@ def _convert_timeline(model: Model[Any], view: Timeline) -> JSON:
 
 def narrate(spec: str, model: Model[Any], states: Sequence[TraceState]) -> str | None:
     """Return the narration of the last step, if the trace so far is the beginning of a featured trace of `spec`."""
-    featured = [
-        trace
-        for trace in _read_featured_traces()
-        if trace["spec"] == spec and len(trace["steps"]) >= len(states)
-    ]
+    of_spec = (trace for trace in _read_featured_traces() if trace["spec"] == spec)
+    featured = [trace for trace in of_spec if len(trace["steps"]) >= len(states)]
     taken = featured and json.loads(json.dumps([state.taken for state in states[1:]]))
     constants = constants_of(model)
     for trace in featured:

@@ -81,9 +81,8 @@ def offer_commands(simulator: Simulator, states: Sequence[TraceState]) -> dict[A
     """
     if (declared := simulator.declared) is None or REQUEST not in simulator.system.action_names:
         return None
-    kind = (
-        simulator.system.declaration.actions[simulator.system.action_names.index(REQUEST)].parameters[1].type
-    )
+    request = simulator.system.declaration.actions[simulator.system.action_names.index(REQUEST)]
+    kind = request.parameters[1].type
 
     def split(command: Any) -> list[Any]:
         fields = attrs.asdict(command, recurse=False) if attrs.has(type(command)) else {"": command}

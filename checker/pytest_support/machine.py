@@ -79,9 +79,7 @@ class SpecMachine(RuleBasedStateMachine):
 
     def choices(self, action: int) -> list[Choice]:
         """Return the argument tuples for which an action is enabled."""
-        return [
-            Choice(arguments, self.system.describe(action, arguments)) for arguments in self._enabled[action]
-        ]
+        return [Choice(each, self.system.describe(action, each)) for each in self._enabled[action]]
 
     def _repr_step(self, rule: Any, data: Any, result: Any) -> str:
         """Format a step for Hypothesis, without the parameter name that it would otherwise print."""

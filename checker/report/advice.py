@@ -19,12 +19,12 @@ def advice(result: Result, proof: Proof) -> list[str]:
     return [text for rule in _RULES if (text := rule(result, proof)) is not None]
 
 
-def _join_names(names: Iterable[str]) -> str:
+def _join(names: Iterable[str]) -> str:
     return ", ".join(dict.fromkeys(names))
 
 
 def _false_lemmas(result: Result, proof: Proof) -> str | None:
-    names = _join_names(prop.name for prop in result.violated if prop.kind == "lemma")
+    names = _join(prop.name for prop in result.violated if prop.kind == "lemma")
     return (
         f"{names}: a lemma that a reachable state violates proves nothing. Weaken it, or drop it."
         if names
@@ -33,7 +33,7 @@ def _false_lemmas(result: Result, proof: Proof) -> str | None:
 
 
 def _missing_lemmas(result: Result, proof: Proof) -> str | None:
-    names = _join_names(failure.conjunct for failure in proof.failures if failure.reachable is False)
+    names = _join(failure.conjunct for failure in proof.failures if failure.reachable is False)
     if not names:
         return None
     text = (
@@ -55,7 +55,7 @@ def _suggest_more_time(proof: Proof) -> str:
 
 
 def _undecided_failures(result: Result, proof: Proof) -> str | None:
-    names = _join_names(failure.conjunct for failure in proof.failures if failure.reachable is None)
+    names = _join(failure.conjunct for failure in proof.failures if failure.reachable is None)
     if not names:
         return None
     return (
@@ -66,9 +66,7 @@ def _undecided_failures(result: Result, proof: Proof) -> str | None:
 
 
 def _unreached(result: Result, proof: Proof) -> str | None:
-    names = _join_names(
-        prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds
-    )
+    names = _join(prop.name for prop in result.properties if prop.kind == "sometimes" and not prop.holds)
     if not names or result.stopped:  # a witness may still exist within the planned depth
         return None
     return f"{names}: search deeper with `--method bmc` and a larger `--depth`, or `quorate check`."
@@ -76,7 +74,7 @@ def _unreached(result: Result, proof: Proof) -> str | None:
 
 def _unknown(result: Result, proof: Proof) -> str | None:
     reached = {prop.name for prop in result.properties if prop.kind == "sometimes"}
-    undecided = _join_names(
+    undecided = _join(
         each.conjunct
         for each in proof.obligations
         if each.outcome == "unknown" and each.conjunct not in reached
@@ -109,7 +107,7 @@ def _fairness(result: Result, proof: Proof) -> str | None:
     refinements = [name.removesuffix(FAIRNESS) for name in undecided]
     full_options = "".join(f" --property {name}" for name in refinements)
     safety_options = "".join(f" --property {name}{STEPS}" for name in refinements)
-    return f"{_join_names(undecided)}: let `quorate check{full_options}` decide; `{safety_options.strip()}` proves only the safety part."
+    return f"{_join(undecided)}: let `quorate check{full_options}` decide; `{safety_options.strip()}` proves only the safety part."
 
 
 def _unsaved_lemmas(result: Result, proof: Proof) -> str | None:

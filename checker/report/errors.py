@@ -25,7 +25,7 @@ from checker.frontend.display.escaping import escape
 from checker.lang.errors import Location, Problem, QuorateError, counted
 
 WIDTH = 100
-MAX_SOURCE_LINE = 400
+MAX_LINE = 400
 """Maximum number of characters shown of a source line."""
 MAX_TEXT = 10_000
 """Maximum length of a message, which may quote an arbitrarily long name from an input file."""
@@ -89,11 +89,11 @@ def _format_location(at: Location, pen: _Pen) -> list[str]:
         return lines
     end = at.end if at.end is not None else at.column + 1
     column = at.column
-    if len(source) > MAX_SOURCE_LINE:  # a whole file may be a single line
-        cut = max(0, column - MAX_SOURCE_LINE // 4)
-        source, column, end = source[cut : cut + MAX_SOURCE_LINE], column - cut, end - cut
+    if len(source) > MAX_LINE:  # a whole file may be a single line
+        cut = max(0, column - MAX_LINE // 4)
+        source, column, end = source[cut : cut + MAX_LINE], column - cut, end - cut
     column, end = (
-        len(escape(source[: max(0, each - 1)].ljust(min(each - 1, MAX_SOURCE_LINE + 1)))) + 1
+        len(escape(source[: max(0, each - 1)].ljust(min(each - 1, MAX_LINE + 1)))) + 1
         for each in (column, end)
     )
     source = escape(source)
@@ -118,7 +118,7 @@ def _read_source_line(at: Location) -> str:
 def _clip(text: str) -> str:
     if len(text) <= MAX_TEXT:
         return text
-    return f"{text[:MAX_SOURCE_LINE]}… ({len(text) - 2 * MAX_SOURCE_LINE:,} more characters) …{text[-MAX_SOURCE_LINE:]}"
+    return f"{text[:MAX_LINE]}… ({len(text) - 2 * MAX_LINE:,} more characters) …{text[-MAX_LINE:]}"
 
 
 def _wrap_paragraph(label: str, style: str, text: str, pen: _Pen, width: int) -> list[str]:

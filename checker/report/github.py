@@ -15,18 +15,14 @@ from checker.report.findings import Finding
 
 def render(findings: Iterable[Finding]) -> str:
     """Render one workflow command for each error and warning."""
-    return "".join(
-        f"{_format_command(finding)}\n" for finding in findings if finding.level in ("error", "warning")
-    )
+    return "".join(f"{_format(finding)}\n" for finding in findings if finding.level in ("error", "warning"))
 
 
-def _format_command(finding: Finding) -> str:
+def _format(finding: Finding) -> str:
     properties = {"file": finding.file, "line": finding.line, "title": f"{finding.subject}: {finding.title}"}
-    assignments = ",".join(
-        f"{name}={_escape_property(str(value))}" for name, value in properties.items() if value
-    )
+    pairs = (f"{name}={_escape_property(str(value))}" for name, value in properties.items() if value)
     message = f"{finding.message}\n\n{finding.details}" if finding.details else finding.message
-    return f"::{finding.level} {assignments}::{_escape_data(message.rstrip())}"
+    return f"::{finding.level} {','.join(pairs)}::{_escape_data(message.rstrip())}"
 
 
 def _escape_data(text: str) -> str:

@@ -44,9 +44,8 @@ def render(result: Result, exit_code: int | None = None) -> str:
 
 def suite(result: Result, exit_code: int | None = None) -> ET.Element:
     """Create the test suite for one result."""
-    cases = [_build_property_case(result, prop) for prop in result.properties] or [
-        _build_exploration_case(result)
-    ]
+    cases = [_build_property_case(result, prop) for prop in result.properties]
+    cases = cases or [_build_exploration_case(result)]
     if exit_code not in (None, result.exit_code):
         cases.append(_build_strict_case(result))
     element = build_suite(result.spec + _format_constants(result), cases, f"{result.seconds:.3f}")

@@ -20,9 +20,7 @@ def format_state(trace: Trace, number: int) -> str:
 
 def tabulate_states(trace: Trace) -> tuple[str, list[str]]:
     """Return a header, and a row for each step: the acting lane's summary, and a column for the boxes of each lane."""
-    table = [
-        [_format_boxes(state) for state in step.lanes] or [""] * len(trace.lanes) for step in trace.steps
-    ]
+    table = [[*map(_format_boxes, step.lanes)] or [""] * len(trace.lanes) for step in trace.steps]
     actors = [_format_words(_find_actor_state(trace, number)) for number in range(len(trace.steps))]
     if not any(text not in ("", EMPTY) for row in table for text in row):
         return "", actors

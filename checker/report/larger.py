@@ -40,9 +40,8 @@ def list_instances(result: Result) -> list[Row]:
     base = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
     outcome = "not finished" if result.stopped else "holds" if result.holds else "no violation"
     rows = [Row(base | _format_faults(cluster), outcome + _format_exceptions(cluster))]
-    rows += (
-        [Row(base, outcome)] if cluster and cluster.bounded else []
-    )  # a bounded search took the exceptions
+    if cluster and cluster.bounded:  # a bounded search took the exceptions
+        rows.append(Row(base, outcome))
     simulated = [attempt for attempt in attempts if attempt.sample and attempt.sample.nodes]
     for attempt in (attempt for attempt in attempts if attempt not in simulated):
         values = base | {name: show(value) for name, value in attempt.constants}

@@ -31,11 +31,7 @@ def proof_parts(result: Result, proof: Proof, width: int) -> list[RenderableType
     parts: list[RenderableType] = [lines_of(_format_summary(result, proof, width))]
     if proof.obligations:
         parts += [Text(), obligations_table(_merge_unprintable(proof), FIRST[proof.method], width)]
-    rest = [
-        *_format_undecided(proof.obligations, width),
-        *_format_bounds(proof, width),
-        *_format_lemmas(proof),
-    ]
+    rest = _format_undecided(proof.obligations, width) + _format_bounds(proof, width) + _format_lemmas(proof)
     return [*parts, lines_of(rest)] if rest else parts
 
 
@@ -45,10 +41,8 @@ def brief_proof_lines(result: Result, proof: Proof, width: int) -> list[Line]:
     if proof.failures and not result.violated:
         first, others = proof.failures[0], len(proof.failures) - 1
         more = f" ({others} more with --verbose)" * bool(others)
-        lines += [
-            line(),
-            *wrapped(f"{first.trace.kind}: {_describe_failure(first)}{more}", width, 0, "bold yellow"),
-        ]
+        title = f"{first.trace.kind}: {_describe_failure(first)}{more}"
+        lines += [line(), *wrapped(title, width, 0, "bold yellow")]
         lines += [*_trace_lines(first, width, verbose=False), line()]
         lines += [each for text in outline(first.why) for each in wrapped(text, width, hang=4)]
         lines += wrapped(_describe_reachability(first), width)
@@ -102,7 +96,7 @@ def _format_cross_checks(proof: Proof, width: int) -> list[Line]:
     """Format the outcomes of --recheck and --emit."""
     emitted = [] if proof.emitted is None else [f"verification conditions: {proof.emitted}"]
     return [
-        each for text in (*_describe_agreement(proof.obligations), *emitted) for each in wrapped(text, width)
+        each for text in _describe_agreement(proof.obligations) + emitted for each in wrapped(text, width)
     ]
 
 

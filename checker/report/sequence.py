@@ -58,11 +58,7 @@ def _lane_name(lane: Any) -> str:
 
 def _list_markers(trace: Trace, number: int) -> list[str]:
     """Return the markers after a step: the start or end of a loop, and the point of no return."""
-    return [
-        marker
-        for marker in (loop_marker(trace, number), decisive_marker(trace, number))
-        if marker is not None
-    ]
+    return [marker for marker in (loop_marker(trace, number), decisive_marker(trace, number)) if marker]
 
 
 # -- Mermaid --
@@ -78,9 +74,8 @@ def mermaid(run: Run) -> str:
     for number, step in enumerate(trace.steps):
         if step.action is not None:
             lines += _mermaid_step(trace, number, step, ids, across)
-        lines += [
-            f"    Note over {across}: {_format_note(marker)}" for marker in _list_markers(trace, number)
-        ]
+        for marker in _list_markers(trace, number):
+            lines.append(f"    Note over {across}: {_format_note(marker)}")
     return "\n".join(lines) + "\n"
 
 
@@ -92,9 +87,8 @@ def _mermaid_step(trace: Trace, number: int, step: Step, ids: dict[Any, str], ac
     if event.sender in ids and event.sender != event.at:
         arrow = f"    {ids[event.sender]}->>{ids[event.at]}: {_escape(label)}"
         return [arrow, *([f"    Note over {ids[event.at]}: {_format_note(state)}"] if state else [])]
-    return [
-        f"    Note over {ids[event.at]}: {_format_note(label)}{f'<br/>{_format_note(state)}' if state else ''}"
-    ]
+    below = f"<br/>{_format_note(state)}" if state else ""
+    return [f"    Note over {ids[event.at]}: {_format_note(label)}{below}"]
 
 
 def _format_note(text: str) -> str:

@@ -52,11 +52,8 @@ def render(
     if result.proof is not None:
         parts += proof_parts(result, result.proof, width)
     notes = [*_list_stop_reason(result), *list_caveats(result, verbose=True)]
-    blocks = [
-        _format_bounds(result, width),
-        table_lines(list_instances(result), width),
-        label_lines(notes, width),
-    ]
+    instances = table_lines(list_instances(result), width)
+    blocks = [_format_bounds(result, width), instances, label_lines(notes, width)]
     lines = [each for block in blocks if block for each in (line(), *block)]
     if result.proof is not None:
         lines += failures_of(result, result.proof, width)

@@ -96,42 +96,34 @@ def list_parts(value: Any) -> list[tuple[str, Any]]:
 # -- changes --
 
 
-def change_lines(differences: Sequence[Change], width: int, indent: int) -> list[Line]:
+def change_lines(diffs: Sequence[Change], width: int, indent: int) -> list[Line]:
     """Format changes in full, one path on each line."""
-    return [
-        each for _, text in format_changes(differences, full=True) for each in wrapped(text, width, indent)
-    ]
+    return [each for _, text in format_changes(diffs, full=True) for each in wrapped(text, width, indent)]
 
 
-def format_changes(differences: Sequence[Change], *, full: bool = False) -> list[tuple[str, str]]:
+def format_changes(diffs: Sequence[Change], *, full: bool = False) -> list[tuple[str, str]]:
     """Return each changed path with its text: `seats 1 -> 0`, `locked = True` or `holders + c2 - c1`.
 
     Unless `full`, the old value is given only if it tells the reader something at little cost.
     """
     texts: dict[str, str] = {}
-    for change in differences:
+    for change in diffs:
         path, old, new = change.path, change.before, change.after
+        are_sequences = isinstance(old, tuple) and isinstance(new, tuple)
         if change.member:
             member = f"+ {show(new)}" if old is ABSENT else f"- {show(old)}"
             texts[path] = f"{texts.get(path, path)} {member}"
-        elif (
-            not full
-            and isinstance(old, tuple)
-            and isinstance(new, tuple)
-            and (edit := _format_sequence_edit(path, old, new))
-        ):
+        elif not full and are_sequences and (edit := _format_edit(path, old, new)):
             texts[path] = edit
         else:
-            is_cheap = len(differences) == 1 and len(show(old) + show(new)) <= SHORT_PAIR
-            is_informative = (
-                old is not None and old is not NO_ENTRY and not isinstance(old, bool) and is_cheap
-            )
-            has_old = full or is_informative or type(old) is int or new is None or new is NO_ENTRY
+            is_cheap = len(diffs) == 1 and len(show(old) + show(new)) <= SHORT_PAIR
+            is_useful = old is not None and old is not NO_ENTRY and not isinstance(old, bool) and is_cheap
+            has_old = full or is_useful or type(old) is int or new is None or new is NO_ENTRY
             texts[path] = f"{path} {show(old)} -> {show(new)}" if has_old else f"{path} = {show(new)}"
     return list(texts.items())
 
 
-def _format_sequence_edit(path: str, old: tuple[Any, ...], new: tuple[Any, ...]) -> str:
+def _format_edit(path: str, old: tuple[Any, ...], new: tuple[Any, ...]) -> str:
     """Format a change of a sequence that has only grown, lost items at one end, or changed in one item."""
     if new[: len(old)] == old:
         return " + ".join([path, *map(show, new[len(old) :])])

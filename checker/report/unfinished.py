@@ -27,12 +27,8 @@ def outlook(result: Result) -> list[tuple[str, str]]:
     notes = []
     if progress.complete_depth:
         within = " within the bounds" if result.bounds_reached else ""
-        notes.append(
-            (
-                "so far",
-                f"all states{within} to depth {progress.complete_depth}{_describe_growth(result, progress)}",
-            )
-        )
+        growth = _describe_growth(result, progress)
+        notes.append(("so far", f"all states{within} to depth {progress.complete_depth}{growth}"))
     elif result.states is not None:
         notes.append(
             ("so far", f"{result.states.distinct:,} {_name_states(result)}, to depth {result.states.depth}.")

@@ -69,11 +69,8 @@ def build_shown_trace(exercise: Exercise) -> Trace | None:
     if exercise.kind in ("reach", "fix", "assumptions", "lab"):
         return None
     simulator = build_simulator(exercise)
-    return trace_of(
-        simulator.system.declaration,
-        [each.move for each in build_given_trace(exercise, simulator)],
-        "behaviour",
-    )
+    states = build_given_trace(exercise, simulator)
+    return trace_of(simulator.system.declaration, [state.move for state in states], "behaviour")
 
 
 def parse_steps(

@@ -96,12 +96,8 @@ def _read_scenario(exercise: Exercise, check: Any, cls: type[Lab], *, hidden: bo
     if not isinstance(name, str):
         raise malformed_error(exercise.file, "a check has no `name`")
     values = {"states": 0, **{key: getattr(cls, key) for key in hints if hasattr(cls, key)}, **check}
-    ranges = {
-        key: metadata
-        for key, hint in hints.items()
-        if get_origin(hint) is Annotated
-        for metadata in get_args(hint)[1:]
-    }
+    annotated = {key: hint for key, hint in hints.items() if get_origin(hint) is Annotated}
+    ranges = {key: mark for key, hint in annotated.items() for mark in get_args(hint)[1:]}
     for key in (*RANGES, *hints):
         value, limits = values.get(key), RANGES.get(key) or ranges.get(key)
         what = f"`{key}` of the check “{name}” is {values.get(key, 'missing')}"
