@@ -32,9 +32,7 @@ def html(shown: Any) -> str:
         case Result():
             return _render_result(shown)
         case PropertyResult():
-            return _table(("property", "verdict", "evidence"), [_render_row(shown)]) + _render_violation(
-                shown, ""
-            )
+            return _render_properties([shown]) + _render_violation(shown, "")
         case Trace():
             return _render_trace(shown.model or shown.kind, shown)
         case Difference():
@@ -48,9 +46,7 @@ def html(shown: Any) -> str:
 def _render_result(result: Result) -> str:
     constants = ", ".join(f"{name}={show(value)}" for name, value in result.constants)
     parts = [_headline(result.spec, str(result.verdict), _classify(result)), _small(constants)]
-    parts.append(
-        _table(("property", "verdict", "evidence"), [_render_row(prop) for prop in result.properties])
-    )
+    parts.append(_render_properties(result.properties))
     parts += [_small(f"{label}: {text}") for label, text in list_caveats_with_coverage(result)]
     drawn = [prop for prop in result.violated if prop.trace is not None]
     parts += [_render_violation(prop, result.spec) for prop in drawn[:MAX_TRACES]]
@@ -64,8 +60,11 @@ def _classify(result: Result | PropertyResult) -> bool | None:
     return True if result.holds else None
 
 
-def _render_row(prop: PropertyResult) -> tuple[str, str, str]:
-    return escape(prop.title), _coloured(str(prop.verdict), _classify(prop)), escape(prop.evidence)
+def _render_properties(properties: Iterable[PropertyResult]) -> str:
+    rows = [
+        (escape(p.title), _coloured(str(p.verdict), _classify(p)), escape(p.evidence)) for p in properties
+    ]
+    return _table(("property", "verdict", "evidence"), rows)
 
 
 def _render_violation(prop: PropertyResult, spec: str) -> str:
