@@ -35,7 +35,7 @@ from checker.tools.history.linearizability import (
     rank_suspects,
 )
 from checker.tools.history.lost_values import classify_values, find_lost_values
-from checker.tools.history.object_selection import is_supported, select_object
+from checker.tools.history.object_selection import select_object
 from checker.tools.history.objects import SequentialObject
 from checker.tools.history.objects.catalogue import COUPLED, OBJECTS, make, validate_keys
 from checker.tools.history.objects.registers import Cell
@@ -86,7 +86,7 @@ def check_history(
     notation = notation_of(history) if notation is None else Notation(notation)
     with use_notation(notation):
         _require_well_formed(history)
-        normalised, extra_notes = normalise(history, object, initial, is_supported)
+        normalised, extra_notes = normalise(history, object, initial)
         history = tuple(normalised)
         name = select_object(history, object, default_object)
         validate_keys(history, name)

@@ -8,7 +8,7 @@ original name as its `alias`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from attrs import evolve
@@ -22,17 +22,17 @@ Conversion = tuple[list[Operation], str]
 STEPS = ("r", "w", "append")
 
 SYNONYMS = {"read-all": "read", "final-read": "read", "read-init": "read", "broadcast": "add"}
-"""Operation names from Jepsen and Maelstrom workloads, mapped to the names used here."""
+"""Operation names from Jepsen and Maelstrom workloads, mapped to the names used here. No object has them."""
 
 
 def normalise(
-    operations: Sequence[Operation], named: str | None, initial: Any, is_supported: Callable[[str], bool]
+    operations: Sequence[Operation], named: str | None, initial: Any
 ) -> tuple[Sequence[Operation], tuple[str, ...]]:
-    """Return the normalised operations and notes. `is_supported` tests whether any object has an operation name."""
+    """Return the normalised operations, and a note for each conversion. `named` is the object, if one was given."""
     notes = []
     if named in (None, "transactions") and (converted := _transactions(operations)):
         return converted[0], (converted[1],)
-    if (converted := _synonyms(operations, is_supported)) is not None:
+    if (converted := _synonyms(operations)) is not None:
         operations = converted[0]
         notes.append(converted[1])
     if (converted := expand_drains(operations, initial)) is not None:
@@ -48,12 +48,12 @@ def _rename(operation: Operation, f: str, **changes: Any) -> Operation:
     return evolve(operation, f=f, alias=alias, **changes)
 
 
-def _synonyms(operations: Sequence[Operation], is_supported: Callable[[str], bool]) -> Conversion | None:
+def _synonyms(operations: Sequence[Operation]) -> Conversion | None:
     """Replace synonyms with the standard operation names."""
-    others = {op.f for op in operations if op.f in SYNONYMS and not is_supported(op.f)}
+    others = {op.f for op in operations if op.f in SYNONYMS}
     if not others:
         return None
-    converted = [_rename(op, SYNONYMS.get(op.f, op.f) if op.f in others else op.f) for op in operations]
+    converted = [_rename(op, SYNONYMS.get(op.f, op.f)) for op in operations]
     summary = ", ".join(f"`{f}` as `{SYNONYMS[f]}`" for f in sorted(others))
     return converted, f"treated {summary}"
 

@@ -11,7 +11,7 @@ from checker.engine.search.budget import Budget, Meter
 from checker.lang.errors import CallError
 from checker.tools.history import Operation, Outcome
 from checker.tools.history.linearizability import find_linearization
-from checker.tools.history.object_selection import is_supported, require_object
+from checker.tools.history.object_selection import require_object
 from checker.tools.history.objects import NO, Deferral, OperationStep, SequentialObject
 from checker.tools.history.objects.catalogue import OBJECTS, make
 from checker.tools.history.operation_forms import SYNONYMS
@@ -111,7 +111,7 @@ class Checker:
 
     def _rename(self, operation: str) -> str:
         word = name_type(operation)
-        return word if word in self._operations or is_supported(word) else SYNONYMS.get(word, word)
+        return word if word in self._operations else SYNONYMS.get(word, word)
 
     def record_request(self, calls: Calls, request: Request) -> Calls:
         """Add a request, unless it is a retry. One that the object lacks only takes up its id."""
