@@ -209,7 +209,7 @@ def _strip_prefilled_results(events: list[Event]) -> list[Event]:
             and item.value is not None
         ):
             prefilled += [call] if events[call].value == item.value else []
-    keyed = bool(prefilled) and all(isinstance(item.value, list) and len(item.value) == 2 for item in events)
+    keyed = bool(prefilled) and all(_is_pair(item.value) for item in events)
     cleaned = list(events)
     for index in prefilled:
         cleaned[index] = evolve(cleaned[index], value=[cleaned[index].value[0], None] if keyed else None)

@@ -14,7 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.tools.history.drains import expand_drains
-from checker.tools.history.operations import Operation, Outcome, same
+from checker.tools.history.operations import Operation, Outcome, is_pair, same
 
 Conversion = tuple[list[Operation], str]
 """Converted operations, and a note that describes the conversion."""
@@ -122,7 +122,7 @@ def _under_keys(operations: Sequence[Operation]) -> list[Operation]:
     keyed = []
     for op in operations:
         answer = op.result
-        if op.key is not None or not _is_pair(op.value) or not (answer is None or _is_pair(answer)):
+        if op.key is not None or not is_pair(op.value) or not (answer is None or is_pair(answer)):
             return []
         key, value = op.value
         if answer is not None and same(answer[0]) != same(key):
@@ -131,23 +131,19 @@ def _under_keys(operations: Sequence[Operation]) -> list[Operation]:
     return keyed
 
 
-def _is_pair(value: Any) -> bool:
-    return isinstance(value, list | tuple) and len(value) == 2
-
-
 def _has_version(operation: Operation) -> bool:
     """True if an operation fits the versioned format: invoked with `[nil value]`, and returning `[version value]`."""
     called, answer = operation.value, operation.result
     is_read = STORE[operation.f] == "get"
-    if not (_is_pair(called) and called[0] is None) and not (is_read and called is None):
+    if not (is_pair(called) and called[0] is None) and not (is_read and called is None):
         return False
-    if operation.f == "cas" and not _is_pair(called[1]):
+    if operation.f == "cas" and not is_pair(called[1]):
         return False
     if is_read and called is not None and called[1] is not None:
         return False
     if answer is None or operation.outcome is not Outcome.OK:
         return not (is_read and operation.known)
-    return _is_pair(answer) and (answer[0] is None or (type(answer[0]) is int and answer[0] >= 0))
+    return is_pair(answer) and (answer[0] is None or (type(answer[0]) is int and answer[0] >= 0))
 
 
 def _shows_version(operation: Operation) -> bool:

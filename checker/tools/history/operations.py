@@ -96,6 +96,11 @@ def same(value: Any) -> Hashable:
     return value  # type: ignore[no-any-return]
 
 
+def is_pair(value: Any) -> bool:
+    """True for a list or a tuple of two values."""
+    return isinstance(value, list | tuple) and len(value) == 2
+
+
 def at_first(initial: Mapping[Any, Any], key: Any) -> Any:
     """Look up a key's initial value. The key `1` also matches `"1"`, since the keys of a JSON object are strings."""
     if isinstance(key, Hashable) and key in initial:

@@ -21,7 +21,7 @@ from attrs import evolve
 from checker.files.decimals import ExactFloat
 from checker.frontend.display.escaping import escape
 from checker.tools.history.edn_values import Verbatim
-from checker.tools.history.operations import Operation, Outcome
+from checker.tools.history.operations import Operation, Outcome, is_pair
 
 
 class Notation(Enum):
@@ -155,7 +155,7 @@ def format_invocation(operation: Operation) -> str:
     key = "" if operation.key is None else f" {format_value(operation.key)}"
     value = operation.value
     words = f"{operation.said}{key}"
-    if operation.f == "cas" and isinstance(value, list | tuple) and len(value) == 2:
+    if operation.f == "cas" and is_pair(value):
         words += f" {format_value(value[0])} to {format_value(value[1])}"
     elif operation.f == "transfer" and isinstance(value, dict):
         source, target, amount = (value.get(name, value.get(f":{name}")) for name in ("from", "to", "amount"))

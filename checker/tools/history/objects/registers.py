@@ -25,7 +25,7 @@ from checker.tools.history.objects import (
     require_none,
     require_unversioned,
 )
-from checker.tools.history.operations import Operation, refused, same
+from checker.tools.history.operations import Operation, is_pair, refused, same
 from checker.tools.history.versions import UnknownVersion, Version, lowest, lowest_next, may_be
 from checker.tools.history.wording import describe_operation, format_value
 from checker.tools.history.zones import linearize_by_zones
@@ -235,7 +235,7 @@ def _write(operation: Operation) -> OperationStep:
 
 def _swap(operation: Operation) -> OperationStep:
     pair = operation.value
-    if not isinstance(pair, list | tuple) or len(pair) != 2:
+    if not is_pair(pair):
         raise refused(
             operation,
             f"was called with {format_value(pair)}",

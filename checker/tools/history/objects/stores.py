@@ -20,7 +20,7 @@ from attrs import evolve, frozen
 
 from checker.tools.history.objects import NO, Apply, Deferral, OperationStep, SequentialObject, State
 from checker.tools.history.objects.registers import READS, VersionedKeyValue, is_rejected
-from checker.tools.history.operations import Operation, Outcome, at_first, refused, same
+from checker.tools.history.operations import Operation, Outcome, at_first, is_pair, refused, same
 from checker.tools.history.versions import UnknownVersion, Version, lowest, may_be
 from checker.tools.history.wording import format_value
 
@@ -280,7 +280,7 @@ def _parse_response(operation: Operation) -> Response | None:
         and isinstance(values, dict)
         and all(type(index) is int and 0 < index <= len(conditions) for index in failed)
         and {*values} == {*reads}
-        and all(isinstance(each, list | tuple) and len(each) == 2 for each in values.values())
+        and all(map(is_pair, values.values()))
     )
     if not fits:
         raise refused(
