@@ -156,7 +156,7 @@ def _infer_operation(kind: str, value: Any, others: tuple[str, ...], at: Locatio
     """
     if kind != "invoke":
         return UNNAMED
-    if isinstance(value, list) and value and all(map(_is_micro_op, value)):
+    if isinstance(value, list) and value and all(map(is_micro_op, value)):
         return TRANSACTION
     intended = nearest_field("f", others)
     raise event_error(
@@ -164,9 +164,9 @@ def _infer_operation(kind: str, value: Any, others: tuple[str, ...], at: Locatio
     )
 
 
-def _is_micro_op(step: Any) -> bool:
+def is_micro_op(step: Any) -> bool:
     """True if `step` is a micro-operation such as `[:append 4 1]`."""
-    return isinstance(step, list) and len(step) == 3 and _strip_colon(step[0]) in MICRO_OPS
+    return isinstance(step, list | tuple) and len(step) == 3 and _strip_colon(step[0]) in MICRO_OPS
 
 
 def _wants_value(kind: str, f: str) -> bool:

@@ -14,12 +14,11 @@ from typing import Any
 from attrs import evolve
 
 from checker.tools.history.drains import expand_drains
+from checker.tools.history.event import is_micro_op
 from checker.tools.history.operations import Operation, Outcome, is_pair, same
 
 Conversion = tuple[list[Operation], str]
 """Converted operations, and a note that describes the conversion."""
-
-STEPS = ("r", "w", "append")
 
 SYNONYMS = {"read-all": "read", "final-read": "read", "read-init": "read", "broadcast": "add"}
 """Operation names from Jepsen and Maelstrom workloads, mapped to the names used here. No object has them."""
@@ -70,7 +69,9 @@ def _transactions(operations: Sequence[Operation]) -> Conversion | None:
         steps = op.value or op.result or ()
         if not _is_micro_ops(steps) and (steps or op.known):
             return None
-        called = op.value or [[f, key, None if _strip_colon(f) == "r" else value] for f, key, value in steps]
+        called = op.value or [
+            [f, key, None if f.removeprefix(":") == "r" else value] for f, key, value in steps
+        ]
         converted.append(_rename(op, "txn", value=called))
     if not any(op.value for op in converted):
         return None
@@ -79,21 +80,7 @@ def _transactions(operations: Sequence[Operation]) -> Conversion | None:
 
 
 def _is_micro_ops(steps: Any) -> bool:
-    return (
-        isinstance(steps, list | tuple)
-        and bool(steps)
-        and all(
-            isinstance(step, list | tuple)
-            and len(step) == 3
-            and isinstance(step[0], str)
-            and _strip_colon(step[0]) in STEPS
-            for step in steps
-        )
-    )
-
-
-def _strip_colon(name: str) -> str:
-    return name.removeprefix(":")
+    return isinstance(steps, list | tuple) and bool(steps) and all(map(is_micro_op, steps))
 
 
 # -- versions beside values --
