@@ -22,7 +22,7 @@ from checker.tools.history.findings import Finding, build_violation, prefer_find
 from checker.tools.history.judgement import Violation
 from checker.tools.history.linearizability import find_linearization
 from checker.tools.history.objects.transactions import Transactions
-from checker.tools.history.operations import Operation, freed
+from checker.tools.history.operations import Operation, freed, split_pending
 from checker.tools.history.orders import AnyOrder, ProcessOrder, RealTime
 from checker.tools.history.search import build_problem, search
 from checker.tools.history.shrink import SHRINKING_S, Impossible, find_helpers, shrink
@@ -88,7 +88,7 @@ class Isolation:
         return DependencyGraph(self.spec, operations, self.failed, self.meter)
 
     def _find_order_anomaly(self, model: str) -> Finding | None:
-        problem = build_problem(self.spec, *_partition(self.operations))
+        problem = build_problem(self.spec, *split_pending(self.operations))
         order, name = (
             (ProcessOrder(problem), "process") if model == "sequential" else (RealTime(problem), "realtime")
         )
@@ -115,7 +115,7 @@ class Isolation:
             graph.assume_version_order()
             if graph.find_worst(SNAPSHOT_ISOLATION) is None:
                 return True
-        return not self._lacks_snapshots(*_partition(self.operations))
+        return not self._lacks_snapshots(*split_pending(self.operations))
 
     def _lacks_snapshots(self, completed: Sequence[Operation], pending: Sequence[Operation]) -> bool:
         """True if no execution under snapshot isolation explains the transactions."""
@@ -129,14 +129,14 @@ class Isolation:
         spec = Transactions(halves, splitter.initial)
         # Most databases take snapshots in real time, and assuming so leaves far fewer orders to try.
         with suppress(OutOfBudget), self.meter.share(3):
-            if find_linearization(spec, *_partition(halves), self.meter) is not None:
+            if find_linearization(spec, *split_pending(halves), self.meter) is not None:
                 return False
-        problem = build_problem(spec, *_partition(halves))
+        problem = build_problem(spec, *split_pending(halves))
         return search(problem, AnyOrder(problem), self.meter) is None
 
     def _explain_snapshots(self) -> Violation:
         """Shrink a violation of snapshot isolation that only the search found, and show one of its cycles."""
-        completed, pending = _partition(self.operations)
+        completed, pending = split_pending(self.operations)
         with self.meter.at_most(SHRINKING_S):
             core = shrink(completed, pending, self._lacks_snapshots, self.meter)
         helpers = find_helpers(self.spec, core.operations, self.operations)
@@ -186,8 +186,3 @@ class _Splitter:
     def _encode(self, key: Hashable, value: Any) -> Any:
         # An empty list becomes null, which is also valid if none of these transactions appends to the key.
         return ([*map(self._number, value)] or None) if key in self._spec.lists else self._number(value)
-
-
-def _partition(operations: Sequence[Operation]) -> tuple[list[Operation], list[Operation]]:
-    """Return the completed and the pending operations."""
-    return [op for op in operations if op.known], [op for op in operations if not op.known]

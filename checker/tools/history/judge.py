@@ -42,7 +42,7 @@ from checker.tools.history.objects.registers import Cell
 from checker.tools.history.objects.sets import Set
 from checker.tools.history.objects.transactions import Transactions
 from checker.tools.history.operation_forms import normalise
-from checker.tools.history.operations import Operation, Outcome, at_first, freed, refused, same
+from checker.tools.history.operations import Operation, Outcome, at_first, freed, refused, same, split_pending
 from checker.tools.history.orders import AnyOrder, ProcessOrder, processes
 from checker.tools.history.patterns import find_bad_pattern
 from checker.tools.history.product import ProductObject, group_by_key
@@ -423,8 +423,7 @@ class _Case:
     def _search(self, product: ProductObject, refuted: Sequence[Sequence[Operation]], meter: Meter) -> Answer:
         """Run the exhaustive search for an order, and shrink the violation if there is none."""
         impossible = self._impossible(product, meter)
-        completed = [op for op in self.operations if op.known]
-        pending = [op for op in self.operations if not op.known]
+        completed, pending = split_pending(self.operations)
         if not impossible(completed, pending):
             return None
         if refuted:  # start from the operations that violate real-time order

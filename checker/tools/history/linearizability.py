@@ -18,7 +18,7 @@ from checker.engine.search.budget import Meter, OutOfBudget
 from checker.tools.history.anomalies import explain_anomaly, explain_with_object
 from checker.tools.history.judgement import Prefix, Violation
 from checker.tools.history.objects import UNDECIDED, Contradiction, SequentialObject, Undecided
-from checker.tools.history.operations import Operation, freed
+from checker.tools.history.operations import Operation, freed, split_pending
 from checker.tools.history.orders import RealTime
 from checker.tools.history.search import build_problem, search
 from checker.tools.history.shrink import SHRINKING_S, Core, find_helpers, shrink, try_refute
@@ -47,10 +47,7 @@ def linearize(keys: Mapping[Hashable, Sequence[Operation]], make: Make, meter: M
     for last in (False, True):
         for key in list(unknown):
             operations = keys[key]
-            completed, pending = (
-                [op for op in operations if op.known],
-                [op for op in operations if not op.known],
-            )
+            completed, pending = split_pending(operations)
             try:
                 with meter.share(1 if last else len(unknown) + 1):
                     possible = find_linearization(make(operations), completed, pending, meter) is not None

@@ -7,7 +7,7 @@ Outcomes follow Jepsen. `ok` took effect between invocation and response, and `f
 from __future__ import annotations
 
 import json
-from collections.abc import Hashable, Mapping
+from collections.abc import Hashable, Mapping, Sequence
 from enum import Enum
 from math import inf, isfinite
 from typing import Any
@@ -74,6 +74,11 @@ class Operation:
 def freed(operation: Operation) -> Operation:
     """Return the operation as pending: its result is unknown, and it may take effect at any later time, or never."""
     return evolve(operation, outcome=Outcome.UNKNOWN, result=None, version=None)
+
+
+def split_pending(operations: Sequence[Operation]) -> tuple[list[Operation], list[Operation]]:
+    """Return the completed and the pending operations."""
+    return [op for op in operations if op.known], [op for op in operations if not op.known]
 
 
 def same(value: Any) -> Hashable:

@@ -15,6 +15,7 @@ from checker.tools.history.object_selection import require_object
 from checker.tools.history.objects import NO, Deferral, OperationStep, SequentialObject
 from checker.tools.history.objects.catalogue import OBJECTS, make
 from checker.tools.history.operation_forms import SYNONYMS
+from checker.tools.history.operations import split_pending
 from checker.tools.test.bounds import READ
 from checker.tools.test.interface import Reply, Request, freeze, thaw
 from checker.tools.test.labels import format_data, name_type
@@ -148,8 +149,7 @@ class Checker:
         spec = (
             make(self.name, operations, None) if isinstance(self._object, str) else _OwnObject(self._object)
         )
-        completed, pending = [x for x in operations if x.known], [x for x in operations if not x.known]
-        return find_linearization(spec, completed, pending, self._meter) is not None
+        return find_linearization(spec, *split_pending(operations), self._meter) is not None
 
 
 def describe_calls(calls: Calls) -> list[str]:
