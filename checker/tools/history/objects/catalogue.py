@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from checker.lang.errors import CallError
@@ -46,74 +46,45 @@ def make(
     name: str, operations: Sequence[Operation], initial: Any, *, overdraft: bool = False
 ) -> SequentialObject:
     """Build the named specification for one key's operations. `initial` is a JSON value, or None for the default."""
+
+    def require_initial(is_valid: bool, why: str) -> None:
+        if initial is not None and not is_valid:
+            raise CallError(
+                "history/initial",
+                f"this object cannot have the initial value {format_value(initial)}",
+                why=why,
+                instead="Omit it to use the default initial value.",
+            )
+
     if name == Bank.name:
-        return Bank(accounts(operations), _validate_initial(initial, _balances), overdraft=overdraft)
-    if name == Transactions.name:
-        return Transactions(operations, _validate_initial(initial, _table))
-    if name == Store.name:
-        return Store(operations, _validate_initial(initial, _table))
+        names = accounts(operations)
+        require_initial(
+            isinstance(initial, dict) and all(type(amount) is int for amount in initial.values()),
+            "The initial value of a bank must give the balance of each account as a whole number.",
+        )
+        return Bank(names, initial, overdraft=overdraft)
+    if name in (Transactions.name, Store.name):
+        why = "The initial value for transactions must be an object with a value for each key."
+        require_initial(isinstance(initial, dict), why)
+        return Store(operations, initial) if name == Store.name else Transactions(operations, initial)
     if name == Lock.name:
-        _validate_initial(initial, _nothing)
+        require_initial(False, "A lock begins free.")
         return Lock()
-    if name == Queue.name:
-        return Queue(_validate_initial(initial, _list) or ())
-    if name == Set.name:
-        return Set(operations, _validate_initial(initial, _list) or ())
-    if name == Identifiers.name:
-        return Identifiers(_validate_initial(initial, _list) or ())
+    if name in (Queue.name, Set.name, Identifiers.name):
+        require_initial(isinstance(initial, list | tuple), "Its initial value must be a list.")
+        if name == Set.name:
+            return Set(operations, initial or ())
+        return Queue(initial or ()) if name == Queue.name else Identifiers(initial or ())
     if name == Counter.name:
-        return Counter(_validate_initial(initial, _number) or 0)
+        require_initial(type(initial) is int, "The initial value of a counter must be a whole number.")
+        return Counter(initial or 0)
     if name == Text.name:
-        return Text(_validate_initial(initial, _words) or "")
+        require_initial(isinstance(initial, str), "Its initial value must be a string.")
+        return Text(initial or "")
     if name == KeyValue.name:
         versioned = any(op.expects is not None or op.version is not None for op in operations)
         return (VersionedKeyValue if versioned else KeyValue)(initial)
     return Register(initial) if name == Register.name else CasRegister(initial)
-
-
-def _validate_initial(initial: Any, allowed: Callable[[Any], str | None]) -> Any:
-    """Return `initial`, or raise CallError if the object cannot start with that value."""
-    if initial is not None and (what := allowed(initial)) is not None:
-        raise CallError(
-            "history/initial",
-            f"this object cannot have the initial value {format_value(initial)}",
-            why=what,
-            instead="Omit it to use the default initial value.",
-        )
-    return initial
-
-
-def _nothing(_: Any) -> str | None:
-    return "A lock begins free."
-
-
-def _list(value: Any) -> str | None:
-    return None if isinstance(value, list | tuple) else "Its initial value must be a list."
-
-
-def _words(value: Any) -> str | None:
-    return None if isinstance(value, str) else "Its initial value must be a string."
-
-
-def _number(value: Any) -> str | None:
-    return None if type(value) is int else "The initial value of a counter must be a whole number."
-
-
-def _table(value: Any) -> str | None:
-    return (
-        None
-        if isinstance(value, dict)
-        else "The initial value for transactions must be an object with a value for each key."
-    )
-
-
-def _balances(value: Any) -> str | None:
-    fine = isinstance(value, dict) and all(type(amount) is int for amount in value.values())
-    return (
-        None
-        if fine
-        else "The initial value of a bank must give the balance of each account as a whole number."
-    )
 
 
 def validate_keys(operations: Sequence[Operation], name: str) -> None:
