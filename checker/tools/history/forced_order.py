@@ -51,16 +51,6 @@ class _Reads:
     part: Any
 
 
-@frozen
-class _Nodes:
-    """The nodes of the precedence graph: one chain of operations per process, and each operation's chain and
-    position.
-    """
-
-    chains: list[Sequence[int]]
-    where: dict[int, tuple[int, int]]
-
-
 class _Graph:
     """The known precedence between operations. Each observed pending write forms its own chain."""
 
@@ -83,13 +73,13 @@ class _Graph:
         observed_pending = sorted(
             {read.source for read in self.reads if read.source is not None and read.source >= count}
         )
-        all_chains = [*chains, *([index] for index in observed_pending)]
-        where = {
+        self.chains = [*chains, *([index] for index in observed_pending)]
+        self.where = {
             index: (number, step)
-            for number, chain in enumerate(all_chains)
+            for number, chain in enumerate(self.chains)
             for step, index in enumerate(chain)
         }
-        self.nodes = _Nodes(all_chains, where)
+        """The chain of each operation, and its position there."""
         self.next: defaultdict[int, list[int]] = defaultdict(list)
         for chain in chains:
             for earlier, other in pairwise(chain):
@@ -98,8 +88,8 @@ class _Graph:
             if each.source is not None:
                 self.next[each.source].append(each.index)
         # For each state component and chain, the positions of the writes to that component.
-        self.writes: defaultdict[Any, list[list[int]]] = defaultdict(lambda: [[] for _ in all_chains])
-        for number, chain in enumerate(all_chains):
+        self.writes: defaultdict[Any, list[list[int]]] = defaultdict(lambda: [[] for _ in self.chains])
+        for number, chain in enumerate(self.chains):
             for step, index in enumerate(chain):
                 if touched[index][2]:
                     self.writes[touched[index][0]][number].append(step)
@@ -107,19 +97,18 @@ class _Graph:
 
     def clocks(self, meter: Meter) -> list[list[int]] | None:
         """Return the vector clock of each operation, or None if the graph has a cycle."""
-        where = self.nodes.where
-        missing = dict.fromkeys(where, 0)
+        missing = dict.fromkeys(self.where, 0)
         for followers in self.next.values():
             for index in followers:
                 missing[index] += 1
         ready = [index for index, count in missing.items() if not count]
-        clocks = [[0] * len(self.nodes.chains) for _ in range(self._size)]
+        clocks = [[0] * len(self.chains) for _ in range(self._size)]
         done = 0
         while ready:
             index = ready.pop()
             done += 1
             meter.tick()
-            number, step = where[index]
+            number, step = self.where[index]
             clock = list(clocks[index])
             clock[number] = step + 1
             for later in self.next[index]:
@@ -127,7 +116,7 @@ class _Graph:
                 missing[later] -= 1
                 if not missing[later]:
                     ready.append(later)
-        return clocks if done == len(where) else None
+        return clocks if done == len(self.where) else None
 
     def implied_edges(self, clocks: list[list[int]], meter: Meter) -> set[tuple[int, int]] | None:
         """Return the new edges that the reads imply, or None if an initial value was read after a write."""
@@ -137,7 +126,7 @@ class _Graph:
                 meter.tick()
                 if not steps:
                     continue
-                chain = self.nodes.chains[number]
+                chain = self.chains[number]
                 last = bisect_left(steps, clocks[read.index][number]) - 1
                 if last >= 0 and (before := chain[steps[last]]) != read.source:
                     if read.source is None:
@@ -154,7 +143,7 @@ class _Graph:
 
         A write by the reading operation itself is skipped.
         """
-        chain = self.nodes.chains[number]
+        chain = self.chains[number]
         source = read.source
         first = (
             0
@@ -167,5 +156,5 @@ class _Graph:
         return None
 
     def _precedes(self, first: int, second: int, clocks: list[list[int]]) -> bool:
-        number, step = self.nodes.where[first]
+        number, step = self.where[first]
         return clocks[second][number] > step
