@@ -16,9 +16,8 @@ from checker.tools.history.judgement import Anomaly, Violation
 from checker.tools.history.lost_values import find_lost_values
 from checker.tools.history.objects import SequentialObject
 from checker.tools.history.objects.counters import Counter
-from checker.tools.history.objects.registers import READS
 from checker.tools.history.objects.sets import Set, as_returned
-from checker.tools.history.operations import Operation, same
+from checker.tools.history.operations import READS, Operation, same
 from checker.tools.history.wording import describe_operation, format_value, format_values
 
 Keys = Mapping[Hashable, Sequence[Operation]]

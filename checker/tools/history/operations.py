@@ -17,6 +17,9 @@ from attrs import evolve, field, frozen
 from checker.files.decimals import parse_decimal
 from checker.lang.errors import CallError, Location
 
+READS = ("read", "get")
+"""The operations that read a register or a key."""
+
 
 class Outcome(Enum):
     """Whether an operation took effect."""

@@ -13,7 +13,7 @@ other group fits between them.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from itertools import pairwise
 from math import inf
 from operator import attrgetter
@@ -22,10 +22,7 @@ from attrs import define, field
 
 from checker.engine.search.budget import Meter
 from checker.tools.history.objects import UNDECIDED, Contradiction, Undecided
-from checker.tools.history.operations import Operation
-
-Touched = Callable[[Operation], tuple[Hashable | None, Hashable | None]]
-"""Returns the value that an operation read and the value that it wrote, each as a 1-tuple or None."""
+from checker.tools.history.operations import READS, Operation, same
 
 
 @define
@@ -57,18 +54,14 @@ class _Group:
 
 
 def linearize_by_zones(
-    completed: Sequence[Operation],
-    pending: Iterable[Operation],
-    initial: Hashable,
-    touched: Touched,
-    meter: Meter,
+    completed: Sequence[Operation], pending: Iterable[Operation], initial: Hashable, meter: Meter
 ) -> tuple[Operation, ...] | Contradiction | Undecided:
     """Return a linearization of a register's history, or a contradiction.
 
     A pending write is included only if its value was read. Return UNDECIDED if a value that was read has
     several writers.
     """
-    groups = _groups(completed, pending, initial, touched, meter)
+    groups = _groups(completed, pending, initial, meter)
     if not isinstance(groups, list):
         return groups
     meter.check_limits()
@@ -105,34 +98,21 @@ def _conflict(first: _Group, second: _Group) -> Contradiction:
 
 
 def _groups(
-    completed: Sequence[Operation],
-    pending: Iterable[Operation],
-    initial: Hashable,
-    touched: Touched,
-    meter: Meter,
+    completed: Sequence[Operation], pending: Iterable[Operation], initial: Hashable, meter: Meter
 ) -> list[_Group] | Contradiction | Undecided:
     """Group each write with its reads. Return UNDECIDED if a value that was read has several writers."""
-    seen: list[tuple[Operation, Hashable]] = []
-    written: list[tuple[Operation, Hashable, float]] = []
-    for op in completed:
-        saw, wrote = touched(op)
-        if saw is not None:
-            seen.append((op, saw))
-        if wrote is not None:
-            written.append((op, wrote, op.until))
-    for op in pending:
-        _, wrote = touched(op)
-        if wrote is not None:
-            written.append((op, wrote, inf))
+    seen = [(op, same(op.result)) for op in completed if op.f in READS and op.known]
+    written = [(op, same(op.value), op.until) for op in completed if op.f not in READS]
+    written += [(op, same(op.value), inf) for op in pending if op.f not in READS]
     meter.check_limits()
     wanted = {value for _, value in seen}
     writers = Counter(value for _, value, _ in written if value in wanted)
-    writers[(initial,)] += 1
+    writers[initial] += 1
     if any(writers[value] > 1 for value in wanted):
         return UNDECIDED
     groups: dict[Hashable, _Group] = {}
-    if (initial,) in wanted:
-        groups[(initial,)] = _Group(returned=-inf)
+    if initial in wanted:
+        groups[initial] = _Group(returned=-inf)
     alone = []
     for op, value, until in written:
         group = _Group(op)

@@ -5,7 +5,7 @@ A version increases by at least one with every write to its key. An absent key h
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import chain
 from typing import Any, ClassVar
 
@@ -25,12 +25,12 @@ from checker.tools.history.objects import (
     require_none,
     require_unversioned,
 )
-from checker.tools.history.operations import Operation, is_pair, refused, same
+from checker.tools.history.operations import READS, Operation, is_pair, refused, same
 from checker.tools.history.versions import UnknownVersion, Version, lowest, lowest_next, may_be
 from checker.tools.history.wording import describe_operation, format_value
 from checker.tools.history.zones import linearize_by_zones
 
-READS, WRITES = ("read", "get"), ("write", "put", "delete")
+WRITES = ("write", "put", "delete")
 
 OTHER = ("other",)
 """Represents any value that no operation in the history reads."""
@@ -76,7 +76,7 @@ class Cell(SequentialObject):
         """Decide a history of plain reads and writes by sorting."""
         if self.versioned or any(op.f == "cas" or op.expects is not None for op in chain(completed, pending)):
             return UNDECIDED
-        return linearize_by_zones(completed, pending, self.start, _read_or_written, meter)
+        return linearize_by_zones(completed, pending, self.start, meter)
 
     def possible_states(self, operations: Sequence[Operation]) -> Sequence[State] | None:
         """Return each value that the operations read, plus one that represents all others."""
@@ -177,13 +177,6 @@ class VersionedKeyValue(KeyValue):
     ) -> Sequence[Operation]:
         """Keep all pending operations: an unobserved write can still explain a version mismatch."""
         return pending
-
-
-def _read_or_written(operation: Operation) -> tuple[Hashable | None, Hashable | None]:
-    """Return the value that an unconditional operation read and the value that it wrote."""
-    if operation.f in READS:
-        return ((same(operation.result),) if operation.known else None), None
-    return None, (same(operation.value),)
 
 
 def is_rejected(operation: Operation) -> bool:

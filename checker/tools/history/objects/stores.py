@@ -19,8 +19,8 @@ from typing import Any, ClassVar
 from attrs import evolve, frozen
 
 from checker.tools.history.objects import NO, Apply, Deferral, OperationStep, SequentialObject, State
-from checker.tools.history.objects.registers import READS, VersionedKeyValue, is_rejected
-from checker.tools.history.operations import Operation, Outcome, at_first, is_pair, refused, same
+from checker.tools.history.objects.registers import VersionedKeyValue, is_rejected
+from checker.tools.history.operations import READS, Operation, Outcome, at_first, is_pair, refused, same
 from checker.tools.history.versions import UnknownVersion, Version, lowest, may_be
 from checker.tools.history.wording import format_value
 
