@@ -54,11 +54,7 @@ class Store(SequentialObject):
     deferral = Deferral.LASTS
 
     def __init__(self, operations: Iterable[Operation], initial: Mapping[str, Any] | None = None) -> None:
-        keys = {
-            same(key): key
-            for op in operations
-            for key in (_keys_of(op, op.value) if op.f == "txn" else [op.key])
-        }
+        keys = {same(key): key for op in operations for key in (_keys_of(op) if op.f == "txn" else [op.key])}
         self.initial = initial
         self._indices = {key: index for index, key in enumerate(keys)}
         objects = [VersionedKeyValue(at_first(initial or {}, key)) for key in keys.values()]
@@ -233,12 +229,13 @@ def _has_version(version: int) -> Apply:
     return apply
 
 
-def _keys_of(operation: Operation, value: Any) -> list[Any]:
+def _keys_of(operation: Operation) -> list[Any]:
     """Return all keys of a transaction. Raise CallError if it is malformed."""
 
     def wrong(what: str) -> Exception:
         return refused(operation, what, "A transaction must list its keys and what it does to each.", FORM)
 
+    value = operation.value
     if not isinstance(value, dict) or not value or not set(value) <= set(NAMES):
         raise wrong(f"has the value {format_value(value)}")
     puts, conditions = value.get("put", {}), value.get("if", [])
@@ -270,11 +267,8 @@ def _parse_response(operation: Operation) -> Response | None:
         return None
     response = operation.result if operation.result not in (None, True) else {}
     reads, conditions = operation.value.get("get", ()), operation.value.get("if", ())
-    failed: Any
-    values: Any
-    failed, values = (
-        (response.get("failed", []), response.get("get", {})) if isinstance(response, dict) else (None, None)
-    )
+    failed: Any = response.get("failed", []) if isinstance(response, dict) else None
+    values: Any = response.get("get", {}) if isinstance(response, dict) else None
     fits = (
         isinstance(failed, list | tuple)
         and isinstance(values, dict)
