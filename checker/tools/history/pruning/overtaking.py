@@ -11,7 +11,7 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Hashable, Iterable, Sequence
-from itertools import chain
+from itertools import accumulate, chain
 from math import inf
 
 from checker.tools.history.objects import UNDECIDED, Contradiction, Undecided
@@ -31,14 +31,21 @@ def find_overtaking(
             taken[value] = min(taken.get(value, inf), op.called)
         elif op.f == "dequeue" and not op.known:
             first_unknown = min(first_unknown, op.called)
-    later = _Later(_witnesses(completed, pending, enqueued))
+    witnesses = sorted(_witnesses(completed, pending, enqueued), key=lambda entry: entry[0])
+    moments = [moment for moment, _ in witnesses]
+    # For each position, the first dequeue to return among the witnesses from there on.
+    earliest = [*accumulate((op for _, op in reversed(witnesses)), _first_to_return)][::-1]
     for op in completed:
         if op.f != "enqueue" or enqueued[value := same(op.value)] > 1:
             continue
-        witness = later.first(op.until)
-        if witness is not None and witness.until < min(first_unknown, taken.get(value, inf)):
-            return Contradiction((op, witness), by_answers=True)
+        index = bisect_right(moments, op.until)
+        if index < len(earliest) and earliest[index].until < min(first_unknown, taken.get(value, inf)):
+            return Contradiction((op, earliest[index]), by_answers=True)
     return UNDECIDED
+
+
+def _first_to_return(left: Operation, right: Operation) -> Operation:
+    return right if right.until < left.until else left
 
 
 def _witnesses(
@@ -57,23 +64,3 @@ def _witnesses(
         elif op.f == "dequeue" and enqueued[value := same(op.result)] == 1 and value in called:
             witnesses.append((called[value], op))
     return witnesses
-
-
-class _Later:
-    """An index of (timestamp, operation) pairs. It finds the first operation to return among those with a
-    later timestamp than a given one.
-    """
-
-    def __init__(self, entries: Iterable[tuple[float, Operation]]) -> None:
-        ordered = sorted(entries, key=lambda entry: entry[0])
-        self._moments = [moment for moment, _ in ordered]
-        self._first: list[Operation] = []
-        for _, op in reversed(ordered):
-            last = self._first[-1] if self._first else op
-            self._first.append(op if op.until < last.until else last)
-        self._first.reverse()
-
-    def first(self, moment: float) -> Operation | None:
-        """Return the earliest-returning operation with a timestamp after `moment`, or None."""
-        index = bisect_right(self._moments, moment)
-        return self._first[index] if index < len(self._first) else None
