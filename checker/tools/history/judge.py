@@ -470,11 +470,10 @@ class _Case:
             return self.name == "transactions"
         if model == "eventual" and self.name in ("set", "counter"):
             return all(op.f != "remove" for op in self.operations)
-        return model not in RESTRICTED or self._has_causality()
+        return model not in RESTRICTED or (
+            self.name in ("register", "kv") and is_read_write_only(self.operations)
+        )
 
     def _initial_values(self) -> dict[Hashable, Any]:
         """Return the initial value of each key."""
         return {key: self.make(group).initial for key, group in self.keys.items()}
-
-    def _has_causality(self) -> bool:
-        return self.name in ("register", "kv") and is_read_write_only(self.operations)

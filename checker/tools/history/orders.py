@@ -290,9 +290,8 @@ class AnyOrder:
             if op.part is not None:
                 self._before.append(earlier.get(index, -1))
                 continue
-            group = repr(
-                (op.f, op.value, op.result, op.key, op.expects, op.version, _relevant_process(problem, op))
-            )
+            process = op.process if problem.object.depends_on_process else None
+            group = repr((op.f, op.value, op.result, op.key, op.expects, op.version, process))
             self._before.append(last.get(group, -1))
             last[group] = index
         self.start = (0, 0)
@@ -333,8 +332,3 @@ class AnyOrder:
     def is_complete(self, done: tuple[int, int]) -> bool:
         """True if all completed operations have been ordered."""
         return done[0] == self._all
-
-
-def _relevant_process(problem: SearchProblem, operation: Operation) -> Any:
-    """Return the process that called the operation, if that matters to the object; otherwise None."""
-    return operation.process if problem.object.depends_on_process else None

@@ -154,9 +154,6 @@ def find_stale(tried: Sequence[MutantResult], accepted: Sequence[Accepted]) -> l
         if not matching:
             messages.append(f"{entry}: there is no such mutant")
         elif all(mutant.accepted is None for mutant in matching):
-            messages.append(f"{entry}: it is {matching[0].fate}" + _format_killers(matching[0]))
+            killers = f" by {', '.join(matching[0].by)}" if matching[0].by else ""
+            messages.append(f"{entry}: it is {matching[0].fate}{killers}")
     return messages
-
-
-def _format_killers(mutant: MutantResult) -> str:
-    return f" by {', '.join(mutant.by)}" if mutant.by else ""

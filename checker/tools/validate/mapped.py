@@ -50,6 +50,9 @@ def validate_mapped(mapping: MappingClass, logs: Sequence[Log], meter: Meter) ->
 
 def _validate(mapping: MappingClass, logs: Sequence[Log], meter: Meter) -> Validation:
     entries, names, notes = _parse_lines(mapping, logs, meter)
+    if mapping.differences:
+        known = "; ".join(mapping.differences)
+        notes.append(f"the mapping models these known differences between the system and the spec: {known}")
     run = _Replay(mapping, entries, names, meter)
     stopped: str | None = None
     refusal: Refusal | None = None
@@ -66,7 +69,7 @@ def _validate(mapping: MappingClass, logs: Sequence[Log], meter: Meter) -> Valid
         skip=0,
         refusals=() if refusal is None else (refusal,),
         stopped=stopped,
-        notes=(*notes, *_differences(mapping)),
+        notes=tuple(notes),
         steps=sum(node.steps for node in run.nodes.values()),
     )
 
@@ -105,12 +108,6 @@ def _parse_lines(
             instead=f"See `event_in` of {mapping.__module__}.{mapping.__qualname__}: it defines the expected line format.",
         )
     return entries, sorted(names, key=lambda name: (len(name), name)), notes
-
-
-def _differences(mapping: MappingClass) -> Iterator[str]:
-    """Yield a note that lists the known differences between the logged system and the spec, if there are any."""
-    if mapping.differences:
-        yield f"the mapping models these known differences between the system and the spec: {'; '.join(mapping.differences)}"
 
 
 def _format_ignored(log: Log, others: Sequence[tuple[int, str]]) -> str:
