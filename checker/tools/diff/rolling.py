@@ -4,7 +4,7 @@ upgrade safe.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import combinations
 from typing import Any
 
@@ -64,7 +64,7 @@ class Rolling:
         """Check that mixed-version clusters satisfy the properties, both when mixed from the start and when
         upgraded while running.
         """
-        joined = mixtures_of(self.old, self.new, self._constants(), self.nodes, self.same)
+        joined = mixtures_of(self.old, self.new, constants_of(self.model), self.nodes, self.same)
         clusters = self._build_separately(self.old, self.new, self.same) if joined is None else joined.of
         mixture = self._check_mixtures(clusters)
         if not _is_passing(mixture):
@@ -81,9 +81,9 @@ class Rolling:
         """
         if not 1 < len(methods) <= MAX_METHODS:
             return ()
-        joined = mixtures_of(self.old, self.new, self._constants(), self.nodes, self.same, methods)
+        joined = mixtures_of(self.old, self.new, constants_of(self.model), self.nodes, self.same, methods)
         depth = None if broken.trace is None else len(broken.trace.steps) + 1
-        for first in _groups(methods):
+        for first in (group for size in range(1, len(methods)) for group in combinations(methods, size)):
             steps = [*self._steps(first, joined)]
             if any(self._fails_soon(clusters, depth) for clusters in steps):
                 continue
@@ -121,7 +121,7 @@ class Rolling:
 
     def _build_live_upgrade(self, old: type[Any], new: type[Any]) -> Model[Any]:
         """Build the cluster whose nodes are upgraded while it runs."""
-        model: Model[Any] = with_shared_constants(build_rolling_upgrade(old, new), self._constants())
+        model: Model[Any] = with_shared_constants(build_rolling_upgrade(old, new), constants_of(self.model))
         return model
 
     def _covers_mixtures(self, model: Model[Any], clusters: Clusters) -> bool:
@@ -148,10 +148,7 @@ class Rolling:
     def _build_separately(self, old: type[Any], new: type[Any], same: SameCode) -> Clusters:
         """Return a builder of mixed clusters that are compiled separately."""
         cls = mixed(old, new, same)
-        return lambda old: with_shared_constants(cls, self._constants(), **{OLD_NODES: frozenset(old)})
-
-    def _constants(self) -> Mapping[str, Any]:
-        return constants_of(self.model)
+        return lambda old: with_shared_constants(cls, constants_of(self.model), **{OLD_NODES: frozenset(old)})
 
     def _check_live_upgrade(self, build: Callable[[], Model[Any]], mixture: Mixture) -> Mixture:
         """Check a cluster that starts on the old version and is upgraded while it runs.
@@ -208,12 +205,6 @@ class Rolling:
             if result.stopped and depth is None:
                 return Mixture(old_nodes, None, result.stopped)
         return Mixture(tuple(self.nodes[:-1]))
-
-
-def _groups(methods: Sequence[str]) -> Iterator[tuple[str, ...]]:
-    """Yield the candidates for the first release, smallest first."""
-    for size in range(1, len(methods)):
-        yield from combinations(methods, size)
 
 
 def _is_passing(mixture: Mixture) -> bool:
