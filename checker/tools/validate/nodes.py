@@ -263,17 +263,18 @@ def check_causal_order(followers: Mapping[Any, NodeReplayer]) -> Explained | Une
             for _, entry in turn:
                 order.append((node, entry))
                 unseen += isinstance(entry.event, Receive) and message_key(node, entry) not in sent
-                sent.update(
-                    (node, out.to, entry.instance, out.message)
-                    for out in entry.effects
-                    if isinstance(out, Send)
-                )
+                sent |= _list_sent(node, entry)
     return Explained(steps, unseen, order)
 
 
 def message_key(node: Any, entry: Stepped) -> tuple[Any, Any, str, Any]:
     """Return the key of the message that a step receives: (sender, receiver, instance, message)."""
     return entry.event.sender, node, entry.instance, entry.event.message
+
+
+def _list_sent(node: Any, entry: Stepped) -> set[tuple[Any, Any, str, Any]]:
+    """Return the keys of the messages that a step sends."""
+    return {(node, out.to, entry.instance, out.message) for out in entry.effects if isinstance(out, Send)}
 
 
 def find_unsent(
@@ -291,12 +292,11 @@ def find_unsent(
 def _blame_unsent(remaining: Mapping[Any, Any], complete: Container[Any], sent: set[Any]) -> Unexplained:
     """Choose the entry to blame when every node waits for a message, preferring a message that is never sent at all."""
     later = {
-        (node, out.to, entry.instance, out.message)
+        key
         for node, turns in remaining.items()
         for turn in turns
         for _, entry in turn
-        for out in entry.effects
-        if isinstance(out, Send)
+        for key in _list_sent(node, entry)
     }
     for messages in (sent | later, sent):
         for node, turns in remaining.items():
