@@ -66,7 +66,7 @@ def simulate_on_cluster(
     for batch in side_by_side(
         _walk, split_request(request, BATCHES_PER_PROCESSOR * processors), processors, meter.stopped
     ):
-        merged = _merge((merged, batch.exploration))
+        merged = _merge(merged, batch.exploration)
         meter.look(0, merged.generated, merged.depth, total - merged.behaviours)
         if merged.violations or merged.stopped:
             break
@@ -92,44 +92,37 @@ def _walk(share: SimulationRequest, stopped: Callable[[], bool]) -> Explored:
     return share.behaviours(None, stopped).walk()
 
 
-def _merge(parts: Sequence[Exploration]) -> Exploration:
-    """Merge the explorations of consecutive batches. As in a single process, the first violation wins."""
-    first = next((index for index, part in enumerate(parts) if part.violations), len(parts) - 1)
-    parts = parts[: first + 1]  # a single process would stop at the first violation
-    actions = {name: ActionCount() for name in parts[0].actions}
+def _merge(earlier: Exploration, later: Exploration) -> Exploration:
+    """Merge the explorations of consecutive batches. The earlier one has no violation."""
+    actions = {name: ActionCount() for name in earlier.actions}
     left_to_python = Counter[str]()
-    for part in parts:
+    reached: dict[str, Violation] = {}
+    for part in earlier, later:
         left_to_python.update(dict(part.left_to_python))
         for name, count in part.actions.items():
             actions[name].taken += count.taken
             actions[name].added += count.added
+        for witness in part.reached:
+            reached.setdefault(witness.name, witness)
     return evolve(
-        parts[-1],
-        distinct=sum(part.distinct for part in parts),
-        generated=sum(part.generated for part in parts),
-        depth=max(part.depth for part in parts),
-        reached=_first_of_each(part.reached for part in parts),
+        later,
+        distinct=earlier.distinct + later.distinct,
+        generated=earlier.generated + later.generated,
+        depth=max(earlier.depth, later.depth),
+        reached=tuple(reached.values()),
         actions=actions,
-        bounds=_bounds(parts),
-        stopped=next((part.stopped for part in parts if part.stopped), None),
-        behaviours=sum(part.behaviours for part in parts),
-        abandoned=sum(part.abandoned for part in parts),
+        bounds=_merge_bounds([*earlier.bounds, *later.bounds]),
+        stopped=earlier.stopped or later.stopped,
+        behaviours=earlier.behaviours + later.behaviours,
+        abandoned=earlier.abandoned + later.abandoned,
         left_to_python=tuple(left_to_python.items()),
     )
 
 
-def _first_of_each(groups: Iterable[Sequence[Violation]]) -> tuple[Violation, ...]:
-    first: dict[str, Violation] = {}
-    for violations in groups:
-        for violation in violations:
-            first.setdefault(violation.name, violation)
-    return tuple(first.values())
-
-
-def _bounds(parts: Sequence[Exploration]) -> tuple[BoundReached, ...]:
+def _merge_bounds(bounds: Iterable[BoundReached]) -> tuple[BoundReached, ...]:
     """Merge the reached bounds, keeping the shallowest step that reached each one."""
     merged: dict[tuple[str, str], BoundReached] = {}
-    for bound in (bound for part in parts for bound in part.bounds):
+    for bound in bounds:
         before = merged.get((bound.kind, bound.bound))
         if before is None:
             merged[bound.kind, bound.bound] = bound
