@@ -15,11 +15,10 @@ from checker.lang.errors import MANUAL, CallError, SpecError, suggestion
 from checker.lang.logged_node import LoggedNode
 from checker.lang.model import Model, identify
 from checker.library.discovery import is_path, load_file, on_command_line
+from checker.tools.validate.mapped import MappingClass
 
-Mapping = type[LoggedNode[Any, Any]]
 
-
-def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
+def find_mapping(spec: type[Model[Any]], source: str) -> MappingClass:
     """Return the named mapping for a spec, or raise an error that lists the available mappings."""
     file, _, name = source.rpartition(":") if ".py:" in source else (source, "", "")
     module = load_file(Path(file), source) if is_path(file) else _import_builtin_mapping(spec, source)
@@ -33,12 +32,12 @@ def find_mapping(spec: type[Model[Any]], source: str) -> Mapping:
             or f"{MANUAL}/validating-logs.md shows one.",
             at=on_command_line(source),
         )
-    mapping: Mapping = mappings[name] if name else next(iter(mappings.values()))
+    mapping: MappingClass = mappings[name] if name else next(iter(mappings.values()))
     require_mapping_for(spec, mapping, source)
     return mapping
 
 
-def require_mapping_for(spec: type[Model[Any]], mapping: Mapping, source: str) -> None:
+def require_mapping_for(spec: type[Model[Any]], mapping: MappingClass, source: str) -> None:
     """Raise CallError if a mapping is for another spec. `source` names the mapping in the message."""
     if mapping.model is not spec:
         raise CallError(
