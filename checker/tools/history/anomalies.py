@@ -26,8 +26,10 @@ def explain_anomaly(
     `operations` is the whole history of their key.
     """
     anomaly = spec.find_anomaly(operations)
-    if anomaly is not None and all(any(op is involved for involved in anomaly[1]) for op in core):
-        return (anomaly[0],)
+    if anomaly is not None:
+        why, involved = anomaly
+        if set(map(id, core)) <= set(map(id, involved)):
+            return (why,)
     if explanation := spec.describe_core(core, operations):
         return explanation
     if isinstance(spec, Set) and (explanation := explain_set_anomaly(spec, core, operations)):
@@ -59,5 +61,6 @@ def explain_with_object(
         explanation = None
     if explanation is None:
         return (), list(completed)
-    shown = {id(each) for each in explanation[1]}
-    return explanation[0], sorted(completed, key=lambda each: id(each) not in shown)
+    why, involved = explanation
+    shown = set(map(id, involved))
+    return why, sorted(completed, key=lambda op: id(op) not in shown)

@@ -122,21 +122,21 @@ class _Dependencies:
         self._spec = spec
         self._writers: dict[tuple[Hashable, Hashable], int] = {}
         keys: defaultdict[Hashable, list[int]] = defaultdict(list)
-        for index, each in enumerate(operations):
+        for index, op in enumerate(operations):
             meter.tick()
-            touched = spec.touched(each)
+            touched = spec.touched(op)
             if touched is None:
                 raise _Anomaly(
                     "internal inconsistency: the transaction misses its own write, or reads two values of one key",
                     index,
                 )
             self.touched.append(touched)
-            for key, touch in touched.items():
+            for key, access in touched.items():
                 keys[key].append(index)
-                for value in touch.wrote:
+                for value in access.wrote:
                     if self._writers.setdefault((key, value), index) != index or value in self._first(key):
                         raise _DuplicateWrite
-                if len(set(touch.wrote)) < len(touch.wrote):
+                if len(set(access.wrote)) < len(access.wrote):
                     raise _DuplicateWrite
         for key, indices in keys.items():
             (self._add_list_edges if key in spec.lists else self._add_register_edges)(key, indices, meter)
@@ -153,7 +153,7 @@ class _Dependencies:
 
     def _add_list_edges(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
         """Add the dependencies of a list key. The longest list read gives the order of the appends that it contains."""
-        longest, witness = self._longest(key, indices)
+        longest, witness = self._find_longest(key, indices)
         ends = {len(self._first(key)): -1}
         end, last = len(self._first(key)), -1
         while end < len(longest):
@@ -183,9 +183,9 @@ class _Dependencies:
         seen = set(following.values())
         unseen = [index for index in indices if self.touched[index][key].wrote and index not in seen]
         for index in indices:
-            touch = self.touched[index][key]
-            if touch.saw:
-                observed: Any = touch.found
+            access = self.touched[index][key]
+            if access.saw:
+                observed: Any = access.found
                 if len(observed) not in ends:
                     raise _Anomaly(
                         f"{format_value(key)} was read with only some of the values that one transaction appended",
@@ -210,16 +210,16 @@ class _Dependencies:
         value = self.touched[writer][key].wrote[0]
         self._add_edge(reader, writer, f"the first did not see {format_value(value)} in {format_value(key)}")
 
-    def _longest(self, key: Hashable, indices: Sequence[int]) -> tuple[tuple[Hashable, ...], int]:
+    def _find_longest(self, key: Hashable, indices: Sequence[int]) -> tuple[tuple[Hashable, ...], int]:
         """Return the longest known value of a list and the transaction that saw it. All other reads must be
         prefixes.
         """
         observed: list[tuple[tuple[Hashable, ...], int]] = [(self._first(key), -1)]
         for index in indices:
-            touch = self.touched[index][key]
-            if touch.saw:
-                found: Any = touch.found
-                observed.append(((*found, *touch.wrote), index))
+            access = self.touched[index][key]
+            if access.saw:
+                prefix: Any = access.found
+                observed.append(((*prefix, *access.wrote), index))
         longest, witness = max(observed, key=lambda entry: len(entry[0]))
         for values, index in observed:
             if longest[: len(values)] != values:
@@ -235,30 +235,30 @@ class _Dependencies:
     def _add_register_edges(self, key: Hashable, indices: Sequence[int], meter: Meter) -> None:
         writers = [index for index in indices if self.touched[index][key].wrote]
         for index in indices:
-            touch = self.touched[index][key]
-            if not touch.saw:
+            access = self.touched[index][key]
+            if not access.saw:
                 continue
-            if (touch.found,) == self._first(key):
+            if (access.found,) == self._first(key):
                 for writer in writers:
                     meter.tick()
                     self._add_edge(
                         index, writer, f"the first read {format_value(key)} with its initial value"
                     )
                 continue
-            source = self._writers.get((key, touch.found))
+            source = self._writers.get((key, access.found))
             if source is None or source == index:
                 raise _Anomaly(
-                    f"no committed transaction wrote {format_value(touch.found)} to {format_value(key)}",
+                    f"no committed transaction wrote {format_value(access.found)} to {format_value(key)}",
                     index,
                 )
-            if self.touched[source][key].wrote[-1] != touch.found:
+            if self.touched[source][key].wrote[-1] != access.found:
                 raise _Anomaly(
-                    f"{format_value(touch.found)} in {format_value(key)} was overwritten within the same transaction",
+                    f"{format_value(access.found)} in {format_value(key)} was overwritten within the same transaction",
                     index,
                     source,
                 )
             self._add_edge(
-                source, index, f"the second read {format_value(touch.found)} in {format_value(key)}"
+                source, index, f"the second read {format_value(access.found)} in {format_value(key)}"
             )
             self.reads.append(_Read(index, source, key))
 
@@ -289,19 +289,19 @@ class _Search:
     """Searches for an order that respects the known edges and in which every read sees its value."""
 
     def __init__(self, graph: _Dependencies, links: Iterable[Edge], meter: Meter) -> None:
-        self._known = graph
+        self._graph = graph
         self._meter = meter
         self._size = len(graph.operations)
         self._edges = [
             *links,
             *((source, other) for source, others in graph.next.items() for other in others),
         ]
-        self._late = [op.until if op.until < inf else op.called for op in graph.operations]
+        self._times = [op.until if op.until < inf else op.called for op in graph.operations]
         self._writers: defaultdict[Hashable, int] = defaultdict(int)
         """For each key, a bit set of the transactions that write it."""
         for index, touched in enumerate(graph.touched if graph.reads else ()):
-            for key, touch in touched.items():
-                if touch.wrote:
+            for key, access in touched.items():
+                if access.wrote:
                     self._writers[key] |= 1 << index
 
     def order(self) -> list[int] | None:
@@ -312,18 +312,18 @@ class _Search:
             order = self._saturate(edges)
             if order is None:
                 continue
-            choices = self._find_conflicts(order)
-            if not choices:
+            conflicts = self._find_conflicts(order)
+            if not conflicts:
                 return order
-            if (guessed := self._resolve_greedily(order, edges, choices)) is not None:
+            if (guessed := self._resolve_greedily(order, edges, conflicts)) is not None:
                 return guessed
-            left, right = choices[0].sides
+            left, right = conflicts[0].sides
             waiting += [[*edges, right], [*edges, left]]
         return None
 
     def _saturate(self, edges: list[Edge]) -> list[int] | None:
         """Add implied edges up to a fixed point, and return a topological order, or None if there is a cycle."""
-        while (order := self._sort_topologically(edges)) is not None and self._known.reads:
+        while (order := self._sort_topologically(edges)) is not None and self._graph.reads:
             implied = self._implied_edges(order, edges)
             if not implied:
                 break
@@ -333,12 +333,12 @@ class _Search:
     def _sort_topologically(self, edges: Sequence[Edge]) -> list[int] | None:
         """Return a topological order that prefers earlier returns, or None if there is a cycle."""
         followers = self._followers(edges)
-        missing = [0] * self._size
+        in_degrees = [0] * self._size
         for others in followers:
             for other in others:
-                missing[other] += 1
-        late = self._late
-        ready = [(late[index], index) for index in range(self._size) if not missing[index]]
+                in_degrees[other] += 1
+        times = self._times
+        ready = [(times[index], index) for index in range(self._size) if not in_degrees[index]]
         heapify(ready)
         order = []
         while ready:
@@ -346,9 +346,9 @@ class _Search:
             index = heappop(ready)[1]
             order.append(index)
             for other in followers[index]:
-                missing[other] -= 1
-                if not missing[other]:
-                    heappush(ready, (late[other], other))
+                in_degrees[other] -= 1
+                if not in_degrees[other]:
+                    heappush(ready, (times[other], other))
         return order if len(order) == self._size else None
 
     def _followers(self, edges: Iterable[Edge]) -> list[list[int]]:
@@ -366,7 +366,7 @@ class _Search:
         after = self._reachable(order[::-1], self._followers(edges))
         before = self._reachable(order, self._followers((target, source) for source, target in edges))
         implied = []
-        for read in self._known.reads:
+        for read in self._graph.reads:
             self._meter.tick()
             writers = self._writers[read.key]
             later = after[read.source] & writers & ~after[read.index] & ~(1 << read.index)
@@ -389,37 +389,37 @@ class _Search:
     def _find_conflicts(self, order: Sequence[int]) -> list[_Conflict]:
         """Return a conflict for each write that `order` puts between a read and the write that it saw."""
         reads: defaultdict[int, list[_Read]] = defaultdict(list)
-        for read in self._known.reads:
+        for read in self._graph.reads:
             reads[read.index].append(read)
         wrote: defaultdict[Hashable, list[int]] = defaultdict(list)
         conflicts = []
         for index in order:
             for read in reads[index]:
                 writers = wrote[read.key]
-                step = len(writers) - 1
-                while writers[step] != read.source:
+                position = len(writers) - 1
+                while writers[position] != read.source:
                     self._meter.tick()
-                    conflicts.append(_Conflict(writers[step], read))
-                    step -= 1
-            for key, touch in self._known.touched[index].items():
-                if touch.wrote:
+                    conflicts.append(_Conflict(writers[position], read))
+                    position -= 1
+            for key, access in self._graph.touched[index].items():
+                if access.wrote:
                     wrote[key].append(index)
         return conflicts
 
     def _resolve_greedily(
-        self, order: list[int] | None, edges: Sequence[Edge], choices: Sequence[_Conflict]
+        self, order: list[int] | None, edges: Sequence[Edge], conflicts: Sequence[_Conflict]
     ) -> list[int] | None:
         """Guess a valid order without backtracking. Return None if the guess fails.
 
         Each conflicting write moves before the write that was read or after its reader, whichever is nearer.
         """
         for _ in range(MAX_GUESSES):
-            if order is None or not choices:
+            if order is None or not conflicts:
                 return order
             where = {index: number for number, index in enumerate(order)}
-            edges = [*edges, *(each.shorter(where) for each in choices)]
+            edges = [*edges, *(conflict.shorter(where) for conflict in conflicts)]
             order = self._sort_topologically(edges)
-            choices = self._find_conflicts(order) if order else ()
+            conflicts = self._find_conflicts(order) if order else ()
         return None
 
 
@@ -451,10 +451,9 @@ def explain(
     except _Anomaly as reason:
         return (str(reason),), tuple(transactions[index] for index in reason.indices if index >= 0)
     edges = {source: dict(others) for source, others in graph.next.items()}
-    for source, target in order.links():
-        edges.setdefault(_flat_index(source, len(problem.completed)), {}).setdefault(
-            _flat_index(target, len(problem.completed)), order.why
-        )
+    for link in order.links():
+        source, target = (_flat_index(index, len(problem.completed)) for index in link)
+        edges.setdefault(source, {}).setdefault(target, order.why)
     cycle = find_cycle(edges, meter)
     if cycle is None:
         return None
@@ -478,9 +477,8 @@ def find_cycle(edges: Mapping[int, Iterable[int]], meter: Meter) -> list[int] | 
     graph: DiGraph[int] = DiGraph((source, other) for source, others in edges.items() for other in others)
     components = [component for component in strongly_connected_components(graph) if len(component) > 1]
     best: list[int] | None = None
-    for component in sorted(components, key=lambda component: (len(component), min(component)))[
-        :MAX_CYCLE_STARTS
-    ]:
+    components.sort(key=lambda component: (len(component), min(component)))
+    for component in components[:MAX_CYCLE_STARTS]:
         for start in sorted(component)[:MAX_CYCLE_STARTS]:
             cycle = _shortest_cycle(edges, start, component, meter)
             if best is None or len(cycle) < len(best):

@@ -64,7 +64,7 @@ class _Reader:
     def __init__(self, text: str, start: int = 0) -> None:
         self.tokens = TOKEN.finditer(text, start)
         self._depth = 0
-        self._known = dict(NAMED)
+        self._words = dict(NAMED)
 
     def until(self, closing: str) -> Iterator[tuple[Any, int]]:
         """Yield each form with its offset, up to the `closing` bracket, or to the end of the text if that is empty."""
@@ -73,7 +73,7 @@ class _Reader:
             if kind in (CLOSE, END):
                 _expect_closing(token, closing)
                 return
-            for value in self._form(token):
+            for value in self._parse_form(token):
                 yield value, token.start(kind)
 
     def within(self, keyword: str) -> Iterator[tuple[Any, int]]:
@@ -83,46 +83,46 @@ class _Reader:
         """
         next(token for token in self.tokens if token[OPEN] == "{")
         for token in self.tokens:
-            for key in self._form(token):
+            for key in self._parse_form(token):
                 value = next(self.tokens)
                 if key == keyword and value[OPEN] in ("[", "("):
                     yield from self.until(CLOSING[value[OPEN]])
                     return
-                while not self._form(value):
+                while not self._parse_form(value):
                     value = next(self.tokens)
 
-    def _form(self, token: re.Match[str]) -> tuple[Any, ...]:
+    def _parse_form(self, token: re.Match[str]) -> tuple[Any, ...]:
         """Parse the form that starts at `token`. Return it as a 1-tuple, or an empty tuple if it is discarded."""
         kind = token.lastindex or END
         text, at = token[kind], token.start(kind)
         if kind == WORD:
             return (parse_word(text, at),)
         if kind == OPEN:
-            items = self._items(text, at)
+            items = self._parse_items(text, at)
             return (items if text in "[(" else build_collection(text, items, at),)
         if kind == MARK:
             self._parse_one(at)
             return () if text == "#_" else (self._parse_one(at),)
         if kind == TAG:
             return (parse_tagged(text, self._parse_one(at), at),)
-        return (_atom(kind, text, at),)
+        return (_parse_atom(kind, text, at),)
 
     def _parse_one(self, at: int) -> Any:
         """Parse the form that follows a tag or reader macro. `at` is the offset of that tag or macro."""
         self._descend(at)
-        while not (form := self._form(next(self.tokens))):
+        while not (form := self._parse_form(next(self.tokens))):
             pass
         self._depth -= 1
         return form[0]
 
-    def _items(self, bracket: str, at: int) -> list[Any]:
+    def _parse_items(self, bracket: str, at: int) -> list[Any]:
         """Parse the elements of a collection, up to its closing bracket."""
         self._descend(at)
-        cache = self._known
+        cache = self._words
         items: list[Any] = []
         for token in self.tokens:
             kind = token.lastindex
-            if kind == WORD:  # the common case: `_form`, inlined for speed
+            if kind == WORD:  # the common case: `_parse_form`, inlined for speed
                 text = token[WORD]
                 if text in cache:
                     items.append(cache[text])
@@ -134,7 +134,7 @@ class _Reader:
                 _expect_closing(token, CLOSING[bracket])
                 break
             else:
-                items += self._form(token)
+                items += self._parse_form(token)
         self._depth -= 1
         return items
 
@@ -157,7 +157,7 @@ def _expect_closing(token: re.Match[str], closing: str) -> None:
     )
 
 
-def _atom(kind: int, text: str, at: int) -> Any:
+def _parse_atom(kind: int, text: str, at: int) -> Any:
     """Parse a string, a character or a special literal such as `##NaN`. Any other token is an error."""
     if kind == STRING:
         return parse_string(text, at) if "\\" in text else text[1:-1]

@@ -74,13 +74,13 @@ def parse_word(text: str, at: int) -> Any:
             return text
         raise BadEdn(f"`{text}` is not a valid keyword", at)
     if first.isdecimal() or (first in "+-." and text[1:2].isdecimal()):
-        return _number(text, at)
+        return _parse_number(text, at)
     if first in QUOTES:
         raise BadEdn(f"`{first}` is not valid EDN", at)
     return text
 
 
-def _number(text: str, at: int) -> Any:
+def _parse_number(text: str, at: int) -> Any:
     """Parse an integer or decimal. A ratio is kept as text."""
     if INTEGER.fullmatch(text):
         if len(text.strip("+-N")) > MAX_DIGITS:
@@ -178,7 +178,7 @@ def build_collection(bracket: str, items: list[Any], at: int) -> Any:
     if len(table) == len(names):
         return table
     _reject_duplicates(names, "a map with the same key twice", at)
-    return Verbatim(_map(zip(names, items[1::2], strict=True)))
+    return Verbatim(_format_map(zip(names, items[1::2], strict=True)))
 
 
 def _reject_duplicates(items: list[Any], message: str, at: int) -> None:
@@ -201,7 +201,7 @@ def format_edn(value: Any) -> str:
     if isinstance(value, list | tuple):
         return f"[{' '.join(map(format_edn, value))}]"
     if isinstance(value, dict):
-        return _map(value.items())
+        return _format_map(value.items())
     if isinstance(value, frozenset):
         return f"#{{{' '.join(sorted(map(format_edn, value)))}}}"
     if value is None:
@@ -211,5 +211,5 @@ def format_edn(value: Any) -> str:
     return json.dumps(value, ensure_ascii=False)
 
 
-def _map(pairs: Iterable[tuple[Any, Any]]) -> str:
+def _format_map(pairs: Iterable[tuple[Any, Any]]) -> str:
     return f"{{{', '.join(sorted(f'{format_edn(name)} {format_edn(value)}' for name, value in pairs))}}}"

@@ -82,7 +82,7 @@ def parse_event(raw: Any, at: Location, *, strict: bool) -> Event:
     value = raw[names["value"]] if "value" in names else None
     f = _strip_colon(raw[names["f"]]) if "f" in names else None
     if kind not in TYPES:
-        kind = _type(kind, at)
+        kind = _parse_type(kind, at)
     if f is None:
         f = _infer_operation(kind, value, fields.others, at)
     elif not isinstance(f, str):
@@ -135,7 +135,7 @@ def parse_process(raw: Any, at: Location) -> int | str:
     return int(name) if NUMBER.fullmatch(name) else name
 
 
-def _type(kind: Any, at: Location) -> str:
+def _parse_type(kind: Any, at: Location) -> str:
     """Normalise the case and spacing of an event type. Raise CallError if the type is unknown."""
     plain = kind.strip().lower() if isinstance(kind, str) else kind
     if plain in TYPES:
@@ -174,7 +174,6 @@ def _wants_value(kind: str, f: str) -> bool:
 
 
 def _strip_colon(name: Any) -> Any:
-    """Strip the colon from an EDN keyword."""
     return name.removeprefix(":") if isinstance(name, str) else name
 
 

@@ -50,7 +50,7 @@ class History:
 def pair_events(events: Iterable[Event], notation: str = "json") -> History:
     """Match each response with its invocation."""
     all_events = list(events)
-    clients = [item for item in all_events if item.process != NEMESIS]
+    clients = [event for event in all_events if event.process != NEMESIS]
     notes = []
     if len(clients) < len(all_events):
         notes.append(f"nemesis events were ignored: {len(all_events) - len(clients)}")
@@ -58,11 +58,11 @@ def pair_events(events: Iterable[Event], notation: str = "json") -> History:
         notes.append(f"time runs backwards at line {line}: the order of the lines is used instead")
     clients = _strip_prefilled_results(_fill_in_names(clients))
     if _has_keys_in_values(clients):
-        clients = [_split(item) for item in clients]
+        clients = [_split_key(event) for event in clients]
         notes.append("the values are pairs of a key and a value, as produced by jepsen.independent")
-    pairing = _Pairing({item.process for item in clients})
-    for position, item in enumerate(clients):
-        pairing.take(position, item)
+    pairing = _Pairing({event.process for event in clients})
+    for position, event in enumerate(clients):
+        pairing.take(position, event)
     if pairing.renamed:
         process, name = next(iter(pairing.renamed.items()))
         more = f", and {len(pairing.renamed) - 1} others" if len(pairing.renamed) > 1 else ""
@@ -86,17 +86,17 @@ class _Pairing:
     def take(self, position: int, event: Event) -> None:
         """Process the next event."""
         if event.type == "invoke":
-            self._call(position, event)
+            self._invoke(position, event)
         else:
-            self._answer(position, event)
+            self._respond(position, event)
 
     def operations(self) -> tuple[Operation, ...]:
         """Return all operations, including those that never got a response."""
         for index, position, call in self._waiting.values():
-            self._operations[index] = self._operation(position, call)
+            self._operations[index] = self._build_operation(position, call)
         return tuple(each for each in self._operations if each is not None)
 
-    def _call(self, position: int, event: Event) -> None:
+    def _invoke(self, position: int, event: Event) -> None:
         process = event.process
         if process in self._waiting:
             raise event_error(
@@ -127,7 +127,7 @@ class _Pairing:
             number += 1
         return f"{process}/{number}"
 
-    def _answer(self, position: int, event: Event) -> None:
+    def _respond(self, position: int, event: Event) -> None:
         index, called, call = self._waiting.pop(event.process, (None, 0, event))
         if index is None:
             raise event_error(
@@ -147,49 +147,49 @@ class _Pairing:
             )
         if event.type == "info":
             self._crashed.add(event.process)
-        self._operations[index] = self._operation(called, call, position, event)
+        self._operations[index] = self._build_operation(called, call, position, event)
 
-    def _operation(
-        self, called: int, call: Event, returned: int | None = None, answer: Event | None = None
+    def _build_operation(
+        self, called: int, call: Event, returned: int | None = None, response: Event | None = None
     ) -> Operation:
-        known = answer is not None and answer.type != "info"
+        known = response is not None and response.type != "info"
         return Operation(
             self.renamed.get(call.process, call.process),
             call.f,
             call.value,
-            answer.value if answer and known else None,
+            response.value if response and known else None,
             call.key,
             called,
             returned if known else None,
-            Outcome(answer.type) if answer and known else Outcome.UNKNOWN,
+            Outcome(response.type) if response and known else Outcome.UNKNOWN,
             call.version,
-            answer.version if answer and known else None,
+            response.version if response and known else None,
             call.at,
-            final=call.final or (answer is not None and answer.final),
+            final=call.final or (response is not None and response.final),
         )
 
 
 def _fill_in_names(events: list[Event]) -> list[Event]:
     """Fill in a response's missing `f` from its invocation."""
-    if all(item.f != UNNAMED for item in events):
+    if all(event.f != UNNAMED for event in events):
         return events
     calls: dict[int | str, str] = {}
-    named_events = []
-    for item in events:
-        if item.type == "invoke":
-            calls[item.process] = item.f
-        named_events.append(evolve(item, f=calls.get(item.process, item.f)) if item.f == UNNAMED else item)
-    return named_events
+    named = []
+    for event in events:
+        if event.type == "invoke":
+            calls[event.process] = event.f
+        named.append(evolve(event, f=calls.get(event.process, UNNAMED)) if event.f == UNNAMED else event)
+    return named
 
 
 def _find_time_regression(events: list[Event]) -> int | None:
     """Return the first line whose timestamp is lower than an earlier one, or None."""
     latest = float("-inf")
-    for item in events:
-        if item.time is not None:
-            if item.time < latest:
-                return item.at.line if item.at else 0
-            latest = item.time
+    for event in events:
+        if event.time is not None:
+            if event.time < latest:
+                return event.at.line if event.at else 0
+            latest = event.time
     return None
 
 
@@ -200,16 +200,17 @@ def _strip_prefilled_results(events: list[Event]) -> list[Event]:
     """
     calls: dict[int | str, int] = {}
     prefilled = []
-    for index, item in enumerate(events):
-        if item.type == "invoke":
-            calls[item.process] = index
+    for index, event in enumerate(events):
+        if event.type == "invoke":
+            calls[event.process] = index
         elif (
-            (call := calls.pop(item.process, None)) is not None
-            and item.f in QUERIES
-            and item.value is not None
+            (call := calls.pop(event.process, None)) is not None
+            and event.f in QUERIES
+            and event.value is not None
+            and events[call].value == event.value
         ):
-            prefilled += [call] if events[call].value == item.value else []
-    keyed = bool(prefilled) and all(_is_pair(item.value) for item in events)
+            prefilled.append(call)
+    keyed = bool(prefilled) and all(_is_pair(event.value) for event in events)
     cleaned = list(events)
     for index in prefilled:
         cleaned[index] = evolve(cleaned[index], value=[cleaned[index].value[0], None] if keyed else None)
@@ -223,17 +224,17 @@ def _has_keys_in_values(events: list[Event]) -> bool:
     have a pair, because old Jepsen versions write the error there.
     """
     has_query = False
-    for item in events:
-        if item.key is not None:
+    for event in events:
+        if event.key is not None:
             return False
-        if _is_pair(item.value):
-            if item.value[0] is None:  # a `[version value]` pair from a call without a version
+        if _is_pair(event.value):
+            if event.value[0] is None:  # a `[version value]` pair from a call without a version
                 return False
-            if item.type == "invoke" and item.f in WITHOUT_ARGUMENT:
-                if item.value[1] is not None:
+            if event.type == "invoke" and event.f in WITHOUT_ARGUMENT:
+                if event.value[1] is not None:
                     return False
                 has_query = True
-        elif item.type in ("invoke", "ok"):
+        elif event.type in ("invoke", "ok"):
             return False
     return has_query
 
@@ -242,7 +243,7 @@ def _is_pair(value: Any) -> bool:
     return isinstance(value, list) and len(value) == 2
 
 
-def _split(event: Event) -> Event:
+def _split_key(event: Event) -> Event:
     if not _is_pair(event.value):
         return evolve(event, value=None)
     key, value = event.value

@@ -45,9 +45,8 @@ def with_failure(
     candidates = [candidate for candidate in as_pending if id(candidate) in suspects]
     useful = spec.relevant_pending([*pending, *candidates], violation.operations)
     pending = [op for op in useful if id(op) not in suspects]
-    candidates = sorted((op for op in useful if id(op) in suspects), key=lambda op: -op.called)[
-        :MAX_CANDIDATES
-    ]
+    candidates = sorted((op for op in useful if id(op) in suspects), key=lambda op: -op.called)
+    del candidates[MAX_CANDIDATES:]
     try:
         with meter.at_most(SHRINKING_S):
             if (

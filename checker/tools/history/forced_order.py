@@ -43,7 +43,7 @@ def derive_clocks(
 
 
 @frozen
-class _Reads:
+class _Read:
     """A read and its only possible writer. `source` is None for the initial value."""
 
     index: int
@@ -69,7 +69,7 @@ class _Graph:
             for value in needs:
                 sources = [earlier for earlier in writers[part, value] if earlier != index]
                 if len(sources) == 1:
-                    self.reads.append(_Reads(index, sources[0], part))
+                    self.reads.append(_Read(index, sources[0], part))
         observed_pending = sorted(
             {read.source for read in self.reads if read.source is not None and read.source >= count}
         )
@@ -82,17 +82,18 @@ class _Graph:
         """The chain of each operation, and its position there."""
         self.next: defaultdict[int, list[int]] = defaultdict(list)
         for chain in chains:
-            for earlier, other in pairwise(chain):
-                self.next[earlier].append(other)
-        for each in self.reads:
-            if each.source is not None:
-                self.next[each.source].append(each.index)
+            for earlier, later in pairwise(chain):
+                self.next[earlier].append(later)
+        for read in self.reads:
+            if read.source is not None:
+                self.next[read.source].append(read.index)
         # For each state component and chain, the positions of the writes to that component.
         self.writes: defaultdict[Any, list[list[int]]] = defaultdict(lambda: [[] for _ in self.chains])
         for number, chain in enumerate(self.chains):
             for step, index in enumerate(chain):
-                if touched[index][2]:
-                    self.writes[touched[index][0]][number].append(step)
+                part, _, written = touched[index]
+                if written:
+                    self.writes[part][number].append(step)
         self._size = len(touched)
 
     def clocks(self, meter: Meter) -> list[list[int]] | None:
@@ -138,7 +139,7 @@ class _Graph:
                     edges.add((read.index, after))
         return edges
 
-    def _next_write(self, read: _Reads, number: int, steps: list[int], clocks: list[list[int]]) -> int | None:
+    def _next_write(self, read: _Read, number: int, steps: list[int], clocks: list[list[int]]) -> int | None:
         """Return the first write in chain `number` that comes after the write that `read` saw, or None.
 
         A write by the reading operation itself is skipped.

@@ -254,7 +254,7 @@ class _Case:
         if self.model == "eventual":
             return check_convergence(self.keys, self.make, meter)
         if self.model in IN_REAL_TIME:
-            return self._linearizable(meter)
+            return self._check_linearizable(meter)
         return self._check_groups(meter)
 
     def explain(self, violation: Violation, meter: Meter) -> Violation:
@@ -284,23 +284,23 @@ class _Case:
             return Isolation(spec, self.operations, self.failed, meter)
         return Isolation(Transactions(self.operations, self.initial), self.operations, (), meter)
 
-    def _with_failure(self, anomaly: Violation, meter: Meter) -> Violation:
+    def _with_failure(self, violation: Violation, meter: Meter) -> Violation:
         """Return the violation, annotated with a failed operation that seems to have taken effect, if there is one."""
-        subset = {id(op) for op in anomaly.operations}
+        in_core = {id(op) for op in violation.operations}
         operations, failed = self.operations, self.failed
         if self.model in IN_REAL_TIME and self.name not in COUPLED:
-            key = same(anomaly.operations[0].key)
+            key = same(violation.operations[0].key)
             operations = self.keys[key]
             failed = [op for op in failed if same(op.key) == key]
-        others = [op for op in operations if id(op) not in subset]
+        others = [op for op in operations if id(op) not in in_core]
         try:
             keys = group_by_key([*operations, *failed], coupled=self.name in COUPLED)
-            specs = {key: self.make(subset) for key, subset in keys.items()}
-            alone = self.model in IN_REAL_TIME and len(specs) == 1
-            spec = next(iter(specs.values())) if alone else ProductObject(specs)
-            return with_failure(anomaly, spec, others, failed, self._impossible(spec, meter), meter)
+            specs = {key: self.make(group) for key, group in keys.items()}
+            is_single_key = self.model in IN_REAL_TIME and len(specs) == 1
+            spec = next(iter(specs.values())) if is_single_key else ProductObject(specs)
+            return with_failure(violation, spec, others, failed, self._impossible(spec, meter), meter)
         except CallError:  # the object does not support the failed operation
-            return anomaly
+            return violation
 
     def notes(self, outcome: Answer, meter: Meter) -> tuple[str, ...]:
         """Return notes about the history to accompany the verdict."""
@@ -339,8 +339,8 @@ class _Case:
             initial = at_first(initial, operations[0].key) if operations else None
         return make(self.name, operations, initial, overdraft=self.overdraft)
 
-    def _linearizable(self, meter: Meter) -> Answer:
-        anomalies = (self._objection(self.make(group), group) for group in self.keys.values())
+    def _check_linearizable(self, meter: Meter) -> Answer:
+        anomalies = (self._find_anomaly(self.make(group), group) for group in self.keys.values())
         anomaly = next((each for each in anomalies if each is not None), None)
         # If the verdict is already known, the search only improves the counterexample.
         with meter.at_most(SHRINKING_S) if anomaly else nullcontext():
@@ -349,7 +349,7 @@ class _Case:
             return build_violation(outcomes.refuted, self.make, meter)
         return anomaly or next(iter(outcomes.unknown.values()), None)
 
-    def _objection(self, spec: SequentialObject, operations: Sequence[Operation]) -> Violation | None:
+    def _find_anomaly(self, spec: SequentialObject, operations: Sequence[Operation]) -> Violation | None:
         """Return an anomaly that rules out every order and needs no search, or None."""
         anomaly = spec.find_anomaly(operations)
         if anomaly is None:
@@ -365,13 +365,13 @@ class _Case:
             self.operations, self.name, by_process=self.model in ("sequential", "causal")
         )
         reason = None
-        for last in (False, True) if len(undecided) > 1 else (True,):
+        for is_last_pass in (False, True) if len(undecided) > 1 else (True,):
             groups, undecided = undecided, []
             for number, group in enumerate(groups):
                 keys = group_by_key(group, coupled=self.name in COUPLED)
                 case = evolve(self, operations=group, keys=keys, failed=())
                 try:
-                    with meter.share(1 if last else len(groups) - number + 1):
+                    with meter.share(1 if is_last_pass else len(groups) - number + 1):
                         outcome = case._check_non_local(meter)
                 except OutOfBudget as error:
                     outcome = str(error)
@@ -393,7 +393,7 @@ class _Case:
         if not strict.refuted and not strict.unknown:
             return None
         product = ProductObject({key: self.make(group) for key, group in self.keys.items()})
-        if (anomaly := self._objection(product, self.operations)) is not None:
+        if (anomaly := self._find_anomaly(product, self.operations)) is not None:
             quick = self.name in ("set", "unique-ids")
             return self._shrink(anomaly, product, meter) if quick and not anomaly.minimal else anomaly
         if self.model == "sequential" and issubclass(OBJECTS[self.name], Cell):
@@ -404,19 +404,19 @@ class _Case:
                     return self._shrink(causal, product, meter)
         return self._search(product, strict.refuted, meter)
 
-    def _impossible(self, product: SequentialObject, meter: Meter) -> Impossible:
+    def _impossible(self, spec: SequentialObject, meter: Meter) -> Impossible:
         """Return a predicate that is true if the given operations have no valid order under this model."""
 
         def impossible(completed: Sequence[Operation], pending: Sequence[Operation]) -> bool:
             if self.model == "causal":
                 return find_bad_pattern(completed, pending, self._initial_values(), meter) is not None
             if self.model in IN_REAL_TIME:
-                return find_linearization(product, completed, pending, meter) is None
-            problem = build_problem(product, completed, pending)
+                return find_linearization(spec, completed, pending, meter) is None
+            problem = build_problem(spec, completed, pending)
             if self.model != "sequential":
                 return search(problem, AnyOrder(problem), meter) is None
-            first = derive_clocks(problem, list(processes(problem).values()), meter)
-            return first is None or search(problem, ProcessOrder(problem, first), meter) is None
+            clocks = derive_clocks(problem, list(processes(problem).values()), meter)
+            return clocks is None or search(problem, ProcessOrder(problem, clocks), meter) is None
 
         return impossible
 
@@ -432,24 +432,24 @@ class _Case:
         with meter.at_most(SHRINKING_S):
             _, completed = explain_with_object(product, completed, pending, order, meter)
             core = shrink(completed, pending, impossible, meter, product.freed)
-        kept = "respects process order" if self.model == "sequential" else "there can be"
-        why = f"in every order that {kept}, one of these {len(core.operations):,} would return a different result"
+        condition = "respects process order" if self.model == "sequential" else "there can be"
+        why = f"in every order that {condition}, one of these {len(core.operations):,} would return a different result"
         others = find_helpers(product, core.operations, self.operations)
         explanation, _ = explain_with_object(
             product, core.operations, [product.freed(op) for op in others], order, meter
         )
         return Violation(core.operations, explanation or (why,), core.minimal, others)
 
-    def _shrink(self, anomaly: Violation, product: ProductObject, meter: Meter) -> Violation:
+    def _shrink(self, violation: Violation, product: ProductObject, meter: Meter) -> Violation:
         """Shrink a violation that was found by checking a weaker consistency model.
 
         The requested model is stricter, so fewer operations may be enough to violate it.
         """
-        in_core = {id(op) for op in anomaly.operations}
+        in_core = {id(op) for op in violation.operations}
         pending = [op if not op.known else freed(op) for op in self.operations if id(op) not in in_core]
         with meter.at_most(SHRINKING_S):
-            core = shrink(anomaly.operations, pending, self._impossible(product, meter), meter)
-        return evolve(anomaly, operations=core.operations, minimal=core.minimal)
+            core = shrink(violation.operations, pending, self._impossible(product, meter), meter)
+        return evolve(violation, operations=core.operations, minimal=core.minimal)
 
     def _require_model(self) -> None:
         """Raise CallError if the consistency model is not defined for these operations."""

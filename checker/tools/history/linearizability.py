@@ -44,12 +44,12 @@ def linearize(keys: Mapping[Hashable, Sequence[Operation]], make: Make, meter: M
     """Check each key: first all keys with an equal share of the time, then the undecided ones with the remainder."""
     refuted: list[Sequence[Operation]] = []
     unknown: dict[Hashable, str] = dict.fromkeys(keys, "")
-    for last in (False, True):
+    for is_last_pass in (False, True):
         for key in list(unknown):
             operations = keys[key]
             completed, pending = split_pending(operations)
             try:
-                with meter.share(1 if last else len(unknown) + 1):
+                with meter.share(1 if is_last_pass else len(unknown) + 1):
                     possible = find_linearization(make(operations), completed, pending, meter) is not None
             except OutOfBudget as reason:
                 unknown[key] = str(reason)
@@ -102,11 +102,11 @@ class _Cut:
 def build_violation(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> Violation:
     """Return the earliest linearizability violation among the refuted keys, truncated and shrunk."""
     with meter.at_most(SHRINKING_S):
-        cut = _first_cut(refuted, make, meter)
+        cut = _find_first_cut(refuted, make, meter)
     spec = make(cut.operations)
     with meter.at_most(SHRINKING_S):
-        core, began = _core(spec, cut, meter)
-    relevant = [op for op in cut.operations if op.called <= cut.last.until and op.until >= began]
+        core, since = _find_core(spec, cut, meter)
+    relevant = [op for op in cut.operations if op.called <= cut.last.until and op.until >= since]
     others = find_helpers(spec, core.operations, relevant)
     explanation, _ = explain_with_object(
         spec, core.operations, [spec.freed(op) for op in others], RealTime, meter
@@ -120,35 +120,35 @@ def build_violation(refuted: Sequence[Sequence[Operation]], make: Make, meter: M
         cut.last.key,
         cut.culprit,
         None if cut.before is None else Prefix(len(cut.completed) - 1, cut.before, cut.last),
-        anything_before=began > -inf,
+        anything_before=since > -inf,
     )
 
 
-def _core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]:
+def _find_core(spec: SequentialObject, cut: _Cut, meter: Meter) -> tuple[Core, float]:
     """Find a small set of operations that contradict each other.
 
     Also return the time from which the history was searched, or -inf if all of it was.
     """
 
-    def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
-        return find_linearization(spec, some, others, meter) is None
+    def impossible(completed: Sequence[Operation], others: Sequence[Operation]) -> bool:
+        return find_linearization(spec, completed, others, meter) is None
 
     with suppress(OutOfBudget):
         if isinstance(contradiction := spec.linearize(cut.completed, cut.pending, meter), Contradiction):
             in_core = {id(op) for op in contradiction.operations}
-            others = [each for each in chain(cut.completed, cut.pending) if id(each) not in in_core]
-            pending = [spec.freed(each) for each in spec.relevant_pending(others, contradiction.operations)]
+            others = [other for other in chain(cut.completed, cut.pending) if id(other) not in in_core]
+            pending = [spec.freed(other) for other in spec.relevant_pending(others, contradiction.operations)]
             return shrink(contradiction.operations, pending, impossible, meter, spec.freed), -inf
     _, suspicious = explain_with_object(
         spec, rank_suspects(spec, cut.last, cut.completed), cut.pending, RealTime, meter
     )
-    few, rest = suspicious[:FIRST_SUSPECTS], [spec.freed(each) for each in suspicious[FIRST_SUSPECTS:]]
+    few, rest = suspicious[:FIRST_SUSPECTS], [spec.freed(other) for other in suspicious[FIRST_SUSPECTS:]]
     with suppress(OutOfBudget):
         if not rest or (try_refute(impossible, few, [*cut.pending, *rest], meter)):
             return shrink(few, [*cut.pending, *rest], impossible, meter, spec.freed), -inf
-        if (last := find_window(spec, cut.completed, cut.pending, meter)) is not None:
-            among = rank_suspects(spec, cut.last, last.completed)
-            return shrink(among, last.pending, last.impossible, meter, spec.freed), last.moment
+        if (window := find_window(spec, cut.completed, cut.pending, meter)) is not None:
+            suspects = rank_suspects(spec, cut.last, window.completed)
+            return shrink(suspects, window.pending, window.impossible, meter, spec.freed), window.moment
     return shrink(suspicious, cut.pending, impossible, meter, spec.freed), -inf
 
 
@@ -178,55 +178,57 @@ def first_culprit(refuted: Sequence[Sequence[Operation]], make: Make, meter: Met
     If time runs out, a later operation may be returned.
     """
     with meter.at_most(SHRINKING_S):
-        return _first_cut(refuted, make, meter).last
+        return _find_first_cut(refuted, make, meter).last
 
 
-def _first_cut(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> _Cut:
+def _find_first_cut(refuted: Sequence[Sequence[Operation]], make: Make, meter: Meter) -> _Cut:
     """Return the invalid prefix of the key whose violation happens first."""
-    first = _cut(refuted[0], make, meter)
+    first = _find_cut(refuted[0], make, meter)
     for operations in refuted[1:]:
         completed = [op for op in operations if op.until <= first.last.until]
         spec = make(operations)
         try:
             if (
                 not completed
-                or find_linearization(spec, completed, _unfinished(operations, completed), meter) is not None
+                or find_linearization(spec, completed, _in_flight(operations, completed), meter) is not None
             ):
                 continue
         except OutOfBudget:
             continue
-        first = _cut(operations, make, meter)
+        first = _find_cut(operations, make, meter)
     return first
 
 
-def _cut(operations: Sequence[Operation], make: Make, meter: Meter) -> _Cut:
+def _find_cut(operations: Sequence[Operation], make: Make, meter: Meter) -> _Cut:
     """Find the shortest non-linearizable prefix by bisection, which works because linearizability is prefix-closed."""
     returns = sorted((op for op in operations if op.known), key=lambda op: op.until)
-    untils = [op.until for op in returns]
+    return_times = [op.until for op in returns]
     spec = make(operations)
-    possible, impossible = 0, len(returns)
+    valid, invalid = 0, len(returns)  # lengths of prefixes
     before: tuple[Operation, ...] | None = ()
     completed = returns
     order: tuple[Operation, ...] | Contradiction | Undecided | None
     try:
-        while impossible - possible > 1:
-            order = spec.linearize(completed, pending := _unfinished(operations, completed), meter)
+        while invalid - valid > 1:
+            order = spec.linearize(completed, pending := _in_flight(operations, completed), meter)
             if order is UNDECIDED and completed is not returns:
                 order = find_linearization(spec, completed, pending, meter)
             if isinstance(order, Contradiction) and not order.by_answers:
-                impossible = bisect_right(untils, max(op.until for op in order.operations), hi=len(completed))
+                invalid = bisect_right(
+                    return_times, max(op.until for op in order.operations), hi=len(completed)
+                )
             elif order is None or isinstance(order, Contradiction):
-                impossible = len(completed)
+                invalid = len(completed)
             elif order is not UNDECIDED:
-                possible, before = len(completed), order
-            completed = returns[: (possible + impossible) // 2]
+                valid, before = len(completed), order
+            completed = returns[: (valid + invalid) // 2]
     except OutOfBudget:
         before = None
-    completed = returns[:impossible]
-    return _Cut(operations, completed, _unfinished(operations, completed), before)
+    completed = returns[:invalid]
+    return _Cut(operations, completed, _in_flight(operations, completed), before)
 
 
-def _unfinished(operations: Sequence[Operation], completed: Sequence[Operation]) -> list[Operation]:
+def _in_flight(operations: Sequence[Operation], completed: Sequence[Operation]) -> list[Operation]:
     """Return the operations still in flight when the last of `completed` returned, each marked as pending."""
     finished, end = {id(op) for op in completed}, completed[-1].until
     return [freed(op) for op in operations if op.called <= end and id(op) not in finished]

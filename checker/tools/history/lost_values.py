@@ -32,20 +32,20 @@ def classify_values(spec: Set, operations: Sequence[Operation], meter: Meter) ->
     lost: set[Hashable] = set()
     stale: set[Hashable] = set()
     known = [(value, op.until) for value, op in _find_witnesses(spec, operations).items()]
-    now: set[Hashable] = set()
-    at = 0
+    present: set[Hashable] = set()
+    position = 0
     try:
         for read in reads:
             meter.check_limits()
-            while at < len(known) and known[at][1] < read.called:
-                now.add(known[at][0])
-                at += 1
-            lost = now - spec.members(read)
+            while position < len(known) and known[position][1] < read.called:
+                present.add(known[position][0])
+                position += 1
+            lost = present - spec.members(read)
             stale |= lost
     except OutOfBudget:
         return ()
     observed = frozenset().union(*map(spec.members, reads))
-    unread = [value for value, since in known[at:] if value not in observed]
+    unread = [value for value, since in known[position:] if value not in observed]
     classes = [
         ("lost", lost),
         ("stale", stale - lost),
@@ -108,13 +108,13 @@ def find_lost_values(
 
 def _find_witnesses(spec: Set, operations: Sequence[Operation]) -> dict[Hashable, Operation]:
     """Map each value to the first operation to return that added it successfully or read it."""
-    since: dict[Hashable, Operation] = {}
+    witnesses: dict[Hashable, Operation] = {}
     for op in sorted(operations, key=lambda op: op.until):
         if op.f == "read" and op.known:
-            since.update(dict.fromkeys(spec.members(op) - since.keys(), op))
+            witnesses.update(dict.fromkeys(spec.members(op) - witnesses.keys(), op))
         elif op.until < inf:
-            since.setdefault(same(op.value), op)
-    return since
+            witnesses.setdefault(same(op.value), op)
+    return witnesses
 
 
 def explain_set_anomaly(
@@ -125,7 +125,7 @@ def explain_set_anomaly(
         return None
     reads = [op for op in core if op.f == "read" and op.known]
     for read in reads:
-        early = _called_after(spec, read, read, operations)
+        early = _find_added_after(spec, read, read, operations)
         if early:
             return (
                 f"{_format_read(read)} returned before {format_values(as_returned(read, early))} was added",
@@ -142,7 +142,7 @@ def explain_set_anomaly(
     return None
 
 
-def _called_after(
+def _find_added_after(
     spec: Set, read: Operation, before: Operation, operations: Sequence[Operation]
 ) -> frozenset[Hashable]:
     """Return the values in `read` that can only have been added after the operation `before` returned."""
@@ -177,7 +177,7 @@ def _describe_missing(
             f"{format_value(add.value)} is {word}: {describe_operation(add)} had returned before {_format_read(read)} was called, "
             f"which did not find it{'; the last read did' if word == 'stale' else ''}"
         )
-    if newer := _called_after(spec, read, add, operations):
+    if newer := _find_added_after(spec, read, add, operations):
         what = format_values(as_returned(read, newer))
         return f"{_format_read(read)} found {what}, and not {format_value(add.value)}, which had been added before"
     return None

@@ -29,15 +29,15 @@ def normalise(
 ) -> tuple[Sequence[Operation], tuple[str, ...]]:
     """Return the normalised operations, and a note for each conversion. `named` is the object, if one was given."""
     notes = []
-    if named in (None, "transactions") and (converted := _transactions(operations)):
+    if named in (None, "transactions") and (converted := _convert_transactions(operations)):
         return converted[0], (converted[1],)
-    if (converted := _synonyms(operations)) is not None:
+    if (converted := _convert_synonyms(operations)) is not None:
         operations = converted[0]
         notes.append(converted[1])
     if (converted := expand_drains(operations, initial)) is not None:
         return converted[0], (*notes, converted[1])
-    for wanted, shape in (("kv", _versions), ("set", _rows)):
-        if named in (None, wanted) and (converted := shape(operations)) is not None:
+    for wanted, convert in (("kv", _convert_versions), ("set", _convert_rows)):
+        if named in (None, wanted) and (converted := convert(operations)) is not None:
             return converted[0], (*notes, converted[1])
     return operations, tuple(notes)
 
@@ -47,20 +47,20 @@ def _rename(operation: Operation, f: str, **changes: Any) -> Operation:
     return evolve(operation, f=f, alias=alias, **changes)
 
 
-def _synonyms(operations: Sequence[Operation]) -> Conversion | None:
+def _convert_synonyms(operations: Sequence[Operation]) -> Conversion | None:
     """Replace synonyms with the standard operation names."""
-    others = {op.f for op in operations if op.f in SYNONYMS}
-    if not others:
+    used = {op.f for op in operations if op.f in SYNONYMS}
+    if not used:
         return None
     converted = [_rename(op, SYNONYMS.get(op.f, op.f)) for op in operations]
-    summary = ", ".join(f"`{f}` as `{SYNONYMS[f]}`" for f in sorted(others))
+    summary = ", ".join(f"`{f}` as `{SYNONYMS[f]}`" for f in sorted(used))
     return converted, f"treated {summary}"
 
 
 # -- transactions --
 
 
-def _transactions(operations: Sequence[Operation]) -> Conversion | None:
+def _convert_transactions(operations: Sequence[Operation]) -> Conversion | None:
     """Convert lists of micro-operations under any name to `txn`. A read may list them only in its response."""
     if all(op.f == "txn" for op in operations):
         return None
@@ -88,7 +88,7 @@ def _is_micro_ops(steps: Any) -> bool:
 STORE = {"read": "get", "get": "get", "write": "put", "put": "put", "cas": "cas"}
 
 
-def _versions(operations: Sequence[Operation]) -> Conversion | None:
+def _convert_versions(operations: Sequence[Operation]) -> Conversion | None:
     """Convert a history of versioned registers, as in Jepsen's etcd tests, to `kv` operations.
 
     Such an operation is invoked with `[nil value]` and returns `[version value]`. Either pair may be nested
@@ -96,7 +96,7 @@ def _versions(operations: Sequence[Operation]) -> Conversion | None:
     """
     if not all(op.f in STORE and op.expects is None and op.version is None for op in operations):
         return None
-    for candidates in (operations, _under_keys(operations)):
+    for candidates in (operations, _split_keys(operations)):
         if candidates and all(map(_has_version, candidates)) and any(map(_shows_version, candidates)):
             return [_as_store(op) for op in candidates], (
                 "the values are pairs of a version and a value, as in the etcd tests: checked as a key-value store with versions"
@@ -104,23 +104,23 @@ def _versions(operations: Sequence[Operation]) -> Conversion | None:
     return None
 
 
-def _under_keys(operations: Sequence[Operation]) -> list[Operation]:
+def _split_keys(operations: Sequence[Operation]) -> list[Operation]:
     """Split `[key value]` pairs into key and value. Return an empty list if any operation is not a pair."""
     keyed = []
     for op in operations:
-        answer = op.result
-        if op.key is not None or not is_pair(op.value) or not (answer is None or is_pair(answer)):
+        result = op.result
+        if op.key is not None or not is_pair(op.value) or not (result is None or is_pair(result)):
             return []
         key, value = op.value
-        if answer is not None and same(answer[0]) != same(key):
+        if result is not None and same(result[0]) != same(key):
             return []
-        keyed.append(evolve(op, key=key, value=value, result=None if answer is None else answer[1]))
+        keyed.append(evolve(op, key=key, value=value, result=None if result is None else result[1]))
     return keyed
 
 
 def _has_version(operation: Operation) -> bool:
     """True if an operation fits the versioned format: invoked with `[nil value]`, and returning `[version value]`."""
-    called, answer = operation.value, operation.result
+    called, result = operation.value, operation.result
     is_read = STORE[operation.f] == "get"
     if not (is_pair(called) and called[0] is None) and not (is_read and called is None):
         return False
@@ -128,9 +128,9 @@ def _has_version(operation: Operation) -> bool:
         return False
     if is_read and called is not None and called[1] is not None:
         return False
-    if answer is None or operation.outcome is not Outcome.OK:
+    if result is None or operation.outcome is not Outcome.OK:
         return not (is_read and operation.known)
-    return is_pair(answer) and (answer[0] is None or (type(answer[0]) is int and answer[0] >= 0))
+    return is_pair(result) and (result[0] is None or (type(result[0]) is int and result[0] >= 0))
 
 
 def _shows_version(operation: Operation) -> bool:
@@ -140,25 +140,25 @@ def _shows_version(operation: Operation) -> bool:
 def _as_store(operation: Operation) -> Operation:
     """Convert an operation to its `kv` form, with the version in its own field."""
     value = None if operation.value is None else operation.value[1]
-    version, answer = operation.result if operation.known and operation.result else (None, None)
-    return _rename(operation, STORE[operation.f], value=value, result=answer, version=version)
+    version, result = operation.result if operation.known and operation.result else (None, None)
+    return _rename(operation, STORE[operation.f], value=value, result=result, version=version)
 
 
 # -- rows of a table --
 
 
-def _rows(operations: Sequence[Operation]) -> Conversion | None:
+def _convert_rows(operations: Sequence[Operation]) -> Conversion | None:
     """Convert a history of table rows to operations on a set.
 
     In such a history each `write` inserts one value, and each `read` returns a list of them.
     """
     reads = [op.result for op in operations if op.f == "read" and op.known and op.result is not None]
     writes = {same(op.value) for op in operations if op.f == "write"}
-    several = all(isinstance(answer, list | tuple | set | frozenset) for answer in reads)
-    if {op.f for op in operations} != {"read", "write"} or not reads or not several:
+    are_collections = all(isinstance(result, list | tuple | set | frozenset) for result in reads)
+    if {op.f for op in operations} != {"read", "write"} or not reads or not are_collections:
         return None
-    values = {same(value) for answer in reads for value in answer}
-    if any(same(answer) in writes for answer in reads) or (values and not values & writes):
+    values = {same(value) for result in reads for value in result}
+    if any(same(result) in writes for result in reads) or (values and not values & writes):
         return None
     converted = [_rename(op, "add" if op.f == "write" else "read") for op in operations]
     return converted, "reads return several of the written values: checked as a set, to which `write` adds"

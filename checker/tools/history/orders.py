@@ -38,7 +38,7 @@ class _PendingOperations:
             self.before.append(last.get(group, -1))
             last[group] = index
 
-    def left(self, taken: int, upto: int, among: Sequence[int] | None) -> list[int]:
+    def list_ready(self, taken: int, upto: int, among: Sequence[int] | None) -> list[int]:
         """Return the indices below `upto` of the pending operations that may come next.
 
         `among`, if given, is a sorted list of the only indices to consider.
@@ -103,7 +103,8 @@ class RealTime:
 
         They must have been invoked by the time that the first remaining completed operation returned.
         """
-        return self._pending.left(done[2], self._upto[done[0]], among)
+        first, _, pending = done
+        return self._pending.list_ready(pending, self._upto[first], among)
 
     def after(self, done: Taken, index: int) -> Taken:
         """Return `done` extended by a completed operation."""
@@ -204,7 +205,7 @@ class ProcessOrder:
 
     def __init__(self, problem: SearchProblem, first: Sequence[Sequence[int]] | None = None) -> None:
         chains = processes(problem)
-        self._first = first
+        self._clocks = first
         self._chains = list(chains.values())
         self._where = {
             index: (number, step)
@@ -212,6 +213,7 @@ class ProcessOrder:
             for step, index in enumerate(chain)
         }
         numbers = {process: number for number, process in enumerate(chains)}
+        # For each pending operation, the chain of its process and how many operations of it come first.
         self._needs = [
             (
                 numbers.get(op.process, -1),
@@ -221,6 +223,7 @@ class ProcessOrder:
         ]
         self._pending = _PendingOperations(problem, [need if need[1] else None for need in self._needs])
         self._count = len(problem.completed)
+        # The progress of each chain, a bit set of the pending operations, and the sum of that progress.
         self.start = ((0,) * len(self._chains), 0, 0)
 
     def links(self) -> Iterator[tuple[int, int]]:
@@ -233,17 +236,17 @@ class ProcessOrder:
 
     def next_completed(self, done: Any) -> list[int]:
         """Return the next completed operation of each process."""
-        steps, first = done[0], self._first
+        steps, clocks = done[0], self._clocks
         heads = sorted(
             chain[step] for chain, step in zip(self._chains, steps, strict=True) if step < len(chain)
         )
-        return heads if first is None else [head for head in heads if all(map(le, first[head], steps))]
+        return heads if clocks is None else [head for head in heads if all(map(le, clocks[head], steps))]
 
     def next_pending(self, done: Any, among: Sequence[int] | None = None) -> list[int]:
         """Return the pending operations whose predecessors in process order have all been ordered."""
-        steps = done[0]
-        left = self._pending.left(done[1], len(self._needs), among)
-        return [index for index in left if (need := self._needs[index])[1] == 0 or steps[need[0]] >= need[1]]
+        steps, pending, _ = done
+        ready = self._pending.list_ready(pending, len(self._needs), among)
+        return [index for index in ready if (need := self._needs[index])[1] == 0 or steps[need[0]] >= need[1]]
 
     def after(self, done: Any, index: int) -> Any:
         """Return `done` extended by a completed operation."""
@@ -294,7 +297,7 @@ class AnyOrder:
             group = repr((op.f, op.value, op.result, op.key, op.expects, op.version, process))
             self._before.append(last.get(group, -1))
             last[group] = index
-        self.start = (0, 0)
+        self.start = (0, 0)  # bit sets of the completed and the pending operations
 
     def links(self) -> Iterator[tuple[int, int]]:
         """Yield an edge from each sub-operation of a split call (such as a `drain`) to the next."""
@@ -311,7 +314,7 @@ class AnyOrder:
 
     def next_pending(self, done: tuple[int, int], among: Sequence[int] | None = None) -> list[int]:
         """Return the pending operations not yet ordered."""
-        return self._pending.left(done[1], len(self._pending.before), among)
+        return self._pending.list_ready(done[1], len(self._pending.before), among)
 
     def after(self, done: tuple[int, int], index: int) -> tuple[int, int]:
         """Return `done` extended by a completed operation."""

@@ -57,7 +57,7 @@ def find_bad_pattern(
     options = _possible_writers(operations, len(completed), initial)
     for read, writes in options.items():
         if not writes:
-            why = f"no operation wrote {_value(operations[read])}, and it is not the initial value"
+            why = f"no operation wrote {_format_read(operations[read])}, and it is not the initial value"
             return BadPattern((operations[read],), (why,))
     unambiguous = {read: writes[0] for read, writes in options.items() if len(writes) == 1}
     pattern = _HappensBefore(operations, len(completed), unambiguous, meter).find_pattern()
@@ -90,11 +90,12 @@ def _try_assignments(
         meter.check_limits()
         if _HappensBefore(operations, completed_count, chosen, meter).find_pattern() is not None:
             continue
-        left = next((read for read in open_reads if read not in chosen), None)
-        if left is None:
+        next_read = next((read for read in open_reads if read not in chosen), None)
+        if next_read is None:
             return None
-        count = _count_invoked(operations, left, options[left])
-        waiting += [{**chosen, left: write} for write in (*options[left][count:], *options[left][:count])]
+        writes = options[next_read]
+        count = _count_invoked(operations, next_read, writes)
+        waiting += [{**chosen, next_read: write} for write in (*writes[count:], *writes[:count])]
     why = "however the reads are matched to writes of the same value, some read returns an overwritten value"
     return BadPattern(tuple(operations[:completed_count]), (why,))
 
@@ -128,7 +129,7 @@ def _count_invoked(operations: Sequence[Operation], read: int, writes: Sequence[
     )
 
 
-def _value(read: Operation) -> str:
+def _format_read(read: Operation) -> str:
     """Format the value that an operation read."""
     return format_value(read.value[0] if read.f == "cas" else read.result)
 
@@ -146,8 +147,10 @@ class _HappensBefore:
         for index in sorted(range(completed_count), key=lambda index: operations[index].called):
             chains[operations[index].process].append(index)
         # An observed pending write follows its process's earlier operations, but precedes none of them.
-        late = sorted({write for write in sources.values() if write is not None and write >= completed_count})
-        self.chains = [*chains.values(), *([index] for index in late)]
+        pending = sorted(
+            {write for write in sources.values() if write is not None and write >= completed_count}
+        )
+        self.chains = [*chains.values(), *([index] for index in pending)]
         self.where = {
             index: (number, step)
             for number, chain in enumerate(self.chains)
@@ -155,9 +158,9 @@ class _HappensBefore:
         }
         self.next: defaultdict[int, list[int]] = defaultdict(list)
         for chain in self.chains:
-            for earlier, other in itertools.pairwise(chain):
-                self.next[earlier].append(other)
-        for write in late:
+            for earlier, later in itertools.pairwise(chain):
+                self.next[earlier].append(later)
+        for write in pending:
             own = chains.get(operations[write].process, ())
             before = [earlier for earlier in own if operations[earlier].called < operations[write].called]
             if before:
@@ -181,7 +184,7 @@ class _HappensBefore:
                 steps = writes.get((same(self.operations[read].key), number), ())
                 last = bisect_left(steps, known) - 1
                 if last >= 0 and self._precedes(write, other := self.chains[number][steps[last]]):
-                    return self._overwritten(write, other, read)
+                    return self._describe_overwritten(write, other, read)
         return None
 
     def _precedes(self, write: int | None, other: int) -> bool:
@@ -221,25 +224,25 @@ class _HappensBefore:
         while index not in met:
             met.add(index)
             index = waits_for[index]
-        path = self._path(index, index)
+        path = self._find_path(index, index)
         return BadPattern(
-            self._all(path), ("these operations form a happens-before cycle:", *self._format_path(path))
+            self._collect(path), ("these operations form a happens-before cycle:", *self._format_path(path))
         )
 
-    def _overwritten(self, write: int | None, other: int, read: int) -> BadPattern:
-        first = [] if write is None else self._path(write, other)
-        second = self._path(other, read)
-        value = _value(self.operations[read])
+    def _describe_overwritten(self, write: int | None, other: int, read: int) -> BadPattern:
+        first = [] if write is None else self._find_path(write, other)
+        second = self._find_path(other, read)
+        value = _format_read(self.operations[read])
         head = f"{describe_operation(self.operations[read])} came after {describe_operation(self.operations[other])}, which replaced {value}:"
         return BadPattern(
-            self._all([*first, *second]), (head, *self._format_path(first), *self._format_path(second))
+            self._collect([*first, *second]), (head, *self._format_path(first), *self._format_path(second))
         )
 
-    def _all(self, path: Sequence[int]) -> tuple[Operation, ...]:
+    def _collect(self, path: Sequence[int]) -> tuple[Operation, ...]:
         operations = [self.operations[index] for index in set(path)]
         return tuple(sorted(operations, key=lambda op: op.called))
 
-    def _path(self, start: int, end: int) -> list[int]:
+    def _find_path(self, start: int, end: int) -> list[int]:
         """Return the shortest happens-before path from `start` to `end`. A move within a process counts as one edge."""
         before: dict[int, int] = {}
         waiting = deque([start])

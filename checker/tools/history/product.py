@@ -42,7 +42,7 @@ class ProductObject(SequentialObject):
         if any(spec.deferral is Deferral.ORDERED for spec in objects.values()):
             self.deferral = Deferral.ORDERED
         self._only = first if len(objects) == 1 else None
-        self._single = next(iter(objects)) if len(objects) == 1 else None
+        self._only_key = next(iter(objects)) if len(objects) == 1 else None
         self._indices = {key: index for index, key in enumerate(objects)}
 
     def step(self, operation: Operation) -> OperationStep | None:
@@ -89,7 +89,7 @@ class ProductObject(SequentialObject):
 
     def _key(self, operation: Operation) -> Hashable:
         """Return the key of the operation's object. With a single object, the operation's own key is ignored."""
-        return same(operation.key) if self._only is None else self._single
+        return same(operation.key) if self._only is None else self._only_key
 
     def arrange(
         self, problem: SearchProblem, order: Order, meter: Meter
@@ -116,9 +116,9 @@ def group_by_key(
     operations: Iterable[Operation], *, coupled: bool = False
 ) -> dict[Hashable, list[Operation]]:
     """Group operations by key, or into a single group if the keys are `coupled`."""
-    groups: defaultdict[Hashable, list[Operation]] = defaultdict(list)
     if coupled:
         return {None: [*operations]}
+    groups: defaultdict[Hashable, list[Operation]] = defaultdict(list)
     for op in operations:
         groups[same(op.key)].append(op)
     return dict(groups)

@@ -41,14 +41,14 @@ def build_problem(
     steps = [step for op in ordered if (step := spec.step(op)) is not None]
     assert len(steps) == len(ordered), "a completed operation must have a step"
     useful = spec.relevant_pending([op for op in pending if spec.step(op) is not None], ordered)
-    late = sorted(useful, key=lambda op: op.called)
+    by_call = sorted(useful, key=lambda op: op.called)
     return SearchProblem(
         spec,
         tuple(ordered),
-        tuple(late),
+        tuple(by_call),
         tuple(step.apply for step in steps),
         tuple(step.pure for step in steps),
-        tuple(step.apply for op in late if (step := spec.step(op)) is not None),
+        tuple(step.apply for op in by_call if (step := spec.step(op)) is not None),
     )
 
 
@@ -136,13 +136,13 @@ class _Moves:
             yield (index,), order.after(done, index), new
         if self.problem.pending_steps:
             if self.deferral is Deferral.ORDERED:
-                yield from self._any_time(done, state)
+                yield from self._take_any_time(done, state)
             elif self.deferral is Deferral.LASTS:
-                yield from self._if_it_lasts(done, state)
+                yield from self._take_if_it_lasts(done, state)
             elif blocked or settling:
-                yield from self._just_in_time(done, state, blocked + settling)
+                yield from self._take_just_in_time(done, state, blocked + settling)
 
-    def _not_ruled_out(self, state: State) -> list[int]:
+    def _list_possible(self, state: State) -> list[int]:
         """Return the pending operations whose precondition, if any, holds in `state`.
 
         This filter matters because pending operations that never took effect accumulate over a long history.
@@ -150,7 +150,7 @@ class _Moves:
         facts = (None, *self.problem.object.facts(state))
         return sorted(index for fact in facts for index in self.needing.get(fact, ()))
 
-    def _any_time(self, done: Done, state: State) -> Iterator[Move]:
+    def _take_any_time(self, done: Done, state: State) -> Iterator[Move]:
         """Yield each enabled pending operation as a move of its own."""
         for index in self.order.next_pending(done):
             new = self.problem.pending_steps[index](state)
@@ -159,7 +159,7 @@ class _Moves:
             ):
                 yield (~index,), self.order.after_pending(done, index), new
 
-    def _if_it_lasts(self, done: Done, state: State) -> Iterator[Move]:
+    def _take_if_it_lasts(self, done: Done, state: State) -> Iterator[Move]:
         """Yield the moves for `Deferral.LASTS`: one or more pending operations, then a completed one.
 
         Each operation must depend on the one before it. It does so if it would be illegal without it, if it
@@ -172,7 +172,7 @@ class _Moves:
         visited: set[tuple[Done, State, int]] = set()
         while stack:
             progress, current, before, taken = stack.pop()
-            for index in order.next_pending(progress, self._not_ruled_out(current)):
+            for index in order.next_pending(progress, self._list_possible(current)):
                 self.meter.tick()
                 candidate = problem.pending[index]
                 if taken and pending_steps[index](before) is not NO:
@@ -187,18 +187,18 @@ class _Moves:
                     continue
                 visited.add((extended, new, index))
                 path = (*taken, ~index)
-                for next_ in order.next_completed(extended):
-                    after = steps[next_](new)
+                for target in order.next_completed(extended):
+                    after = steps[target](new)
                     if after is NO:
                         continue
-                    other = problem.completed[next_]
-                    settles = problem.pure[next_] and after is not new
+                    other = problem.completed[target]
+                    settles = problem.pure[target] and after is not new
                     idle = spec.overwrites(candidate, other) or spec.swaps(candidate, other)
-                    if settles or steps[next_](current) is NO or not idle:
-                        yield (*path, next_), order.after(extended, next_), after
+                    if settles or steps[target](current) is NO or not idle:
+                        yield (*path, target), order.after(extended, target), after
                 stack.append((extended, new, current, path))
 
-    def _just_in_time(self, done: Done, state: State, blocked: list[int]) -> Iterator[Move]:
+    def _take_just_in_time(self, done: Done, state: State, blocked: list[int]) -> Iterator[Move]:
         """Yield moves that take pending operations only when a completed operation needs them.
 
         Each move is one or more pending operations, then the completed one that they make legal. A read that
@@ -222,11 +222,11 @@ class _Moves:
                     continue
                 visited.add((extended, new))
                 path = (*taken, ~index)
-                still = []
+                still_stuck = []
                 for target in stuck:
-                    last = steps[target](new)
-                    if last is NO or (pure[target] and last is not new):
-                        still.append(target)
-                    if last is not NO:
-                        yield (*path, target), order.after(extended, target), last
-                stack.append((extended, new, current, path, still))
+                    after = steps[target](new)
+                    if after is NO or (pure[target] and after is not new):
+                        still_stuck.append(target)
+                    if after is not NO:
+                        yield (*path, target), order.after(extended, target), after
+                stack.append((extended, new, current, path, still_stuck))

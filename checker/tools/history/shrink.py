@@ -49,12 +49,12 @@ def shrink(
     single operations suffices: an operation that is necessary in a set is also necessary in its subsets.
     """
 
-    def still(some: Sequence[Operation]) -> bool | None:
+    def is_still_violated(subset: Sequence[Operation]) -> bool | None:
         return try_refute(
-            impossible, some, [*pending, *(freed(each) for each in _others(suspects, some))], meter
+            impossible, subset, [*pending, *(freed(op) for op in _others(suspects, subset))], meter
         )
 
-    kept, minimal = _shortest_prefix(suspects, still), True
+    kept, minimal = _shortest_prefix(suspects, is_still_violated), True
     size = max(1, len(kept) // 2)
     while True:
         index = 0
@@ -62,7 +62,7 @@ def shrink(
             if meter.over:
                 return Core(_in_order(kept), minimal=False)
             fewer = kept[:index] + kept[index + size :]
-            violates = still(fewer)
+            violates = is_still_violated(fewer)
             if violates:
                 kept = fewer
             else:
@@ -74,11 +74,11 @@ def shrink(
 
 
 def _shortest_prefix(
-    suspects: Sequence[Operation], still: Callable[[Sequence[Operation]], bool | None]
+    suspects: Sequence[Operation], is_violated: Callable[[Sequence[Operation]], bool | None]
 ) -> list[Operation]:
     """Try the first 2, 4, 8, ... suspects, and return the first set that is contradictory, or else all suspects."""
     size = 2
-    while size < len(suspects) and not still(suspects[:size]):
+    while size < len(suspects) and not is_violated(suspects[:size]):
         size *= 2
     return list(suspects[:size])
 

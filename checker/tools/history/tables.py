@@ -53,7 +53,7 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
     for _ in range(first):
         lines.readline()
     rows = csv.reader(lines, delimiter=separator, skipinitialspace=True)
-    cut = 0 if text.endswith("\n") else text.count("\n") + 1
+    unfinished_line = 0 if text.endswith("\n") else text.count("\n") + 1
     line = first + 1
     try:
         names = [cell.strip() for cell in next(rows)]
@@ -68,11 +68,11 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
                 continue
             if any(cell.strip() for cell in row[len(names) :]):
                 raise _table_error(f"this row has {len(row)} cells, and the header {len(names)}", at)
-            if len(row) < len(names) and line == cut + 1:
+            if len(row) < len(names) and line == unfinished_line + 1:
                 raise _table_error(
                     "the text ends in the middle of this row", at, "Complete the row, and end its line."
                 )
-            yield parse_event(_cells(names, row, at), at, strict=True)
+            yield parse_event(_parse_row(names, row, at), at, strict=True)
     except csv.Error as error:  # the lenient reader only rejects a cell that is too long
         raise _table_error(
             f"this row cannot be read: {error}",
@@ -82,7 +82,7 @@ def table_events(text: str, name: str, first: int, separator: str) -> Iterator[E
         ) from error
 
 
-def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
+def _parse_row(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
     """Map the column names to a row's parsed values."""
     cells = {name: cell for name, cell in zip(names, row, strict=False) if name}
     for name, cell in cells.items():
@@ -92,7 +92,7 @@ def _cells(names: list[str], row: list[str], at: Location) -> dict[str, Any]:
                 at,
                 "Format the column as text or as whole numbers in the spreadsheet, and save the table again.",
             )
-    return {name: _value(cell.strip() if name.lower() == "f" else cell) for name, cell in cells.items()}
+    return {name: _parse_cell(cell.strip() if name.lower() == "f" else cell) for name, cell in cells.items()}
 
 
 def _is_rounded(cell: str) -> bool:
@@ -101,8 +101,7 @@ def _is_rounded(cell: str) -> bool:
     return match is not None and int(match[2]) > len(match[1] or "")
 
 
-def _value(cell: str) -> Any:
-    """Parse a cell."""
+def _parse_cell(cell: str) -> Any:
     plain = cell.strip()
     if plain.lower() in NAMED:
         return NAMED[plain.lower()]

@@ -62,14 +62,14 @@ def window_from(
     inside = [op for op in completed if op.called >= moment]
     in_flight = [spec.freed(op) for op in completed if op.called < moment <= op.until]
 
-    def impossible(some: Sequence[Operation], others: Sequence[Operation]) -> bool:
-        states = spec.possible_states([*some, *others]) or ()
-        return all(_impossible_from(state, some, others) for state in states)
+    def impossible(subset: Sequence[Operation], others: Sequence[Operation]) -> bool:
+        states = spec.possible_states([*subset, *others]) or ()
+        return all(impossible_from(state, subset, others) for state in states)
 
-    def _impossible_from(state: State, some: Sequence[Operation], others: Sequence[Operation]) -> bool:
+    def impossible_from(state: State, subset: Sequence[Operation], others: Sequence[Operation]) -> bool:
         restarted = copy(spec)
         restarted.start = state
-        problem = build_problem(restarted, some, others)
+        problem = build_problem(restarted, subset, others)
         return search(problem, RealTime(problem), meter) is None
 
     return Window(inside, [*pending, *in_flight], impossible, moment)

@@ -50,7 +50,7 @@ def notation_of(operations: Iterable[Operation]) -> Notation:
         suffix = op.at.file.rpartition(".")[2] if op.at else ""
         if suffix in ("edn", "json", "jsonl"):
             return Notation.EDN if suffix == "edn" else Notation.JSON
-        if any(map(_only_edn, (op.key, op.value, op.result))):
+        if any(map(_is_only_edn, (op.key, op.value, op.result))):
             return Notation.EDN
     return Notation.JSON
 
@@ -59,11 +59,11 @@ SAMPLE_SIZE = 1000
 """Number of operations inspected to infer the notation."""
 
 
-def _only_edn(value: Any) -> bool:
+def _is_only_edn(value: Any) -> bool:
     if isinstance(value, dict):
-        return any(_only_edn(name) or _only_edn(item) for name, item in value.items())
+        return any(_is_only_edn(name) or _is_only_edn(item) for name, item in value.items())
     if isinstance(value, list | tuple):
-        return any(map(_only_edn, value))
+        return any(map(_is_only_edn, value))
     return isinstance(value, frozenset) or (isinstance(value, str) and bool(KEYWORD.fullmatch(value)))
 
 
@@ -108,19 +108,19 @@ def _format(value: Any) -> str:
             + "}"
         )
     if isinstance(value, set | frozenset):
-        return "#{" + _members(sort_values(value), " ") + "}"
+        return "#{" + _format_members(sort_values(value), " ") + "}"
     if isinstance(value, list | tuple):
         if edn and len(value) == 2 and isinstance(value[0], str) and TAG.fullmatch(value[0]):
             return f"{value[0]} {format_value(value[1])}"
-        return "[" + _members(value, " " if edn else ", ") + "]"
+        return "[" + _format_members(value, " " if edn else ", ") + "]"
     return json.dumps(value, ensure_ascii=False, default=str)
 
 
-def _members(values: Sequence[Any], between: str) -> str:
+def _format_members(values: Sequence[Any], separator: str) -> str:
     if len(values) <= MAX_MEMBERS:
-        return between.join(map(format_value, values))
-    left = f"… {len(values) - 2 * ENDS:,} more …"
-    return between.join([*map(format_value, values[:ENDS]), left, *map(format_value, values[-ENDS:])])
+        return separator.join(map(format_value, values))
+    omitted = f"… {len(values) - 2 * ENDS:,} more …"
+    return separator.join([*map(format_value, values[:ENDS]), omitted, *map(format_value, values[-ENDS:])])
 
 
 def sort_values(values: Iterable[Any]) -> list[Any]:
@@ -144,14 +144,15 @@ def format_values(values: Iterable[Any]) -> str:
 def format_operation(operation: Operation) -> str:
     """Format an operation's invocation and response."""
     if operation.f == "txn":
-        return escape(_transaction(operation))
+        return escape(_format_transaction(operation))
     return escape(format_invocation(operation) + _format_response(operation))
 
 
 def format_invocation(operation: Operation) -> str:
     """Format an operation's invocation."""
     if operation.f == "txn":
-        return _transaction(evolve(operation, result=None, outcome=Outcome.OK, returned=operation.called))
+        bare = evolve(operation, result=None, outcome=Outcome.OK, returned=operation.called)
+        return _format_transaction(bare)
     key = "" if operation.key is None else f" {format_value(operation.key)}"
     value = operation.value
     words = f"{operation.said}{key}"
@@ -167,7 +168,7 @@ def format_invocation(operation: Operation) -> str:
     return words
 
 
-def _transaction(operation: Operation) -> str:
+def _format_transaction(operation: Operation) -> str:
     """Format micro-operations with the results of reads: `txn r "x" → [1], append "y" 2`."""
     if isinstance(operation.value, dict):
         return _format_store_transaction(operation)
@@ -185,17 +186,17 @@ def _transaction(operation: Operation) -> str:
 
 def _format_store_transaction(operation: Operation) -> str:
     """Format a store transaction's conditions, writes and reads: `txn if a is 1, put a=2, delete b, get c → 3`."""
-    answer = operation.result if isinstance(operation.result, dict) else {}
-    failed, values = answer.get("failed", ()), answer.get("get", {})
+    response = operation.result if isinstance(operation.result, dict) else {}
+    failed, values = response.get("failed", ()), response.get("get", {})
     words = []
-    for index, each in enumerate(operation.value.get("if", ()), 1):
+    for index, test in enumerate(operation.value.get("if", ()), 1):
         facts = {
             "value": "is {}",
             "version": "has version {}",
-            "exists": "exists" if each.get("exists") else "does not exist",
+            "exists": "exists" if test.get("exists") else "does not exist",
         }
-        fact = next(facts[name].format(format_value(value)) for name, value in each.items() if name != "key")
-        words.append(f"if {format_value(each['key'])} {fact}" + (" (no)" if index in failed else ""))
+        fact = next(facts[name].format(format_value(value)) for name, value in test.items() if name != "key")
+        words.append(f"if {format_value(test['key'])} {fact}" + (" (no)" if index in failed else ""))
     words += [
         f"put {format_value(key)}={format_value(value)}"
         for key, value in operation.value.get("put", {}).items()

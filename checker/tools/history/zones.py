@@ -61,7 +61,7 @@ def linearize_by_zones(
     A pending write is included only if its value was read. Return UNDECIDED if a value that was read has
     several writers.
     """
-    groups = _groups(completed, pending, initial, meter)
+    groups = _build_groups(completed, pending, initial, meter)
     if not isinstance(groups, list):
         return groups
     meter.check_limits()
@@ -97,31 +97,31 @@ def _conflict(first: _Group, second: _Group) -> Contradiction:
     return Contradiction(tuple(by_id.values()))
 
 
-def _groups(
+def _build_groups(
     completed: Sequence[Operation], pending: Iterable[Operation], initial: Hashable, meter: Meter
 ) -> list[_Group] | Contradiction | Undecided:
     """Group each write with its reads. Return UNDECIDED if a value that was read has several writers."""
-    seen = [(op, same(op.result)) for op in completed if op.f in READS and op.known]
-    written = [(op, same(op.value), op.until) for op in completed if op.f not in READS]
-    written += [(op, same(op.value), inf) for op in pending if op.f not in READS]
+    reads = [(op, same(op.result)) for op in completed if op.f in READS and op.known]
+    writes = [(op, same(op.value), op.until) for op in completed if op.f not in READS]
+    writes += [(op, same(op.value), inf) for op in pending if op.f not in READS]
     meter.check_limits()
-    wanted = {value for _, value in seen}
-    writers = Counter(value for _, value, _ in written if value in wanted)
+    wanted = {value for _, value in reads}
+    writers = Counter(value for _, value, _ in writes if value in wanted)
     writers[initial] += 1
     if any(writers[value] > 1 for value in wanted):
         return UNDECIDED
     groups: dict[Hashable, _Group] = {}
     if initial in wanted:
         groups[initial] = _Group(returned=-inf)
-    alone = []
-    for op, value, until in written:
+    unread = []
+    for op, value, until in writes:
         group = _Group(op)
         group.add(op, until)
         if value in wanted:
             groups[value] = group
         elif until < inf:
-            alone.append(group)
-    for op, value in seen:
+            unread.append(group)
+    for op, value in reads:
         if value not in groups:
             return Contradiction((op,))
         group = groups[value]
@@ -129,4 +129,4 @@ def _groups(
             return Contradiction((op,))
         group.reads.append(op)
         group.add(op, op.until)
-    return [*groups.values(), *alone]
+    return [*groups.values(), *unread]

@@ -201,12 +201,10 @@ class SequentialObject(ABC):
     def related(self, left: Operation, right: Operation) -> bool:
         """True if two operations are likely to conflict because they read or write the same value."""
         first, second = self.touches(left), self.touches(right)
-        return (
-            first is not None
-            and second is not None
-            and first[0] == second[0]
-            and bool((first[1] | first[2]) & (second[1] | second[2]))
-        )
+        if first is None or second is None:
+            return False
+        (part, read, written), (other_part, other_read, other_written) = first, second
+        return part == other_part and bool((read | written) & (other_read | other_written))
 
     def relevant_pending(
         self, pending: Sequence[Operation], completed: Sequence[Operation]

@@ -158,13 +158,13 @@ def parse_balances(operation: Operation) -> dict[str, int]:
             "Write the balance of each account as a whole number.",
             '"value": {"a": 10, "b": 10}',
         )
-    return {_name(name): amount for name, amount in shown.items()}
+    return {_parse_name(name): amount for name, amount in shown.items()}
 
 
 def parse_transfer(operation: Operation) -> tuple[str, str, int]:
     """Return the source, target and amount of a transfer."""
     argument = operation.value
-    table = {_name(name): item for name, item in argument.items()} if isinstance(argument, dict) else {}
+    table = {_parse_name(name): item for name, item in argument.items()} if isinstance(argument, dict) else {}
     if set(table) != {"from", "to", "amount"}:
         raise refused(
             operation,
@@ -180,8 +180,8 @@ def parse_transfer(operation: Operation) -> tuple[str, str, int]:
             "Swap the accounts to transfer in the other direction.",
             TRANSFER,
         )
-    return _name(table["from"]), _name(table["to"]), amount
+    return _parse_name(table["from"]), _parse_name(table["to"]), amount
 
 
-def _name(name: Any) -> str:
+def _parse_name(name: Any) -> str:
     return str(name).removeprefix(":")

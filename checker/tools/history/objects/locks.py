@@ -31,7 +31,7 @@ class Lock(SequentialObject):
     operations: ClassVar[tuple[str, ...]] = ("acquire", "release")
 
     def __init__(self) -> None:
-        self.start: State = (None, UnknownVersion(-1))
+        self.start: State = (None, UnknownVersion(-1))  # the holder, and the latest fencing token
 
     def step(self, operation: Operation) -> OperationStep | None:
         """Return the step of an `acquire` or `release`."""
@@ -80,14 +80,14 @@ class Lock(SequentialObject):
             return pending
         by_token = any(op.f == "release" and op.value is not None for op in completed)
         freeing = {op.process for op in completed if op.f == "release"}
-        takes = {op.process for op in pending if op.f == "acquire" and (by_token or op.process in freeing)}
-        holders = takes | {op.process for op in completed if op.f == "acquire"}
+        takers = {op.process for op in pending if op.f == "acquire" and (by_token or op.process in freeing)}
+        holders = takers | {op.process for op in completed if op.f == "acquire"}
         if self.start[0] is not None:
             holders.add(self.start[0][1])
         return [
             op
             for op in pending
-            if op.process in (takes if op.f == "acquire" else holders)
+            if op.process in (takers if op.f == "acquire" else holders)
             or (op.f == "release" and op.value is not None)
         ]
 

@@ -117,7 +117,7 @@ class Queue(SequentialObject):
                 value = same(op.result)
                 left[value] -= 1
                 if left[value] < 0:
-                    return _too_often(op, history, self.start.count(value))
+                    return _describe_surplus(op, history, self.start.count(value))
         return None
 
     def describe_core(
@@ -129,7 +129,7 @@ class Queue(SequentialObject):
         )
 
 
-def _too_often(
+def _describe_surplus(
     last: Operation, history: list[Operation], initial_count: int
 ) -> tuple[str, tuple[Operation, ...]]:
     """Describe a value that was dequeued too often. `initial_count` is its count in the initial queue."""
@@ -151,15 +151,15 @@ def _describe_reordering(
     core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[str, ...] | None:
     """Describe a value that was dequeued while another was ahead of it."""
-    for out in core:
-        if out.f != "dequeue" or not out.known or out.result is None:
+    for dequeue in core:
+        if dequeue.f != "dequeue" or not dequeue.known or dequeue.result is None:
             continue
-        into = [op for op in operations if op.f == "enqueue" and same(op.value) == same(out.result)]
+        enqueues = [op for op in operations if op.f == "enqueue" and same(op.value) == same(dequeue.result)]
         for ahead in core:
-            if ahead.f != "enqueue" or not into or any(op.called < ahead.until for op in into):
+            if ahead.f != "enqueue" or not enqueues or any(op.called < ahead.until for op in enqueues):
                 continue
-            if not any(_may_have_taken(op, ahead, out) for op in operations):
-                first, last = format_value(ahead.value), format_value(out.result)
+            if not any(_may_have_taken(op, ahead, dequeue) for op in operations):
+                first, last = format_value(ahead.value), format_value(dequeue.result)
                 return (f"{first} was in front of {last}, and had not been dequeued",)
     return None
 
@@ -168,16 +168,16 @@ def _describe_false_empty(
     core: Sequence[Operation], operations: Sequence[Operation]
 ) -> tuple[str, ...] | None:
     """Describe a dequeue that found the queue empty although it must have held a value."""
-    for out in core:
-        if out.f != "dequeue" or not out.known or out.result is not None:
+    for dequeue in core:
+        if dequeue.f != "dequeue" or not dequeue.known or dequeue.result is not None:
             continue
-        for into in core:
+        for enqueue in core:
             if (
-                into.f == "enqueue"
-                and into.until < out.called
-                and not any(_may_have_taken(op, into, out) for op in operations)
+                enqueue.f == "enqueue"
+                and enqueue.until < dequeue.called
+                and not any(_may_have_taken(op, enqueue, dequeue) for op in operations)
             ):
-                return (f"{format_value(into.value)} was in the queue, and had not been dequeued",)
+                return (f"{format_value(enqueue.value)} was in the queue, and had not been dequeued",)
     return None
 
 

@@ -96,10 +96,10 @@ class Cell(SequentialObject):
         grown = True
         while grown:
             grown = False
-            for index, each in enumerate(pending):
-                if index not in chosen and values_written(each) & wanted:
+            for index, write in enumerate(pending):
+                if index not in chosen and values_written(write) & wanted:
                     chosen.add(index)
-                    wanted |= values_read(each)
+                    wanted |= values_read(write)
                     grown = True
         return [pending[index] for index in sorted(chosen)]
 
@@ -107,9 +107,9 @@ class Cell(SequentialObject):
         """Detect a read of a value that was never written."""
         history = list(operations)
         # Include rejected writes, because they may have taken effect.
-        everything = {same(self.initial)}.union(*(values_attempted(op) for op in history))
+        attempted = {same(self.initial)}.union(*(values_attempted(op) for op in history))
         for op in history:
-            if op.known and not is_rejected(op) and not values_read(op) <= everything:
+            if op.known and not is_rejected(op) and not values_read(op) <= attempted:
                 value = op.value[0] if op.f == "cas" else op.result
                 why = f"no operation wrote {format_value(value)}, and the initial value is {format_value(self.initial)}"
                 return why, (op,)
@@ -254,21 +254,21 @@ def _swap(operation: Operation) -> OperationStep:
 
 def _with_versions(operation: Operation, plain: OperationStep) -> Apply:
     """Lift a step on values to a step on (value, version) pairs."""
-    change = _VersionConstraint(operation.version, operation.expects)
+    constraint = _VersionConstraint(operation.version, operation.expects)
     if plain.pure and operation.f in WRITES:
-        return _version_mismatch(operation.expects or 0, change)
+        return _version_mismatch(operation.expects or 0, constraint)
 
     def apply(state: State) -> State:
         value, version = state
         new = plain.apply(value)
         if new is NO:
             return NO
-        after = change.written
+        update = constraint.after_write
         if plain.pure:
-            after = change.seen
+            update = constraint.after_read
         elif value is None and new is None:
-            after = change.still_nothing
-        new_version = after(value, version)
+            update = constraint.after_empty_delete
+        new_version = update(value, version)
         if new_version is NO:
             return NO
         return state if new_version is version and new is value else (new, new_version)
@@ -283,7 +283,7 @@ class _VersionConstraint:
     returned: int | None
     expects: int | None
 
-    def seen(self, value: Any, version: Version) -> Any:
+    def after_read(self, value: Any, version: Version) -> Any:
         """Return the version after a read, which resolves it if the read returned one."""
         if self.returned is None:
             return version
@@ -293,7 +293,7 @@ class _VersionConstraint:
             return NO
         return version if version == self.returned else self.returned
 
-    def written(self, value: Any, version: Version) -> Any:
+    def after_write(self, value: Any, version: Version) -> Any:
         """Return the version after a write, or NO if the expected version does not match."""
         if self.expects == 0 and value is not None:
             return NO
@@ -303,7 +303,7 @@ class _VersionConstraint:
             version = self.expects
         return self._at_least(lowest_next(version))
 
-    def still_nothing(self, value: Any, version: Version) -> Any:
+    def after_empty_delete(self, value: Any, version: Version) -> Any:
         """Return the version after deleting an absent key, which some stores count as a write."""
         return NO if self.expects else self._at_least(lowest(version))
 
@@ -313,7 +313,7 @@ class _VersionConstraint:
         return self.returned if self.returned >= least else NO
 
 
-def _version_mismatch(expected: int, answer: _VersionConstraint) -> Apply:
+def _version_mismatch(expected: int, constraint: _VersionConstraint) -> Apply:
     """Return the step of a write rejected for a version mismatch. Its response may give the actual version."""
 
     def apply(state: State) -> State:
@@ -326,7 +326,7 @@ def _version_mismatch(expected: int, answer: _VersionConstraint) -> Apply:
             if isinstance(version, int):
                 return NO
             actual = evolve(version, without=version.without | {expected})
-        resolved = answer.seen(value, actual)
+        resolved = constraint.after_read(value, actual)
         if resolved is NO:
             return NO
         return state if resolved is version else (value, resolved)

@@ -51,14 +51,14 @@ class Set(SequentialObject):
         self.initial = initial
         self.grows = all(op.f != "remove" for op in operations)
         self.deferral = Deferral.COMMUTES if self.grows else Deferral.ORDERED
-        self._known: dict[int, tuple[Any, Members]] = {}
+        self._members_by_id: dict[int, tuple[Any, Members]] = {}
 
     def members(self, read: Operation) -> Members:
         """Return the members that a read saw. They are cached, because many reads may have thousands each."""
         result = read.result
-        cached = self._known.get(id(result))
-        if cached is None:
-            cached = self._known[id(result)] = (result, _members(read))
+        cached = self._members_by_id.get(id(result))
+        if cached is None:  # the entry keeps the result alive, so that its id is not reused
+            cached = self._members_by_id[id(result)] = (result, _parse_members(read))
         return cached[1]
 
     def step(self, operation: Operation) -> OperationStep | None:
@@ -90,13 +90,13 @@ class Set(SequentialObject):
         self, pending: Sequence[Operation], completed: Sequence[Operation]
     ) -> Sequence[Operation]:
         """Return the pending adds of values that some read saw, and removes of values that some read missed."""
-        answers = [self.members(op) for op in completed if op.f == "read"]
-        found: Members = frozenset().union(*answers)
-        always: Members = frozenset.intersection(*answers) if answers else frozenset()
+        results = [self.members(op) for op in completed if op.f == "read"]
+        ever_read: Members = frozenset().union(*results)
+        always_read: Members = frozenset.intersection(*results) if results else frozenset()
         return [
             op
             for op in pending
-            if (same(op.value) in found if op.f == "add" else same(op.value) not in always)
+            if (same(op.value) in ever_read if op.f == "add" else same(op.value) not in always_read)
         ]
 
     def linearize(
@@ -118,8 +118,8 @@ class Set(SequentialObject):
         """
         if len(contradiction.operations) == 2:
             left, right = contradiction.operations
-            for read, beside in ((left, right), (right, left)):
-                lacks = self.members(beside) - self.members(read)
+            for read, other in ((left, right), (right, left)):
+                lacks = self.members(other) - self.members(read)
                 adds = (op for op in completed if op.f == "add" and op.until < read.called)
                 if add := next((op for op in adds if same(op.value) in lacks), None):
                     return Contradiction((add, read))
@@ -138,11 +138,11 @@ class Set(SequentialObject):
         for source, target in order.links():
             before[target].append(source)
         meter.check_limits()
-        needed = {id(each) for each in growth.needed(problem.pending)}
-        entries = [(index, each) for index, each in enumerate(problem.completed)]
-        entries += [(~index, each) for index, each in enumerate(problem.pending) if id(each) in needed]
+        needed = {id(op) for op in growth.needed(problem.pending)}
+        entries = list(enumerate(problem.completed))
+        entries += [(~index, op) for index, op in enumerate(problem.pending) if id(op) in needed]
         entries.sort(key=lambda entry: entry[1].called)
-        result = growth.schedule(((index, each, before[index]) for index, each in entries), {})
+        result = growth.schedule(((index, op, before[index]) for index, op in entries), {})
         return None if isinstance(result, Contradiction) else result
 
     def find_anomaly(self, operations: Iterable[Operation]) -> tuple[str, tuple[Operation, ...]] | None:
@@ -176,7 +176,7 @@ def _describe_incomparable(
     )
 
 
-def _members(read: Operation) -> Members:
+def _parse_members(read: Operation) -> Members:
     """Return the members in a read's result. A null result is the empty set."""
     result = read.result
     if result is None:
@@ -263,7 +263,7 @@ class Growth:
         order: list[tuple[int, float, Operation]] = []
         late: dict[Hashable, tuple[Operation, Operation]] = {}
         in_time: set[Hashable] = set()
-        for name, op, before in links:
+        for identifier, op, before in links:
             own = self._rank(op)
             rank, witness = max(
                 [(own, op), *(reached[item] for item in before)],
@@ -277,7 +277,7 @@ class Growth:
                     in_time.add(value)
                 elif value not in late:
                     late[value] = (op, witness)
-            reached[name] = (rank, witness)
+            reached[identifier] = (rank, witness)
             order.append((rank, op.called, op))
         for value, (op, witness) in late.items():
             if value not in in_time and value not in self.spec.start:
@@ -299,11 +299,11 @@ def _in_real_time(operations: Iterable[Operation], reached: Reached) -> Iterator
     """
     running: list[tuple[float, int]] = []
     highest: int | None = None
-    for name, op in enumerate(sorted(operations, key=lambda op: op.called)):
+    for identifier, op in enumerate(sorted(operations, key=lambda op: op.called)):
         while running and running[0][0] < op.called:
             finished = heappop(running)[1]
             if highest is None or reached[finished][0] > reached[highest][0]:
                 highest = finished
-        yield name, op, () if highest is None else (highest,)
+        yield identifier, op, () if highest is None else (highest,)
         if op.until < inf:
-            heappush(running, (op.until, name))
+            heappush(running, (op.until, identifier))

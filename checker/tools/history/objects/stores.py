@@ -54,72 +54,73 @@ class Store(SequentialObject):
     deferral = Deferral.LASTS
 
     def __init__(self, operations: Iterable[Operation], initial: Mapping[str, Any] | None = None) -> None:
-        keys = {same(key): key for op in operations for key in (_keys_of(op) if op.f == "txn" else [op.key])}
+        keys = {
+            same(key): key for op in operations for key in (_parse_keys(op) if op.f == "txn" else [op.key])
+        }
         self.initial = initial
         self._indices = {key: index for index, key in enumerate(keys)}
         objects = [VersionedKeyValue(at_first(initial or {}, key)) for key in keys.values()]
-        self.start: State = tuple(op.start for op in objects)
-        self._one = VersionedKeyValue()
+        self.start: State = tuple(cell.start for cell in objects)
+        self._cell = VersionedKeyValue()
 
     def step(self, operation: Operation) -> OperationStep | None:
         """Return one atomic step over all of the operation's keys."""
         if operation.f != "txn":
-            step = self._one.step(operation)
+            step = self._cell.step(operation)
             if step is None:
                 return None
             index, guards = self._indices[same(operation.key)], []
             if operation.expects and not step.pure:
                 guards = [Part(index, _has_version(operation.expects), read_only=True)]
             return OperationStep(_compose([*guards, Part(index, step.apply, step.pure)], None), step.pure)
-        answer = _parse_response(operation)
-        steps = [*self._conditions(operation, answer), *self._reads(operation, answer)]
-        writes = [] if answer and answer.failed else [*self._writes(operation)]
-        if answer is None and not writes:
+        response = _parse_response(operation)
+        steps = [*self._conditions(operation, response), *self._reads(operation, response)]
+        writes = [] if response and response.failed else [*self._writes(operation)]
+        if response is None and not writes:
             return None
         name = operation.process, operation.called
         return OperationStep(_compose([*steps, *writes], name), pure=not writes)
 
-    def _at(self, key: Any, operation: Operation, f: str, **fields: Any) -> Part:
+    def _build_part(self, key: Any, operation: Operation, f: str, **fields: Any) -> Part:
         """Build the effect of the single-key operation `f` on `key`, as one component of a transaction."""
         bare = evolve(operation, f=f, key=key, value=None, result=None, version=None)
-        known = evolve(bare, **fields)
-        step = self._one.step(known)
-        assert step is not None, "it is known"
+        step = self._cell.step(evolve(bare, **fields))
+        assert step is not None, "only a pending read has no step"
         return Part(self._indices[same(key)], step.apply, step.pure)
 
-    def _conditions(self, operation: Operation, answer: Response | None) -> Iterator[Part]:
+    def _conditions(self, operation: Operation, response: Response | None) -> Iterator[Part]:
         certain = evolve(operation, outcome=Outcome.OK, returned=operation.called)
         for index, condition in enumerate(operation.value.get("if", ()), 1):
-            key, holds = condition["key"], answer is None or index not in answer.failed
+            key, holds = condition["key"], response is None or index not in response.failed
             if "value" in condition:
                 wanted = condition["value"]
                 yield (
-                    self._at(key, certain, "get", result=wanted)
+                    self._build_part(key, certain, "get", result=wanted)
                     if holds
-                    else self._at(key, certain, "cas", value=[wanted, None], result=False)
+                    else self._build_part(key, certain, "cas", value=[wanted, None], result=False)
                 )
                 continue
             version = condition.get("version")
             if version and holds:
                 yield Part(self._indices[same(key)], _has_version(version), read_only=True)
             elif version:
-                yield self._at(key, certain, "put", value=True, expects=version, result=False)
+                yield self._build_part(key, certain, "put", value=True, expects=version, result=False)
             elif (version == 0 or condition.get("exists") is False) is holds:
-                yield self._at(key, certain, "get")
+                yield self._build_part(key, certain, "get")
             else:
-                yield self._at(key, certain, "put", value=True, expects=0, result=False)
+                yield self._build_part(key, certain, "put", value=True, expects=0, result=False)
 
-    def _reads(self, operation: Operation, answer: Response | None) -> Iterator[Part]:
-        for key in operation.value.get("get", ()) if answer else ():
-            value, version = answer.found[same(key)]  # type: ignore[union-attr]
-            yield self._at(key, operation, "get", result=value, version=version)
+    def _reads(self, operation: Operation, response: Response | None) -> Iterator[Part]:
+        for key in operation.value.get("get", ()) if response else ():
+            value, version = response.found[same(key)]  # type: ignore[union-attr]
+            yield self._build_part(key, operation, "get", result=value, version=version)
 
     def _writes(self, operation: Operation) -> Iterator[Part]:
         version = operation.version if operation.known else None
         for key, value in operation.value.get("put", {}).items():
-            yield self._at(key, operation, "put", value=value, version=version)
+            yield self._build_part(key, operation, "put", value=value, version=version)
         for key in operation.value.get("delete", ()):
-            yield self._at(key, operation, "delete", version=version)
+            yield self._build_part(key, operation, "delete", version=version)
 
     def equivalence_key(self, operation: Operation) -> Any:
         """Treat operations with the same effect on the same keys as equivalent."""
@@ -158,9 +159,9 @@ def keys_of(operation: Operation) -> Keys:
             return Keys(nothing, own)
         return Keys(own, own if operation.f == "cas" or operation.expects is not None else nothing)
     value = operation.value
-    answer = _parse_response(operation)
-    written = [] if answer and answer.failed else [*value.get("put", {}), *value.get("delete", ())]
-    seen = [*(each["key"] for each in value.get("if", ())), *(value.get("get", ()) if answer else ())]
+    response = _parse_response(operation)
+    written = [] if response and response.failed else [*value.get("put", {}), *value.get("delete", ())]
+    seen = [*(each["key"] for each in value.get("if", ())), *(value.get("get", ()) if response else ())]
     return Keys(frozenset(map(same, written)), frozenset(map(same, seen)))
 
 
@@ -173,7 +174,7 @@ class Part:
     read_only: bool
 
 
-def _compose(parts: Sequence[Part], name: Hashable) -> Apply:
+def _compose(parts: Sequence[Part], transaction: Hashable) -> Apply:
     """Compose single-key effects into one atomic step. Their writes share a version, even if it is unknown."""
     written = [part.index for part in parts if not part.read_only]
 
@@ -189,7 +190,7 @@ def _compose(parts: Sequence[Part], name: Hashable) -> Apply:
                 return NO
         versions = [cells[index][1] for index in written]
         if len(versions) > 1 and all(isinstance(version, UnknownVersion) for version in versions):
-            shared = UnknownVersion(max(map(lowest, versions)), shared=name)
+            shared = UnknownVersion(max(map(lowest, versions)), shared=transaction)
             for index in written:
                 cells[index] = cells[index][0], shared
         after = tuple(cells)
@@ -229,7 +230,7 @@ def _has_version(version: int) -> Apply:
     return apply
 
 
-def _keys_of(operation: Operation) -> list[Any]:
+def _parse_keys(operation: Operation) -> list[Any]:
     """Return all keys of a transaction. Raise CallError if it is malformed."""
 
     def wrong(what: str) -> Exception:
@@ -239,24 +240,26 @@ def _keys_of(operation: Operation) -> list[Any]:
     if not isinstance(value, dict) or not value or not set(value) <= set(NAMES):
         raise wrong(f"has the value {format_value(value)}")
     puts, conditions = value.get("put", {}), value.get("if", [])
-    lists = [conditions, value.get("delete", []), value.get("get", [])]
-    if not isinstance(puts, dict) or not all(isinstance(each, list | tuple) for each in lists):
+    deletes, gets = value.get("delete", []), value.get("get", [])
+    if not isinstance(puts, dict) or not all(
+        isinstance(each, list | tuple) for each in (conditions, deletes, gets)
+    ):
         raise wrong("has a list where an object belongs, or an object where a list does")
     if None in puts.values():
         raise wrong("puts null, which represents an absent key")
     for each in conditions:
-        named = {*each} - {"key"} if isinstance(each, dict) and "key" in each else set()
-        version, exists = (each.get("version", 0), each.get("exists", True)) if named else (0, True)
-        if len(named) != 1 or not named <= {"value", "version", "exists"}:
+        tests = {*each} - {"key"} if isinstance(each, dict) and "key" in each else set()
+        version, exists = (each.get("version", 0), each.get("exists", True)) if tests else (0, True)
+        if len(tests) != 1 or not tests <= {"value", "version", "exists"}:
             raise wrong(
                 f"has the condition {format_value(each)}, which lacks a key or does not test exactly one of value, version and exists"
             )
         if type(version) is not int or version < 0 or type(exists) is not bool:
             raise wrong(f"has the condition {format_value(each)}")
-    written = [*puts, *lists[1]]
+    written = [*puts, *deletes]
     if len({*map(same, written)}) < len(written):
         raise wrong("writes a key twice")
-    return [*(condition["key"] for condition in conditions), *written, *lists[2]]
+    return [*(condition["key"] for condition in conditions), *written, *gets]
 
 
 def _parse_response(operation: Operation) -> Response | None:

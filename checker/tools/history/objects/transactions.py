@@ -51,10 +51,10 @@ class Transactions(SequentialObject):
     def __init__(self, operations: Iterable[Operation], initial: Mapping[str, Any] | None = None) -> None:
         self.lists: set[Hashable] = set()
         written: dict[Hashable, Operation] = {}
-        indices: dict[Hashable, Any] = {}
+        keys: dict[Hashable, Any] = {}
         for op in operations:
-            for f, key, _ in _steps(op, op.value):
-                indices[same(key)] = key
+            for f, key, _ in _parse_steps(op, op.value):
+                keys[same(key)] = key
                 if f == "append":
                     self.lists.add(same(key))
                 elif f == "w":
@@ -66,10 +66,8 @@ class Transactions(SequentialObject):
                 "A key holds a value or a list.",
                 "Use separate keys for lists.",
             )
-        self._indices = {key: index for index, key in enumerate(indices)}
-        self.start: State = tuple(
-            self._value(index, at_first(initial or {}, key)) for index, key in indices.items()
-        )
+        self._indices = {key: index for index, key in enumerate(keys)}
+        self.start: State = tuple(self._value(key, at_first(initial or {}, raw)) for key, raw in keys.items())
         self.initial = initial
 
     def first(self, key: Hashable) -> Hashable:
@@ -84,7 +82,7 @@ class Transactions(SequentialObject):
         """Return a transaction's micro-operations with their results. Raise CallError if the response does
         not match.
         """
-        called = _steps(operation, operation.value)
+        called = _parse_steps(operation, operation.value)
         result = operation.result if operation.known else None
         if result is None or result is True:
             if operation.known and any(f == "r" for f, _, _ in called):
@@ -95,7 +93,7 @@ class Transactions(SequentialObject):
                     FORM,
                 )
             return [Access(f, same(key), same(value)) for f, key, value in called]
-        answered = _steps(operation, result)
+        answered = _parse_steps(operation, result)
         if [step[:2] for step in called] != [step[:2] for step in answered] or any(
             step[0] != "r" and step != other for step, other in zip(called, answered, strict=True)
         ):
@@ -105,14 +103,14 @@ class Transactions(SequentialObject):
                 "The response must repeat the micro-operations, with the reads filled in.",
                 FORM,
             )
-        return [self._read(operation, *step) for step in answered]
+        return [self._build_access(operation, *step) for step in answered]
 
     def writes(self, operation: Operation) -> list[Access]:
         """Return a transaction's writes and appends, whatever its outcome."""
-        steps = _steps(operation, operation.value)
+        steps = _parse_steps(operation, operation.value)
         return [Access(f, same(key), same(value)) for f, key, value in steps if f != "r"]
 
-    def _read(self, operation: Operation, f: str, key: Any, value: Any) -> Access:
+    def _build_access(self, operation: Operation, f: str, key: Any, value: Any) -> Access:
         key = same(key)
         if f != "r":
             return Access(f, key, same(value))
@@ -129,18 +127,18 @@ class Transactions(SequentialObject):
     def touched(self, operation: Operation) -> dict[Hashable, KeyAccess] | None:
         """Return the transaction's reads and writes by key, or None if it is internally inconsistent."""
         by_key: dict[Hashable, KeyAccess] = {}
-        for each in self.accesses(operation):
-            before = by_key.get(each.key, KeyAccess())
-            if each.f != "r":
-                by_key[each.key] = KeyAccess(before.saw, before.found, (*before.wrote, each.value))
-            elif each.answered:
-                after = self._seen(each, before)
+        for access in self.accesses(operation):
+            before = by_key.get(access.key, KeyAccess())
+            if access.f != "r":
+                by_key[access.key] = KeyAccess(before.saw, before.found, (*before.wrote, access.value))
+            elif access.answered:
+                after = self._add_read(access, before)
                 if after is None:
                     return None
-                by_key[each.key] = after
+                by_key[access.key] = after
         return by_key
 
-    def _seen(self, read: Access, before: KeyAccess) -> KeyAccess | None:
+    def _add_read(self, read: Access, before: KeyAccess) -> KeyAccess | None:
         """Add a read to the record of what the transaction has done with that key.
 
         Return None if the read contradicts the transaction's own earlier reads or writes.
@@ -161,20 +159,20 @@ class Transactions(SequentialObject):
         """Return one atomic step that applies the micro-operations in order."""
         require_unversioned(operation)
         accesses = self.accesses(operation)
-        indices = [self._indices[each.key] for each in accesses]
+        indices = [self._indices[access.key] for access in accesses]
 
         def apply(state: State) -> State:
             after = list(state)
-            for each, index in zip(accesses, indices, strict=True):
-                if each.f == "append":
-                    after[index] = (*after[index], each.value)
-                elif each.f == "w":
-                    after[index] = each.value
-                elif each.answered and after[index] != each.value:
+            for access, index in zip(accesses, indices, strict=True):
+                if access.f == "append":
+                    after[index] = (*after[index], access.value)
+                elif access.f == "w":
+                    after[index] = access.value
+                elif access.answered and after[index] != access.value:
                     return NO
             return state if pure else tuple(after)
 
-        pure = all(each.f == "r" for each in accesses)
+        pure = all(access.f == "r" for access in accesses)
         return OperationStep(apply, pure)
 
     def equivalence_key(self, operation: Operation) -> Any:
@@ -184,8 +182,8 @@ class Transactions(SequentialObject):
     def related(self, left: Operation, right: Operation) -> bool:
         """True if the transactions share a key."""
         return bool(
-            {same(key) for _, key, _ in _steps(left, left.value)}
-            & {same(key) for _, key, _ in _steps(right, right.value)}
+            {same(key) for _, key, _ in _parse_steps(left, left.value)}
+            & {same(key) for _, key, _ in _parse_steps(right, right.value)}
         )
 
     def relevant_pending(
@@ -218,7 +216,7 @@ class Transactions(SequentialObject):
         return explain(self, problem, order, meter)
 
 
-def _steps(operation: Operation, value: Any) -> list[tuple[str, Any, Any]]:
+def _parse_steps(operation: Operation, value: Any) -> list[tuple[str, Any, Any]]:
     """Parse a list of micro-operations. Raise CallError if it is malformed."""
     steps = []
     for step in value if isinstance(value, list | tuple) else [None]:

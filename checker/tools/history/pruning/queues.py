@@ -18,35 +18,35 @@ class QueuePruning:
     """Constrains the order of enqueues by the times at which their values are dequeued."""
 
     def __init__(self, completed: Sequence[Operation], pending: Sequence[Operation]) -> None:
-        into = Counter(same(op.value) for op in (*completed, *pending) if op.f == "enqueue")
-        out = {same(op.result): op for op in completed if op.f == "dequeue" and op.result is not None}
-        taken = min((op.called for op in pending if op.f == "dequeue"), default=inf)
-        self.useful = max(into.values(), default=0) == 1
+        enqueued = Counter(same(op.value) for op in (*completed, *pending) if op.f == "enqueue")
+        dequeues = {same(op.result): op for op in completed if op.f == "dequeue" and op.result is not None}
+        first_pending_dequeue = min((op.called for op in pending if op.f == "dequeue"), default=inf)
+        self.useful = max(enqueued.values(), default=0) == 1
         # The earliest time at which each value can be dequeued; infinite if no dequeue can have taken it.
-        self._from = [taken] * len(completed)
-        self._from_pending = [
-            dequeue.called if op.f == "enqueue" and (dequeue := out.get(same(op.value))) else -inf
+        self._earliest = [first_pending_dequeue] * len(completed)
+        self._earliest_pending = [
+            dequeue.called if op.f == "enqueue" and (dequeue := dequeues.get(same(op.value))) else -inf
             for op in pending
         ]
         self._pending_deadlines = [
             (dequeue.until, index)
             for index, op in enumerate(pending)
-            if op.f == "enqueue" and (dequeue := out.get(same(op.value)))
+            if op.f == "enqueue" and (dequeue := dequeues.get(same(op.value)))
         ]
         deadlines: list[tuple[float, int]] = []
         for index, op in enumerate(completed):
-            if op.f == "enqueue" and same(op.value) in out:
-                dequeue = out[same(op.value)]
-                self._from[index] = dequeue.called
+            if op.f == "enqueue" and same(op.value) in dequeues:
+                dequeue = dequeues[same(op.value)]
+                self._earliest[index] = dequeue.called
                 deadlines.append((dequeue.until, index))
             elif op.f == "dequeue":
-                self._from[index] = -inf
+                self._earliest[index] = -inf
                 if op.result is None:  # empty queue: values dequeued later were enqueued later
                     deadlines.append((op.until, index))
         self._deadlines = sorted(deadlines)
-        self._skip = self._all_before(len(completed))
+        self._scan_starts = self._find_scan_starts(len(completed))
 
-    def _all_before(self, count: int) -> list[int]:
+    def _find_scan_starts(self, count: int) -> list[int]:
         """Precompute where a scan of `_deadlines` can start for each operation index.
 
         The entries before that point all belong to earlier operations.
@@ -64,18 +64,18 @@ class QueuePruning:
         Its value would block the queue: some remaining operation must finish before that value can be
         dequeued.
         """
-        return self._early(order, done, self._from[index], index, -1)
+        return self._is_too_early(order, done, self._earliest[index], index, -1)
 
     def is_dead_end_pending(self, order: Any, done: Any, index: int, state: State, new: State) -> bool:
         """True if this pending enqueue comes too early, by the same test as `is_dead_end`."""
-        return self._early(order, done, self._from_pending[index], -1, index)
+        return self._is_too_early(order, done, self._earliest_pending[index], -1, index)
 
-    def _early(self, order: Any, done: Any, begins: float, index: int, pending_index: int) -> bool:
+    def _is_too_early(self, order: Any, done: Any, earliest: float, index: int, pending_index: int) -> bool:
         for until, other in self._pending_deadlines:
-            if until < begins and other != pending_index and not order.has_pending(done, other):
+            if until < earliest and other != pending_index and not order.has_pending(done, other):
                 return True
-        for until, other in self._deadlines[self._skip[done[0]] :]:
-            if until >= begins:
+        for until, other in self._deadlines[self._scan_starts[done[0]] :]:
+            if until >= earliest:
                 return False
             if other != index and not order.has(done, other):
                 return True
