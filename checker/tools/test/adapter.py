@@ -346,13 +346,9 @@ class InProcess:
 
 
 def _name_handler(event: Event) -> object:
-    return (
-        name_message(event.message)
-        if isinstance(event, Receive)
-        else event
-        if isinstance(event, Timeout)
-        else type(event)
-    )
+    if isinstance(event, Receive):
+        return name_message(event.message)
+    return event if isinstance(event, Timeout) else type(event)
 
 
 def _stop_timers(timers: dict[int, CallTimer]) -> None:

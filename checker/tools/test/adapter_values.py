@@ -24,26 +24,26 @@ class NotJson(Malformed):
 
 def parse_manifest(fields: Mapping[str, Any]) -> Manifest:
     """Build a manifest. A field that is None counts as missing."""
-    given = {name: value for name, value in fields.items() if value is not None}
-    network = _parse_choice("`network`", Network, given.get("network"))
-    family = _parse_choice("`family`", Family, given["family"]) if "family" in given else None
-    duplicating = parse_flag("`duplicating`", given.get("duplicating"), default=False)
+    declared = {name: value for name, value in fields.items() if value is not None}
+    network = _parse_choice("`network`", Network, declared.get("network"))
+    family = _parse_choice("`family`", Family, declared["family"]) if "family" in declared else None
+    duplicating = parse_flag("`duplicating`", declared.get("duplicating"), default=False)
     if duplicating and network is Network.TCP:
         raise Malformed('a "tcp" network cannot be `duplicating`: declare "fifo" if the transport resends')
-    object, quorum = given.get("object"), Quorum.MAJORITY if family is Family.RAFT else Quorum.ALL
+    object, quorum = declared.get("object"), Quorum.MAJORITY if family is Family.RAFT else Quorum.ALL
     return Manifest(
-        name=parse_string("`name`", given.get("name")),
+        name=parse_string("`name`", declared.get("name")),
         network=network,
-        fakes=parse_names("`fakes`", given.get("fakes")),
+        fakes=parse_names("`fakes`", declared.get("fakes")),
         family=family,
-        nodes=parse_positive("`nodes`", given.get("nodes", 3)),
-        max_nodes=parse_positive("`max_nodes`", given["max_nodes"]) if "max_nodes" in given else None,
-        restarts=parse_flag("`restarts`", given.get("restarts"), default=True),
-        retries=parse_names("`retries`", given.get("retries")),
+        nodes=parse_positive("`nodes`", declared.get("nodes", 3)),
+        max_nodes=parse_positive("`max_nodes`", declared["max_nodes"]) if "max_nodes" in declared else None,
+        restarts=parse_flag("`restarts`", declared.get("restarts"), default=True),
+        retries=parse_names("`retries`", declared.get("retries")),
         object=object if object is None or isinstance(object, type) else parse_string("`object`", object),
         duplicating=duplicating,
-        progress_with=_parse_choice("`progress_with`", Quorum, given.get("progress_with", quorum)),
-        must_answer=parse_names("`must_answer`", given.get("must_answer")),
+        progress_with=_parse_choice("`progress_with`", Quorum, declared.get("progress_with", quorum)),
+        must_answer=parse_names("`must_answer`", declared.get("must_answer")),
     )
 
 

@@ -169,9 +169,9 @@ def _search(
     """Run the plan. After its first simulation, simulate the two largest clusters that the adapter allows."""
     build = partial(build_plan, restarts=settings.restarts, effort=settings.effort, bounds=settings.bounds)
     plan, nodes, larger = build(runner.system), runner.system.nodes, list[Runner]()
-    early = 1 + next(index for index, stage in enumerate(plan) if stage.run_length)
+    split = 1 + next(index for index, stage in enumerate(plan) if stage.run_length)
     largest = min(MAX_NODES, runner.system.manifest.max_nodes or nodes)
-    player = runner.run(plan[:early], on_stage)
+    player = runner.run(plan[:split], on_stage)
     for size in range(largest, max(nodes, largest - 2), -1) if settings.nodes is None else ():
         if player is None and runner.stop is None:
             larger.append(other := open_runner(size))
@@ -179,7 +179,7 @@ def _search(
             if player := other.run(build(other.system, stages=[stage]), on_stage):
                 return player, build_plan_result(other, player, meter.seconds)
             runner.stop = other.stop
-    player = player or runner.run(plan[early:], on_stage)
+    player = player or runner.run(plan[split:], on_stage)
     if player is None:
         runner.finish()
     return player, build_plan_result(runner, player, meter.seconds, larger)
@@ -249,9 +249,9 @@ def _replay(runner: Runner, saved: SavedTrace, meter: Meter) -> tuple[Player, Re
         )
     player, obstacle = Player(system), None
     for number, step in enumerate(saved.steps, 1):
-        # This version may have nothing to lose in a reset, or nothing to send at its start.
         if player.violations:
             break
+        # This version may have nothing to lose in a reset, or nothing to send at its start.
         if not take_step(player, step) and step.action not in (Action.RESET, Action.START):
             obstacle = (
                 f"the trace of {saved.implementation} no longer applies: step {number} of {len(saved.steps)} "

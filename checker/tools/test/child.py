@@ -109,7 +109,7 @@ class Child:
             raise self._explain(process, failure, [], failure.output) from None
 
     def _select_process(self, me: int) -> int:
-        """A run alternates between nodes, and each needs no replay in a process of its own. Version 1 promised one."""
+        """Give each node its own process, which saves replays. Version 1 of the protocol allows only one process."""
         return me if self._version > 1 else 0
 
     def _build_command(self) -> str:

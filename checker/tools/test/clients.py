@@ -128,12 +128,10 @@ class Checker:
         if not any(call.answered for call in calls):
             return True
         operations = [_build_operation(call, calls) for call in calls]
-        histories = [operations]
+        histories, now = [operations], 2 * max(call.request.id for call in calls) + 2
         for index, call in enumerate(calls):
             for result in call.other_results:  # it may have taken effect at any time until now
-                late = evolve(
-                    operations[index], result=result, returned=2 * max(x.request.id for x in calls) + 2
-                )
+                late = evolve(operations[index], result=result, returned=now)
                 histories.append([*operations[:index], late, *operations[index + 1 :]])
         return all(self._is_possible(tuple(history)) for history in histories)
 
@@ -159,9 +157,8 @@ def describe_calls(calls: Calls) -> list[str]:
         request = call.request
         argument = f" {request.value}" if request.operation == "write" else ""
         earlier = ", ".join(map(str, sorted(call.after)))
-        began = f", sent after the {'replies' if len(call.after) > 1 else 'reply'} to {earlier}," * bool(
-            earlier
-        )
+        replies = "replies" if len(call.after) > 1 else "reply"
+        began = f", sent after the {replies} to {earlier}," if earlier else ""
         has_result = request.operation == READ or call.result is not None
         results = ", and then ".join(map(format_data, (call.result, *call.other_results)))
         result = f"returned {results}" if has_result else "succeeded"

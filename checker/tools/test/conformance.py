@@ -189,14 +189,14 @@ class _Tester:
             try:
                 for length in range(1, len(history) + 1):
                     self._test(history[:length])
-            except _Differs as found:
-                if found.history != history:
+            except _Differs as error:
+                if error.history != history:
                     # Hidden state: an earlier transition has matched by another history.
-                    return found.difference
+                    return error.difference
                 trace = trace_of(
                     self._graph.handlers.declaration, self._graph.find_behaviour(edge), "counterexample"
                 )
-                return evolve(found.difference, trace=trace)
+                return evolve(error.difference, trace=trace)
         return None
 
     def _cover_hidden_state(self) -> Difference | None:
@@ -204,8 +204,8 @@ class _Tester:
             for history in self._representatives:  # the list grows
                 for edge in history[-1].target.edges.values():
                     self._test((*history, edge))
-        except _Differs as found:
-            return found.difference
+        except _Differs as error:
+            return error.difference
         return None
 
     def _test(self, history: History) -> None:

@@ -59,6 +59,7 @@ def build_trace(player: Player) -> Trace:
         state = Shown(
             Map({node: text(view) for node, view in views[number].items()}), Bag(map(text, packets[number]))
         )
+        # A named node's summary begins with its name, which its lane already shows.
         summaries = tuple((draw_lane_state(model, node, world) or ())[bool(names) :] for node in lanes)
         if number == 0:
             steps.append(Step(None, (), state, lanes=summaries))
@@ -130,7 +131,7 @@ def explain(player: Player, prop: Property) -> list[str]:
         calls = tuple(call for call in calls if system.monitor.checker.has_operation(call.request.operation))
         lines = [
             "no order of these requests explains their replies:",
-            *(f"  {x}" for x in clients.describe_calls(calls)),
+            *(f"  {line}" for line in clients.describe_calls(calls)),
         ]
     else:
         assert isinstance(last, Move)
@@ -174,8 +175,8 @@ def _explain_stall(player: Player, stall: Stall, prop: Property) -> list[str]:
 def _format_views(player: Player) -> list[str]:
     view = player.system.table.view
     return [
-        f"{name}: {format_fields(view(x))}"
-        for name, x in zip(player.system.names, player.locals, strict=True)
+        f"{name}: {format_fields(view(local))}"
+        for name, local in zip(player.system.names, player.locals, strict=True)
     ]
 
 
@@ -187,14 +188,14 @@ def _explain_views(player: Player, prop: Property) -> list[str]:
         assert isinstance(last, Move)
         states = {"before": last.source, "after": last.row.target}
         return [
-            f"{system.names[last.node]} {when}: {format_fields(system.table.view(x))}"
-            for when, x in states.items()
+            f"{system.names[last.node]} {when}: {format_fields(system.table.view(local))}"
+            for when, local in states.items()
         ]
     parsed = system.parse_views(player.locals)
     history = monitor.histories.values[player.history].summary.family
     return [
         *monitor.family.explain_violation(prop.name, parsed, history),
-        *(f"  {x}" for x in _format_views(player)),
+        *(f"  {line}" for line in _format_views(player)),
     ]
 
 

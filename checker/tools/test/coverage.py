@@ -46,14 +46,12 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
     messages = {event.message for event in events if isinstance(event, Receive)}
     sent = (event.message for event in system.events.values if isinstance(event, Receive))
     timers = {event.timer for event in events if isinstance(event, Timeout)}
+    offered_timers = (name for state in states for name in state.transition.timers)
+    offered_operations = (name for state in states for name in state.transition.operations)
     inputs = (
         ("messages received", map(name_message, messages), map(name_message, sent)),
-        ("timers fired", map(name_type, timers), (name_type(x) for s in states for x in s.transition.timers)),
-        (
-            "requests made",
-            map(name_type, operations),
-            (name_type(x) for s in states for x in s.transition.operations),
-        ),
+        ("timers fired", map(name_type, timers), map(name_type, offered_timers)),
+        ("requests made", map(name_type, operations), map(name_type, offered_operations)),
     )
     lines = [
         f"properties not checked: {', '.join(properties)}" * bool(properties),
@@ -63,7 +61,7 @@ def describe_omissions(runner: Runner, checked: Sequence[Property]) -> list[str]
         *_describe_progress(runner, checked),
     ]
     if monitor.checker and (
-        ignored := {name_type(x) for x in operations if not monitor.checker.has_operation(x)}
+        ignored := {name_type(name) for name in operations if not monitor.checker.has_operation(name)}
     ):
         lines.append(f"`{LINEARIZABLE}` ignores what a {monitor.checker.name} lacks: {_list_names(ignored)}")
     if manifest.max_nodes is None and system.nodes < 5:

@@ -69,7 +69,8 @@ def _list_restarts(disk: Disk) -> tuple[Restart, ...]:
     for ages in dict.fromkeys([*extremes, *others]):
         contents = {file: each[age] for file, each, age in zip(files, versions, ages, strict=True)}
         lost = tuple(file for file, age in zip(files, ages, strict=True) if age)
-        restarts.append(Restart(Object({file: x for file, x in contents.items() if x is not None}), lost))
+        existing = {file: content for file, content in contents.items() if content is not None}
+        restarts.append(Restart(Object(existing), lost))
     return tuple(restarts)
 
 

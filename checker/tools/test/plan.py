@@ -88,12 +88,12 @@ def build_plan(
     stages: Iterable[Stage] | None = None,
 ) -> list[Stage]:
     """Return the `stages` for a system, by default all. Raises CallError unless the user's `bounds` are among `LIMITS`."""
-    given = {**validate_bounds(bounds or {}), **({} if restarts else {"restarts": 0})}
+    limits = {**validate_bounds(bounds or {}), **({} if restarts else {"restarts": 0})}
     stages = (
         evolve(stage, bounds=evolve(stage.bounds, changes=stage.bounds.changes or stage.bounds.requests))
         for stage in stages or _list_stages(system, effort)
     )
-    return fit_stages(system, stages, effort, given)
+    return fit_stages(system, stages, effort, limits)
 
 
 def validate_bounds(bounds: Mapping[str, int]) -> Mapping[str, int]:
@@ -103,11 +103,10 @@ def validate_bounds(bounds: Mapping[str, int]) -> Mapping[str, int]:
             raise CallError(
                 "call/invalid-option", f"there is no bound `{name}`", instead=suggestion(name, LIMITS)
             )
-        require_integer(name, value, LIMITS[name][0])
-        if value > LIMITS[name][1]:
-            raise CallError(
-                "call/invalid-option", f"`{name}` can be at most {LIMITS[name][1]:,}, not {value:,}"
-            )
+        lowest, highest = LIMITS[name]
+        require_integer(name, value, lowest)
+        if value > highest:
+            raise CallError("call/invalid-option", f"`{name}` can be at most {highest:,}, not {value:,}")
     return bounds
 
 
@@ -132,21 +131,18 @@ def fit_stages(
             value = given[name] if stage.is_wide else min(given[name], getattr(bounds, name))
             bounds = evolve(bounds, **{name: value})  # type: ignore[arg-type]  # no name is `schedule`
         if given.get("restarts") == 0:
-            bounds = evolve(
-                bounds, schedule=tuple(x for x in bounds.schedule if x[0] is not Stimulus.RESTART)
+            schedule = tuple(
+                (event, node) for event, node in bounds.schedule if event is not Stimulus.RESTART
             )
+            bounds = evolve(bounds, schedule=schedule)
         if any(count > given.get(name, count) for name, count in count_fixed(stage.origin, bounds).items()):
             continue
         longest = max(stage.run_length, 10 * (bounds.timeouts + bounds.requests + bounds.changes))
         length = stage.run_length and given.get("steps", longest)
         states, real_steps = (max(1, round(budget * effort)) for budget in (stage.states, stage.real_steps))
+        serial = len(plan) + 1 if length else 0  # a simulation is never a repetition: it has its own seed
         plan.setdefault(
-            (
-                bounds,
-                stage.origin,
-                length and len(plan) + 1,
-                stage.is_unbounded,
-            ),  # each simulation has its own seed
+            (bounds, stage.origin, serial, stage.is_unbounded),
             evolve(stage, bounds=bounds, states=states, real_steps=real_steps, run_length=length),
         )
     return list(plan.values())
@@ -206,7 +202,7 @@ def prepare_start(system: System, stage: Stage) -> Player | str:
         obstacle = _warm_up(player, _WARM_UPS[stage.origin])
         if obstacle is not None:
             return player if player.violations else obstacle
-    needs_reads = any(name is Stimulus.READ for name, _ in stage.bounds.schedule)
+    needs_reads = any(stimulus is Stimulus.READ for stimulus, _ in stage.bounds.schedule)
     if needs_reads and not any(READ in state.transition.operations for state in system.table.states):
         return "no node accepts a read"
     return player

@@ -81,7 +81,7 @@ class Player:
         self.stopped: Collection[int] = ()
         self.stall: Stall | None = None
         self._network = system.manifest.network
-        self._gone: dict[tuple[int, int], Sent] = {}  # the messages that `_revive` may bring back
+        self._gone: dict[tuple[int, int], Sent] = {}  # the messages that `give` may bring back
 
     def fork(self) -> Player:
         """Return an independent copy."""
@@ -206,9 +206,8 @@ class Player:
             case Timeout(timer):
                 return state.started and timer in state.transition.timers
             case Request(id, operation):
-                is_retry = operation in self.system.manifest.retries and self.issued[id - 1 : id] == (
-                    operation,
-                )
+                was_issued = self.issued[id - 1 : id] == (operation,)
+                is_retry = was_issued and operation in self.system.manifest.retries
                 is_valid = is_retry or id == len(self.issued) + 1
                 return is_valid and state.started and operation in state.transition.operations
             case Restart():
@@ -221,13 +220,14 @@ class Player:
         history = None if effect is None else system.monitor.record(self.history, effect.observation)
         if effect is None or history is None:
             return False
-        event, wanted, counts, dropped = system.events.values[number], set(lost), [0] * system.nodes, set()
+        event, counts = system.events.values[number], [0] * system.nodes
+        to_lose, dropped = set(lost), set()
         if system.empties_inbox(number):
             self.in_flight = [each for each in self.in_flight if each.to != node]
         for to, message in effect.sends:
             sent = Sent(node, to, message, len(self.taken), counts[to])
             counts[to] += 1
-            if to in self.stopped or (to, sent.position) in wanted:
+            if to in self.stopped or (to, sent.position) in to_lose:
                 dropped.add((to, 0 if self._network is Network.TCP else sent.position))
                 self._retire(sent)
             else:

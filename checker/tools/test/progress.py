@@ -84,8 +84,9 @@ class Progress:
             voters, quorums = frozenset[int]().union(*electorates) - removed, list[Group]()
             for size in range(1, len(voters) + 1):
                 for nodes in map(frozenset, combinations(sorted(voters), size)):
-                    if all(2 * len(nodes & each) > len(each) for each in electorates):
-                        quorums += [nodes] * (not any(other <= nodes for other in quorums))
+                    is_quorum = all(2 * len(nodes & each) > len(each) for each in electorates)
+                    if is_quorum and not any(other <= nodes for other in quorums):
+                        quorums.append(nodes)
             # The other nodes stay: one of them may be about to become a voter.
             self._quorums[key] = [*dict.fromkeys([everyone, *(x | everyone - voters for x in quorums)])]
         return self._quorums[key]
@@ -224,9 +225,9 @@ class _Ending(Ending):
         def list_offered() -> list[tuple[int, str]]:
             offered = ((node, operation) for node in members for operation in self._list_operations(node))
             return [
-                (node, x)
-                for node, x in offered
-                if name_type(x) in strict or (checker and checker.has_operation(x))
+                (node, operation)
+                for node, operation in offered
+                if name_type(operation) in strict or (checker and checker.has_operation(operation))
             ]
 
         if not list_offered() and checker is not None:
@@ -234,12 +235,12 @@ class _Ending(Ending):
             self.pursue(lambda: None if list_offered() else Unmet(ANSWERED, "none of them accepts a request"))
         targets: dict[tuple[str, int | None], list[int]] = {}
         # A read comes first, because a write would hide a value that was lost.
-        for node, name in sorted(
-            ((node, name_type(x)) for node, x in list_offered()), key=lambda x: x[1] not in READS
-        ):
-            targets.setdefault(
-                (name, node if name in strict else None), [node] if name in strict else members
-            )
+        offers = [(node, name_type(operation)) for node, operation in list_offered()]
+        for node, name in sorted(offers, key=lambda offer: offer[1] not in READS):
+            if name in strict:
+                targets[name, node] = [node]
+            else:
+                targets[name, None] = members
         for (name, _), nodes in targets.items():
             self._progress.pursued.add(ANSWERED)
             self._require_answer(name, nodes)
@@ -376,8 +377,8 @@ class _Ending(Ending):
     def list_shapes(self, start: int, stop: int) -> Sequence[object]:
         moves = (move for move in self.player.taken[start:stop] if isinstance(move, Move))
         return [
-            (x.node, name_message(x.event.message) if isinstance(x.event, Receive) else x.event)
-            for x in moves
+            (step.node, name_message(step.event.message) if isinstance(step.event, Receive) else step.event)
+            for step in moves
         ]
 
 

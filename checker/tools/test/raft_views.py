@@ -169,7 +169,8 @@ class RaftViews(Views):
         if self._winners[0] is not w:
             nodes = [] if w.history.is_reconfigured else [Node(v + 1) for v in self._voters]
             ends = {node: self.spec.freshness(w, node) for node in nodes}
-            self._winners = w, [x for x in ends if 2 * sum(y <= ends[x] for y in ends.values()) > len(ends)]
+            votes = {node: sum(other <= end for other in ends.values()) for node, end in ends.items()}
+            self._winners = w, [node for node, count in votes.items() if 2 * count > len(ends)]
         return n in self._winners[1]
 
     def explain_vacuity(self, name: str, views: Iterable[Any], histories: Sequence[Any]) -> Vacuity | None:

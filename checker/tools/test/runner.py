@@ -121,9 +121,8 @@ class _Attempt(ABC):
         counts = self._counters.states, self._counters.generated, self._counters.depth, self._runs
         rows = self._system.table.size - self._rows_before
         bounds = evolve(self._stage.bounds, changes=self._stage.bounds.changes * self._system.has_changes)
-        return StageResult(
-            evolve(self._stage, bounds=bounds), status, *counts, rows, self._activity
-        ), self._violation
+        result = StageResult(evolve(self._stage, bounds=bounds), status, *counts, rows, self._activity)
+        return result, self._violation
 
     def _is_spent(self, states: int) -> bool:
         cost = (self._system.cost - self._cost_before) // COST_PER_REAL_STEP
@@ -144,9 +143,9 @@ class _Attempt(ABC):
         rows, cost, steps = system.table.size, system.cost, progress.steps
         try:
             endings = [
-                x
-                for x in progress.list_endings(start, changes=self._stage.bounds.changes > 0)
-                if (*x[0].locals, x[1]) not in probed
+                (player, group)
+                for player, group in progress.list_endings(start, changes=self._stage.bounds.changes > 0)
+                if (*player.locals, group) not in probed
             ]
             for player, group in self._random.sample(endings, min(ENDINGS_PER_SAMPLE, len(endings))):
                 probed.add((*player.locals, group))
@@ -301,9 +300,8 @@ class Runner:
     def search(self, stage: Stage, start: Player) -> tuple[StageResult, Player | None]:
         """Run one stage from a player's state. Return its counts, and a player at the violation if it finds one."""
         seed = random.Random(f"{self._seed} {len(self.results)}").getrandbits(64)
-        result, violation = (
-            _Simulation(self, stage, seed) if stage.run_length else _Search(self, stage, start, seed)
-        ).run()
+        attempt = _Simulation(self, stage, seed) if stage.run_length else _Search(self, stage, start, seed)
+        result, violation = attempt.run()
         self.counters = Counters()
         if result.status is Status.OUT_OF_MEMORY:
             self.stop = Diagnostic(StopReason.OUT_OF_MEMORY, "memory ran out")
@@ -319,6 +317,7 @@ class Runner:
     def transfer(self, violation: Player, limits: Mapping[str, int]) -> Player | None:
         """Repeat the violation of a similar system, if it applies to this one and stays within the named bounds."""
         system, stall, names = self.system, violation.stall, violation.system.names
+        # A safety violation also applies to a cluster with further nodes.
         if [*names] != [*system.names][: None if stall else len(names)]:
             return None
         player = Player(system).play(violation.taken[: stall.healed if stall else None])
@@ -390,10 +389,8 @@ class Runner:
 
     def confirm(self, violation: Player) -> Player:
         """Replay a violation on fresh nodes. Raises CallError, with the adapter's fault, if it does not occur."""
-        system, stall = (
-            System(Table(self.system.table.implementation, merging=False), self.system.monitor),
-            violation.stall,
-        )
+        system = System(Table(self.system.table.implementation, merging=False), self.system.monitor)
+        stall = violation.stall
         fresh = Player(system).play(violation.taken)
         is_same = [move[:2] for move in fresh.taken] == [move[:2] for move in violation.taken]
         if is_same and stall is not None:

@@ -182,27 +182,25 @@ class UnboundedTables(_Tables):
     def step(self, local: int, event: int) -> Sequence[Outcome]:
         """See `Transitions`. A message that a node cannot take now stays in the network anyway. Raises `Endless`."""
         number, _, node = decode_event(event)
-        effect, given = self._system.step(local, number), self._system.events.values[number]
+        effect, node_event = self._system.step(local, number), self._system.events.values[number]
         self._on_row()
         if effect is None:
             return []
         depth = self._depths.get(local, 0)
         if self._depths.setdefault(effect.row.target, depth + (effect.row.target != local)) > MAX_LOCAL_STEPS:
             raise Endless
-        offer = None if isinstance(given, Receive) else dict(self._list_offered(local))[given]
+        offer = None if isinstance(node_event, Receive) else dict(self._list_offered(local))[node_event]
         is_bounded = offer is not None and offer.stimulus not in (Stimulus.ROUTINE, Stimulus.START)
-        is_guarded = is_bounded or (isinstance(given, Timeout) and self._monitor.may_fire is not None)
-        key = (effect.observation, offer, given) if is_bounded else (effect.observation, None, None)
+        is_guarded = is_bounded or (isinstance(node_event, Timeout) and self._monitor.may_fire is not None)
+        key = (effect.observation, offer, node_event) if is_bounded else (effect.observation, None, None)
         sends = sorted(set(self._encode_sends(node, effect.sends)))
         outcome = (effect.row.target, self._effects.number(key) << 2 | GUARDED * is_guarded, *sends)
         return [] if outcome == (local, 0) else [outcome]
 
     def apply(self, shared: Shared, effect: int) -> tuple[Place, Shared]:
         """See `Transitions`."""
-        (history, usage), (observation, offer, event) = (
-            self._shared.values[shared[0]],
-            self._effects.values[effect >> 2],
-        )
+        history, usage = self._shared.values[shared[0]]
+        observation, offer, event = self._effects.values[effect >> 2]
         if offer is not None:
             admitted = dict(self._bounds.admit(self._usages.values[usage], offer, self._system.manifest))
             if event is None or event not in admitted:
@@ -217,8 +215,8 @@ class UnboundedTables(_Tables):
 
     def find_shape(self, event: int) -> Hashable:
         """See `Described`."""
-        given = self._system.events.values[decode_event(event)[0]]
-        return (given.sender, name_message(given.message)) if isinstance(given, Receive) else event
+        real = self._system.events.values[decode_event(event)[0]]
+        return (real.sender, name_message(real.message)) if isinstance(real, Receive) else event
 
     def follow(self, candidate: Candidate) -> Player:
         """Return a player that has taken the steps of a trace. It lacks the violation if that needs a duplicate."""
@@ -232,9 +230,8 @@ class UnboundedTables(_Tables):
                 "the search on an unbounded network found a violation that its trace does not have"
             )
         player = self._start.fork()
-        for step in scheduler.schedule(
-            scheduler.shorten(trace, duplicating=self._system.manifest.duplicating)
-        )[1:]:
+        shortened = scheduler.shorten(trace, duplicating=self._system.manifest.duplicating)
+        for step in scheduler.schedule(shortened)[1:]:
             number, _, node = decode_event(step.event)
             if not player.give(node, self._system.events.values[number]):
                 break

@@ -78,9 +78,9 @@ def take_step(player: Player, step: SavedStep) -> bool:
     node, manifest = step.node, player.system.manifest
     match step.action:
         case Action.DELIVER:
-            link = player.list_link(step.peer or 0, node)[
-                : None if manifest.network is Network.UNORDERED else 1
-            ]
+            link = player.list_link(step.peer or 0, node)
+            if manifest.network is not Network.UNORDERED:
+                link = link[:1]
             is_possible = step.position < len(link) and (manifest.duplicating or not step.copy)
             return is_possible and player.deliver(link[step.position], step.lost, copy=step.copy)
         case Action.RESET:
@@ -133,9 +133,8 @@ def _describe(player: Player, move: Move) -> SavedStep:
         case Request(id, operation):
             fields = {"name": operation, "retry": id if move.is_retry else None}
         case Restart():
-            fields = {
-                "position": player.system.table.list_restarts(player.locals[move.node]).index(move.event)
-            }
+            restarts = player.system.table.list_restarts(player.locals[move.node])
+            fields = {"position": restarts.index(move.event)}
     return SavedStep(name_action(move), move.node, lost=sorted(move.lost), **fields)
 
 
