@@ -57,7 +57,7 @@ def simulate_on_cluster(
     progress: ProgressSink | None = None,
     stopped: Callable[[], bool] | None = None,
 ) -> Result:
-    """Run a simulation on the connected Ray cluster (see `processes.on_cluster`)."""
+    """Run a simulation on the connected Ray cluster (see `parallel_map.on_cluster`)."""
     simulation = request.behaviours(progress, stopped)
     meter, total = simulation.task.meter, request.walks.behaviours
     processors = max(1, sum(count for _, count in machines()))

@@ -71,9 +71,8 @@ def _without_reached(
     models: Sequence[ComparedModel], declarations: Sequence[tuple[str, Declaration]]
 ) -> list[ComparedModel]:
     """Drop the cells of each `sometimes` property that is reached in every model that has it."""
-    sometimes = {
-        p.name for _, declaration in declarations for p in declaration.properties if p.kind == "sometimes"
-    }
+    properties = (prop for _, declaration in declarations for prop in declaration.properties)
+    sometimes = {prop.name for prop in properties if prop.kind == "sometimes"}
     missed = {cell.property for model in models for cell in model.cells if not cell.holds}
     omitted = sometimes - missed
     return [

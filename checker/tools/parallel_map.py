@@ -19,7 +19,7 @@ from checker.installation.processes import environment
 T = TypeVar("T")
 R = TypeVar("R")
 
-_distributed: ContextVar[bool] = ContextVar("spread", default=False)
+_distributed: ContextVar[bool] = ContextVar("distributed", default=False)
 
 
 @contextmanager

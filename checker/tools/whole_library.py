@@ -67,7 +67,7 @@ def check_all(
         raise broken[0].error
     tasks = []
     for entry in entries:
-        defaults = {a.name: a.default for a in attrs.fields(cast(Any, entry.cls))}
+        defaults = {field.name: field.default for field in attrs.fields(cast(Any, entry.cls))}
         tasks.append(_Task(entry, expected_of(entry.id, defaults), timeout_s, engine, workers))
     if at_once > 1 or is_distributed():
         yield from side_by_side(_in_process, tasks, at_once, stopped)

@@ -40,10 +40,10 @@ def audit(
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
     budget = limits or Limits()
-    first = budget.check(model, properties, progress, stopped)
+    unchanged = budget.check(model, properties, progress, stopped)
     selected = [
         prop
-        for prop in first.properties
+        for prop in unchanged.properties
         if prop.kind != "sometimes" or not prop.holds or properties is not None
     ]
     names = [prop.name for prop in selected]
@@ -60,10 +60,10 @@ def audit(
     ]
     return Audit(
         spec=name or identify(type(model)),
-        constants=first.constants,
+        constants=unchanged.constants,
         properties=tuple((prop.name, prop.kind) for prop in selected),
         waived=tuple((assumption.name, assumption.without) for assumption in waived_by(model)),
-        as_it_is=_build_row((None, "", ""), names, first),
+        as_it_is=_build_row((None, "", ""), names, unchanged),
         rows=tuple(rows),
         max_states=budget.max_states,
     )
@@ -80,7 +80,7 @@ def check_without(
     label = (assumption.kind, assumption.name, assumption.without)
     try:
         declaration = assumption.declaration
-        # A model may change engines.
+        # A model, unlike a declaration, leaves the check free to choose another engine.
         subject = declaration.model if assumption.kind == "constant" else declaration
         known = [name for name in names if name in names_of(declaration)]
         return _build_row(label, names, limits.check(subject, known, progress, stopped))

@@ -32,11 +32,11 @@ def make_parallel_checker(
 ) -> RelaxedChecker:
     """Return a function that checks this spec's relaxed models in parallel, on a Ray cluster if one is connected."""
 
-    def others(assumptions: Sequence[Assumption], names: Sequence[str]) -> Iterator[WithoutOne]:
+    def check_relaxed(assumptions: Sequence[Assumption], names: Sequence[str]) -> Iterator[WithoutOne]:
         tasks = [_Task(spec, constants, assumption.name, tuple(names), limits) for assumption in assumptions]
         return side_by_side(_check, tasks, cpu_count() or 1, stopped)
 
-    return others
+    return check_relaxed
 
 
 def _check(task: _Task, stopped: Callable[[], bool]) -> WithoutOne:

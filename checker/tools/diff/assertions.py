@@ -46,7 +46,7 @@ def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> li
     """Return the source of each old assertion that has no counterpart in the new version."""
     caught = {name for _, node in old.nodes for name in _list_caught(node)}
     candidates = list(_find_assertions(new, caught))
-    before, after = (sum(isinstance(node, ast.While) for _, node in code.nodes) for code in (old, new))
+    old_loops, new_loops = (sum(isinstance(node, ast.While) for _, node in code.nodes) for code in (old, new))
     weakened = []
     for assertion in _find_assertions(old, caught):
         for index, candidate in enumerate(candidates):
@@ -54,7 +54,7 @@ def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> li
                 del candidates[index]
                 break
         else:
-            if not (assertion.gives_up and after > before):  # a loop now retries without a limit
+            if not (assertion.gives_up and new_loops > old_loops):  # a loop now retries without a limit
                 weakened.append(assertion.text)
     return list(dict.fromkeys(weakened))
 
@@ -79,7 +79,7 @@ def _find_assertions(code: StepCode, caught: set[str]) -> Iterator[_Assertion]:
         inputs = ["raise"] if test is None else list_inputs(code, routine, test)
         for chain in _find_call_chains(code, [(routine, node)]):
             guards, bypasses = [], []
-            for home, site, guard in ((r, n, guard) for r, n in chain for guard in find_guards(r, n)):
+            for home, site, guard in ((*link, guard) for link in chain for guard in find_guards(*link)):
                 value = evaluate_flag(code, home, guard.test)
                 if value is None and test is not None:
                     guards.append([guard.wanted, *list_inputs(code, home, guard.test)])
@@ -127,11 +127,11 @@ def _list_writes(
 ) -> set[tuple[str, bool]]:
     """Return the writes to the fields that a test reads, itself or through locals, and if each precedes that read."""
     reads: list[tuple[int, ast.AST]] = [] if test is None else [(site.lineno, test)]
-    for _, value in reads:
+    for _, value in reads:  # the list grows by the assignments to the locals that it reads
         names = dict.fromkeys(node.id for node in ast.walk(value) if isinstance(node, ast.Name))
         stores = [x for x in routine.parents if isinstance(x, ast.Name) and isinstance(x.ctx, ast.Store)]
-        found = ((x.lineno, assigned_value(routine, x)) for name in names for x in stores if x.id == name)
-        reads += [read for read in found if read[0] not in dict(reads)]
+        sources = ((x.lineno, assigned_value(routine, x)) for name in names for x in stores if x.id == name)
+        reads += [read for read in sources if read[0] not in dict(reads)]
     return {
         (f"{index} {ast.unparse(routine.parents[effect])}", effect.lineno < line)
         for index, (line, value) in enumerate(reads)
@@ -150,9 +150,8 @@ def _list_subjects(root: ast.AST) -> set[str]:
 def _find_raise_condition(routine: Routine, node: ast.Raise) -> ast.expr | None:
     """Return the test of `if ...: raise`; None if the code gives up after a failed call."""
     parent = routine.parents[node]
-    if not isinstance(parent, ast.If) or any(
-        isinstance(n, ast.ExceptHandler) for n, _ in routine.ancestors(node)
-    ):
+    is_in_handler = any(isinstance(outer, ast.ExceptHandler) for outer, _ in routine.ancestors(node))
+    if not isinstance(parent, ast.If) or is_in_handler:
         return None
     return None if isinstance(getattr(parent.test, "operand", None), ast.Await) else parent.test
 
@@ -162,7 +161,7 @@ def _raised_class(node: ast.Raise) -> str:
 
 
 def _list_caught(node: ast.AST) -> list[str]:
-    """Return the names of the exceptions that a `try` or `with suppress` ends."""
+    """Return the names of the exceptions that a `try` or `with suppress` swallows."""
     types: list[ast.AST] = []
     if isinstance(node, ast.Try):
         handlers = (handler for handler in node.handlers if not isinstance(handler.body[-1], ast.Raise))

@@ -36,14 +36,14 @@ from checker.tools.diff.version_modules import is_copied
 
 def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:
     """Return the model's step methods that were added or removed, or that differ in any code or value they refer to."""
-    old_methods, new_methods = _by_name(old), _by_name(new)
-    marks = describe_marks(old), describe_marks(new)
+    old_methods, new_methods = _index_methods(old), _index_methods(new)
+    old_marks, new_marks = describe_marks(old), describe_marks(new)
     changes = []
     for name, method in new_methods.items():
         before = old_methods.get(name) or find_method(old, name)
         if before is None:
             changes.append(ChangedMethod(name, source.at_function(method.function), "added"))
-        elif not same.values([before.function, marks[0].get(name)], [method.function, marks[1].get(name)]):
+        elif not same.values([before.function, old_marks.get(name)], [method.function, new_marks.get(name)]):
             changes.append(ChangedMethod(name, source.at_function(method.function)))
     changes += [
         ChangedMethod(name, source.at_function(method.function), "removed")
@@ -73,7 +73,7 @@ def list_changed_goals(old: type[Any], new: type[Any], same: SameCode) -> list[s
     return [name for name in list_goals(old) if not same.values(describe(old, name), describe(new, name))]
 
 
-def _by_name(cls: type[Any]) -> dict[str, Method]:
+def _index_methods(cls: type[Any]) -> dict[str, Method]:
     """Index a version's step methods by name. An override takes precedence over the method that `super()` reaches."""
     methods: dict[str, Method] = {}
     for method in steps_of(cls):
@@ -98,7 +98,8 @@ def list_edits(old: StepCode, new: StepCode) -> tuple[ChangedMethod, ...]:
 
     for key, now in after.items():
         if (then := before.get(key)) is None:
-            edits += [ChangedMethod(now.name, now.at, "added")] * is_only_in(now, old)
+            if is_only_in(now, old):
+                edits.append(ChangedMethod(now.name, now.at, "added"))
         elif (detail := _describe_edit(then, now, same)) is not None:
             edits.append(ChangedMethod(now.name, now.at, detail=detail))
     removed = (then for key, then in before.items() if key not in after and is_only_in(then, new))
@@ -143,7 +144,8 @@ def _list_definitions(code: StepCode) -> Iterator[_Definition]:
             if is_copied(value) or name == "__file__":
                 continue
             if isinstance(value, type):
-                classes += [value] * (value not in classes and not issubclass(value, Universe))
+                if value not in classes and not issubclass(value, Universe):
+                    classes.append(value)
             elif not (callable(value) or isinstance(value, Logger)):
                 yield _Definition(("", name), name, source.at_function(function), value)
     steps = {method.name for method in steps_of(model)}
@@ -186,9 +188,9 @@ def _list_fields(cls: type[Any]) -> dict[str, Any]:
 def _describe_edit(old: _Definition, new: _Definition, same: SameCode) -> str | None:
     """Return how a definition has changed, which may be empty; None if it has not."""
     if isinstance(old.value, FunctionType) and isinstance(new.value, FunctionType):
-        nodes = [source.function_node(each.value) for each in (old, new)]
-        if old.value.__qualname__ == new.value.__qualname__ and nodes[0] and nodes[1]:
-            return None if dump_syntax(nodes[0][1]) == dump_syntax(nodes[1][1]) else ""
+        old_source, new_source = (source.function_node(each.value) for each in (old, new))
+        if old.value.__qualname__ == new.value.__qualname__ and old_source and new_source:
+            return None if dump_syntax(old_source[1]) == dump_syntax(new_source[1]) else ""
         return None if dump_body(old.value) == dump_body(new.value) else ""
     for describe in (_format_durability, _format_type):
         if (before := describe(old.hint)) != (after := describe(new.hint)):

@@ -148,10 +148,10 @@ class _Inputs:
     def follow(self, routine: Routine, nodes: Iterable[ast.AST]) -> None:
         outer = routine.outer_values()
         for node in nodes:
-            name = last_name(node)
-            key = name if isinstance(node, ast.Attribute) else (routine, name)
             if not isinstance(node, ast.Attribute | ast.Name):
                 continue
+            name = last_name(node)
+            key = name if isinstance(node, ast.Attribute) else (routine, name)
             value = outer.get(tuple(ast.unparse(node).split(".")))
             if value is not None and not self.code.find_routines(name):
                 self.inputs.append(value)
@@ -177,7 +177,8 @@ class _Inputs:
         if isinstance(routine.node, ast.AsyncFunctionDef) and not (
             last_name(routine.node.returns or routine.node) == "bool"
             or any(
-                isinstance(n, ast.Compare) and isinstance(p, ast.Return) for n, p in routine.parents.items()
+                isinstance(node, ast.Compare) and isinstance(parent, ast.Return)
+                for node, parent in routine.parents.items()
             )
         ):
             return False
@@ -197,13 +198,13 @@ class _Inputs:
         values = [(routine, assigned_value(routine, use)) for use in uses if isinstance(use.ctx, ast.Store)]
         texts = set()
         for home, value in (*values, *_find_arguments(self.code, routine, name)):
-            parts = list(_outside_awaits(value))
+            parts = list(_walk_outside_awaits(value))
             is_reply = any(isinstance(part, ast.Await) for part in ast.walk(value))
-            is_opinion = any(isinstance(part, ast.Constant | ast.Compare | ast.BoolOp) for part in parts)
+            is_condition = any(isinstance(part, ast.Constant | ast.Compare | ast.BoolOp) for part in parts)
             if (text := ast.unparse(value)) in texts or text == "None":
                 continue
             texts.add(text)
-            if is_opinion:
+            if is_condition:
                 self.inputs.append(value)
             self.follow(home, parts if is_reply else ast.walk(value))
 
@@ -216,11 +217,11 @@ class _Inputs:
         return isinstance(use.ctx, ast.Load) and is_simple and any(find_effects(self.code, [statement]))
 
 
-def _outside_awaits(node: ast.AST) -> Iterator[ast.AST]:
+def _walk_outside_awaits(node: ast.AST) -> Iterator[ast.AST]:
     if not isinstance(node, ast.Await):
         yield node
         for child in ast.iter_child_nodes(node):
-            yield from _outside_awaits(child)
+            yield from _walk_outside_awaits(child)
 
 
 def _find_arguments(code: StepCode, routine: Routine, name: str) -> Iterator[tuple[Routine, ast.expr]]:
@@ -230,8 +231,8 @@ def _find_arguments(code: StepCode, routine: Routine, name: str) -> Iterator[tup
     defaults: dict[str, ast.expr | None] = dict(zip(names[::-1], signature.defaults[::-1], strict=False))
     defaults |= zip((arg.arg for arg in signature.kwonlyargs), signature.kw_defaults, strict=True)
     for caller, call in code.find_calls(routine.name):
-        given = dict(zip(names, call.args, strict=False)) | {k.arg or "": k.value for k in call.keywords}
-        if name in given:
-            yield caller, given[name]
+        passed = dict(zip(names, call.args, strict=False)) | {k.arg or "": k.value for k in call.keywords}
+        if name in passed:
+            yield caller, passed[name]
         elif (default := defaults.get(name)) is not None:
             yield routine, default

@@ -86,10 +86,12 @@ class _Recheck:
         """False if the growth from the first search to the last one, as a power of the limits, nears the budget."""
         if self.warnings or self.first.states is None or self.last.states is None:
             return True
-        volumes = [sum(log(value + 1) for value in limits.values()) for limits in (self.base, near, far)]
+        base_size, near_size, far_size = (
+            sum(log(value + 1) for value in limits.values()) for limits in (self.base, near, far)
+        )
         before, after = (log(max(1, counts.distinct)) for counts in (self.first.states, self.last.states))
-        exponent = (after - before) / (volumes[1] - volumes[0])
-        return after + exponent * (volumes[2] - volumes[1]) <= log(MAX_STATES["native"] / 4)
+        exponent = (after - before) / (near_size - base_size)
+        return after + exponent * (far_size - near_size) <= log(MAX_STATES["native"] / 4)
 
     def _instantiate(self, limits: Limits) -> tuple[Model[Any], list[str]]:
         """Return an instance, and its properties that are still to be confirmed."""

@@ -98,18 +98,18 @@ def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:
     return list(dict.fromkeys(path[0] for path, bound in _bounds(new, ()) if bound < before.get(path, -inf)))
 
 
-def _bounds(kind: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:
+def _bounds(type_: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:
     """Yield each bound in a type with its path. A larger number allows more values."""
-    grows = getattr(kind, "guess", None) is Guess.OPEN
-    if isinstance(kind, IntType):
-        yield (*path, "low"), inf if grows or kind.low is None else -kind.low
+    grows = getattr(type_, "guess", None) is Guess.OPEN
+    if isinstance(type_, IntType):
+        yield (*path, "low"), inf if grows or type_.low is None else -type_.low
     for name in ("high", "limit", "capacity", "max_count"):
-        if hasattr(kind, name):
-            yield (*path, name), inf if grows or getattr(kind, name) is None else getattr(kind, name)
-    for index, part in enumerate(direct_parts(kind)):
-        if isinstance(kind, RecordType):
-            yield from _bounds(part, (*path, kind.fields[index][0]))
-        elif isinstance(kind, UnionType):
+        if hasattr(type_, name):
+            yield (*path, name), inf if grows or getattr(type_, name) is None else getattr(type_, name)
+    for index, part in enumerate(direct_parts(type_)):
+        if isinstance(type_, RecordType):
+            yield from _bounds(part, (*path, type_.fields[index][0]))
+        elif isinstance(type_, UnionType):
             yield from _bounds(part, (*path, str(part)) if isinstance(part, RecordType) else path)
         else:
             yield from _bounds(part, (*path, str(index)))

@@ -62,7 +62,7 @@ def discover(root: Path, files: Iterable[str]) -> Discovery:
                 specs.add(file)
         if size == (len(models), len(factories)):
             break
-    carriers = _carriers(sources, models, factories)
+    carriers = _find_carriers(sources, models, factories)
     modules = {Path(file).stem for file in specs}
     reexports = {file: source.reexports(models, modules) for file, source in sources.items()}
     # A module that a spec imports is compared as a part of that spec.
@@ -76,11 +76,11 @@ def discover(root: Path, files: Iterable[str]) -> Discovery:
         elif (reexports[file] or source.may_bind_model(models, carriers)) and not (
             f"/{file}".removesuffix(".py").replace("/", ".").endswith(tuple(imported))
         ):
-            uncertain[file] = _mentioned(file, sources, by_name)
+            uncertain[file] = _find_mentioned(file, sources, by_name)
     return Discovery(specs, uncertain, reexports)
 
 
-def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[str]) -> Carriers:
+def _find_carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[str]) -> Carriers:
     """Find the globals that may yield a model class, following imports, functions and variables to a fixed point."""
     carriers: Carriers = defaultdict(set)
     pending = [source for source in sources.values() if source.own]
@@ -94,7 +94,7 @@ def _carriers(sources: Mapping[str, _Source], models: Set[str], factories: Set[s
     return carriers
 
 
-def _mentioned(file: str, sources: Mapping[str, _Source], by_name: Mapping[str, set[str]]) -> set[str]:
+def _find_mentioned(file: str, sources: Mapping[str, _Source], by_name: Mapping[str, set[str]]) -> set[str]:
     """Return a file and all the files that it refers to, directly or indirectly, in imports or strings."""
     reached, pending = set(), {file}
     while pending:
@@ -131,7 +131,7 @@ class _Source:
         self.module = _module_name(file)
         self.only_imports = all(map(_is_declaration, self.statements))
         self.used = {node.id for node in nodes if isinstance(node, ast.Name)}
-        self.mentions = {name for node in nodes for name in _mentions(node)}
+        self.mentions = {name for node in nodes for name in _list_mentions(node)}
 
     def imported_modules(self) -> Iterator[str]:
         """Yield the dotted names of the modules that loading this file imports."""
@@ -150,14 +150,14 @@ class _Source:
                 and node.module
                 and node.module.partition(".")[0] not in QUORATE
             ):
-                library = node.module.partition(".")[0] == "specs"
+                is_library = node.module.partition(".")[0] == "specs"
                 for alias in node.names:
                     if alias.name == "*":
-                        if (library or node.module.rpartition(".")[2] in modules) and self.used.isdisjoint(
+                        if (is_library or node.module.rpartition(".")[2] in modules) and self.used.isdisjoint(
                             models
                         ):
                             names.add("*")
-                    elif alias.name in models or (library and alias.name[0].isupper()):
+                    elif alias.name in models or (is_library and alias.name[0].isupper()):
                         names.add(alias.asname or alias.name)
         return names - self.used
 
@@ -301,7 +301,7 @@ class _Source:
         return names | {self.imports[name][1] for name in names if name in self.imports}
 
 
-def _mentions(node: ast.AST) -> list[str]:
+def _list_mentions(node: ast.AST) -> list[str]:
     """Return the names of the modules and files that a node may refer to."""
     if isinstance(node, ast.Constant) and isinstance(node.value, str):
         return [node.value.rpartition("/")[2]]

@@ -83,17 +83,15 @@ class FaultModel:
             caps[counter] = {counter} if operator is ast.Sub else set()
             for routine in {*self.events, *dict(self.code.writes[counter])}:
                 for write in find_effects(self.code, routine.node.body):
-                    if {counter, "tick", "evolve"} & {
-                        last_name(write),
-                        last_name(getattr(write, "func", write)),
-                    }:
+                    names = last_name(write), last_name(getattr(write, "func", write))
+                    if not {counter, "tick", "evolve"}.isdisjoint(names):
                         tests = (guard.test for guard in find_guards(routine, write))
                         caps[counter].update(name for test in tests for name in _list_compared(test, counter))
             caps[counter] -= self.code.writes.keys() - {counter}
             for cls in filter(is_record_class, self.code.classes):
                 marks = getattr(field_hints(cls).get(counter), "__metadata__", ())
                 caps[counter].update(
-                    m.high for m in marks if isinstance(m, Between) and isinstance(m.high, str)
+                    mark.high for mark in marks if isinstance(mark, Between) and isinstance(mark.high, str)
                 )
         return caps
 
@@ -165,10 +163,10 @@ class FaultModel:
             effects: list[ast.AST] = [*find_effects(self.code, routine.node.body)]
             if not effects:  # it returns a new state
                 effects += [node for node in routine.parents if isinstance(node, ast.Call)][-1:]
-            each = [{(guard.test, guard.wanted) for guard in find_guards(routine, node)} for node in effects]
+            sets = [{(guard.test, guard.wanted) for guard in find_guards(routine, node)} for node in effects]
             conditions += [
                 [wanted, *list_inputs(self.code, routine, test, self.limit_names)]
-                for test, wanted in (set.intersection(*each) if each else [(ast.Constant(False), True)])
+                for test, wanted in (set.intersection(*sets) if sets else [(ast.Constant(False), True)])
             ]
         return conditions
 
@@ -280,8 +278,8 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
         if not any(same.values(inputs, other) for other in injections):
             yield name
     for name in _CLUSTER_HOOKS if isinstance(new.code.model, Cluster) else ():
-        hooks = [getattr(type(model.code.model), name, None) for model in (old, new)]
-        if hooks[1] is not getattr(Cluster, name) and not same.values(*hooks):
+        old_hook, new_hook = (getattr(type(model.code.model), name, None) for model in (old, new))
+        if new_hook is not getattr(Cluster, name) and not same.values(old_hook, new_hook):
             yield name
 
 

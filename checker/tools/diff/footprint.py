@@ -85,7 +85,7 @@ class Footprint(Walker):
         helpers = [cls for cls in find_run_code(declaration).classes if cls not in self.state_classes]
         self._read(name)
         for cls in self.state_classes:
-            self._implicit_members(cls)
+            self._read_implicit_members(cls)
         for cls, method in product(helpers, _OPERATORS):
             self._read_of_state(cls, method)
         done: set[str] = set()
@@ -136,21 +136,21 @@ class Footprint(Walker):
         for child, parent in parents.items():
             match child:
                 case ast.Attribute() if child in targets:
-                    self._refer(method, child, targets[child], parent)
+                    self._read_reference(method, child, targets[child], parent)
                 case ast.Attribute(ast.Name(owner), name) if owner == me:
                     self._read(mangled(name, method.owner.__name__))
                 case ast.Name("super"):
                     self.incomplete |= parents.get(parent) not in targets
 
-    def _refer(self, caller: Method, node: ast.Attribute, target: Method, parent: ast.AST) -> None:
+    def _read_reference(self, caller: Method, node: ast.Attribute, target: Method, parent: ast.AST) -> None:
         """Record a reference to a method."""
         outer = {name: lookup(caller.function, name) for name, *_ in free_paths(caller.function)}
         call = parent if isinstance(parent, ast.Call) else ast.Call(ast.Constant(None), [], [])
-        callee, *given = (static_value(part, outer.get) for part in (call.func, *call.args))
+        callee, *arguments = (static_value(part, outer.get) for part in (call.func, *call.args))
         sizes = sort_sizes(self.cls, self.constants) if target.owner is Universe and call.func is node else {}
         role = roles_in(self.cls).get(target.name)
-        if len(given) == 1 and isinstance(given[0], type) and given[0] in sizes:
-            self.sizes[given[0].__name__] = sizes[given[0]]
+        if len(arguments) == 1 and isinstance(arguments[0], type) and arguments[0] in sizes:
+            self.sizes[arguments[0].__name__] = sizes[arguments[0]]
         elif role and role.kind == "action" and call.func is not node:
             self.incomplete |= not any(callee is operator for operator in _NAME_ACTIONS)
         else:
@@ -187,7 +187,7 @@ class Footprint(Walker):
                 self.walk(value, Origin())
 
     def _is_method(self, value: Any) -> bool:
-        """True if a value is a method of the model or a base, such as `Base.helper`. `call` analyses those."""
+        """True if a value is a method of the model or a base, such as `Base.helper`. `_call` analyses those."""
         return isinstance(value, FunctionType) and any(
             value is member for owner in self.cls.__mro__ for member in vars(owner).values()
         )
@@ -220,7 +220,7 @@ class Footprint(Walker):
 
     def _read_of_state(self, cls: type[Any], name: str) -> None:
         if issubclass(cls, Enum) and any(name in ("value", *vars(member)) for member in cls):
-            self._enum_values(cls)
+            self._read_enum_values(cls)
         owner = next((base for base in cls.__mro__ if name in vars(base)), None)
         if owner is None or is_trusted_module(owner.__module__):
             return
@@ -233,7 +233,7 @@ class Footprint(Walker):
         elif isinstance(vars(owner)[name], MemberDescriptorType) and attrs.has(cls):
             self.incomplete |= name not in attrs.fields_dict(cls)  # a cached property
 
-    def _implicit_members(self, cls: type[Any]) -> None:
+    def _read_implicit_members(self, cls: type[Any]) -> None:
         """Record the members of a class that operators use implicitly: special methods and comparison settings."""
         for owner in user_classes(cls):
             for name, _ in declared_attributes(owner):
@@ -257,7 +257,7 @@ class Footprint(Walker):
             if special:
                 self.of_state[cls, "=="] = special
         elif issubclass(cls, Enum) and not {int, str, float, tuple, Flag}.isdisjoint(cls.__mro__):
-            self._enum_values(cls)
+            self._read_enum_values(cls)
 
-    def _enum_values(self, cls: type[Enum]) -> None:
+    def _read_enum_values(self, cls: type[Enum]) -> None:
         self.of_state[cls, "value"] = [(name, member.value) for name, member in cls.__members__.items()]

@@ -19,7 +19,7 @@ from attrs import evolve, frozen
 from checker.frontend.owners import Owner, is_within, owner_of
 from checker.lang.errors import CallError, Location
 
-_kept: list[tempfile.TemporaryDirectory[str]] = []
+_checkouts: list[tempfile.TemporaryDirectory[str]] = []
 """This process's checkout folders, which are deleted when it exits."""
 
 
@@ -91,10 +91,10 @@ def commit_of(repository: Path, revision: str) -> str | None:
 
 def suggest_revisions(repository: Path, text: str) -> str:
     """Suggest branches and tags that resemble a mistyped revision. Return an empty string if there are none."""
-    listed = git(
+    process = git(
         repository, "for-each-ref", "--format=%(refname:short)", "refs/heads", "refs/tags", "refs/remotes"
     )
-    refs = listed.stdout.decode(errors="replace").split()
+    refs = process.stdout.decode(errors="replace").split()
     near = get_close_matches(text, refs, n=3)
     return f"Did you mean {' or '.join(f'`{ref}`' for ref in near)}?" if near else ""
 
@@ -116,9 +116,9 @@ def snapshot_of(repository: Path, revision: str, at: Location | None = None) -> 
 @lru_cache(maxsize=16)
 def _check_out(repository: Path, commit: str, name: str) -> Snapshot:
     """Check out a commit through a separate index, so that links, modes and filters behave as in a normal checkout."""
-    kept = tempfile.TemporaryDirectory(prefix="quorate-")
-    _kept.append(kept)
-    folder = Path(kept.name).resolve() / name
+    temporary = tempfile.TemporaryDirectory(prefix="quorate-")
+    _checkouts.append(temporary)
+    folder = Path(temporary.name).resolve() / name
     folder.mkdir()
     index = {"GIT_INDEX_FILE": f"{folder}.index"}
     options = ["-c", "core.splitIndex=false", "-c", "core.sparseCheckout=false", "-c", "core.fsmonitor=false"]
@@ -135,8 +135,8 @@ def _check_out(repository: Path, commit: str, name: str) -> Snapshot:
                 f"git cannot read the files of `{name}`: {process.stderr.decode(errors='replace').strip()}",
                 instead="Fetch the whole history: `git fetch --unshallow`.",
             )
-    modes = {line.partition("\t")[2]: line[:6] for line in _names(process.stdout)}
-    submodules = tuple(file for file, mode in modes.items() if mode == "160000")
+    modes = {line.partition("\t")[2]: line[:6] for line in _split_names(process.stdout)}
+    submodules = tuple(file for file, mode in modes.items() if mode == "160000")  # a gitlink
     snapshot = Snapshot(repository, commit, folder, tuple(modes), submodules)
     for file in modes:
         if (folder / file).is_symlink():
@@ -155,7 +155,8 @@ def _retarget(snapshot: Snapshot, file: str) -> None:
 
 def working_files(repository: Path) -> list[str]:
     """Return the files of the working tree that git tracks or would add, relative to the root."""
-    return _names(git(repository, "ls-files", "--cached", "--others", "--exclude-standard", "-z").stdout)
+    process = git(repository, "ls-files", "--cached", "--others", "--exclude-standard", "-z")
+    return _split_names(process.stdout)
 
 
 def ignored_files(repository: Path, files: Sequence[str]) -> list[str]:
@@ -163,10 +164,10 @@ def ignored_files(repository: Path, files: Sequence[str]) -> list[str]:
     if not files:
         return []
     process = git(repository, "check-ignore", "-z", "--stdin", given=os.fsencode("\0".join(files)))
-    return _names(process.stdout) if process.returncode in (0, 1) else list(files)
+    return _split_names(process.stdout) if process.returncode in (0, 1) else list(files)
 
 
-def _names(output: bytes) -> list[str]:
+def _split_names(output: bytes) -> list[str]:
     return [name for name in os.fsdecode(output).split("\0") if name]
 
 
@@ -174,7 +175,7 @@ def changed_files(repository: Path, revision: str) -> list[str]:
     """Return the Python files of the working tree that were added, modified or deleted since a revision."""
     tracked = git(repository, "diff", "--name-only", "--no-renames", "-z", revision, "--", "*.py")
     new = git(repository, "ls-files", "--others", "--exclude-standard", "-z", "--", "*.py")
-    return _names(tracked.stdout + new.stdout)
+    return _split_names(tracked.stdout + new.stdout)
 
 
 def git(

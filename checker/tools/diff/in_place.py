@@ -130,11 +130,11 @@ def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeTyp
 
     Return None if the result cannot replace `code`.
     """
-    kind, first, start, last, end = place
+    node_type, first, start, last, end = place
     assert last is not None
     lines = [line.encode() for line in source.module_text(code.co_filename).split("\n")]
     padding = "\n" * (last - first)
-    text = f"({instead}{padding})" if issubclass(kind, ast.expr) else instead + padding
+    text = f"({instead}{padding})" if issubclass(node_type, ast.expr) else instead + padding
     lines[first - 1 : last] = [lines[first - 1][:start] + text.encode() + lines[last - 1][end:]]
     text = b"\n".join(lines).decode()
     try:
@@ -142,12 +142,10 @@ def mutated_code(code: CodeType, place: Position, instead: str) -> tuple[CodeTyp
     except SyntaxError:  # quotes inside an f-string, before Python 3.12
         return None
     key = code.co_qualname, code.co_firstlineno, code.co_freevars
-    matches = (
-        code
-        for code in nested_code(module)
-        if (code.co_qualname, code.co_firstlineno, code.co_freevars) == key
-    )
-    return next(((code, text) for code in matches), None)
+    for mutated in nested_code(module):
+        if (mutated.co_qualname, mutated.co_firstlineno, mutated.co_freevars) == key:
+            return mutated, text
+    return None
 
 
 @contextmanager

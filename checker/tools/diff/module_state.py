@@ -69,12 +69,12 @@ class ModuleStates:
                 and module not in self.states
                 and id(vars(module)) not in running
             ):
-                self.states[module] = _state(module, pending)
+                self.states[module] = _copy_state(module, pending)
 
     def update(self) -> None:
         """Record what has changed since the modules were imported."""
         for module, before in self.states.items():
-            after = self.states[module] = _state(module, [])
+            after = self.states[module] = _copy_state(module, [])
             _mutated.setdefault(module, set()).update(differing(before, after))
 
 
@@ -100,7 +100,7 @@ class _Identity:
         return id(self.value)
 
 
-def _state(module: ModuleType, referenced: list[ModuleType | None]) -> State:
+def _copy_state(module: ModuleType, referenced: list[ModuleType | None]) -> State:
     """Copy a module's state, and append the modules that it refers to."""
     state: State = {}
     for name, root in _attributes(vars(module)).items():
@@ -115,7 +115,7 @@ def _state(module: ModuleType, referenced: list[ModuleType | None]) -> State:
             if type(value) in _ATOMS or type(value) in (float, bytearray):
                 flat.append((type(value), value if type(value) in _ATOMS else repr(value)))
                 continue
-            parts = [] if id(value) in seen else _parts(value, module, referenced)
+            parts = [] if id(value) in seen else _list_referents(value, module, referenced)
             if type(value) is not tuple:
                 seen[id(value)] = value
             plain = type(value) in (tuple, list, dict, set, frozenset)
@@ -129,7 +129,7 @@ def _attributes(namespace: Any) -> dict[str, Any]:
     return {name: value for name, value in namespace.items() if not str(name).endswith("__")}
 
 
-def _parts(value: Any, module: ModuleType, referenced: list[ModuleType | None]) -> list[object]:
+def _list_referents(value: Any, module: ModuleType, referenced: list[ModuleType | None]) -> list[object]:
     """Return the objects that a value refers to directly.
 
     Classes and functions of other modules are not followed, since they are part of those modules' state.
@@ -151,20 +151,20 @@ def _parts(value: Any, module: ModuleType, referenced: list[ModuleType | None]) 
             return [value.cell_contents]
     if cls in (MethodType, staticmethod, classmethod):
         return [value.__func__, getattr(value, "__self__", None)]
-    held: list[object] = []
+    referents: list[object] = []
     if issubclass(cls, dict):
-        held += [part for item in dict.items(value) for part in item]
+        referents += [part for item in dict.items(value) for part in item]
     for container in (tuple, list, set, frozenset, deque):
         if issubclass(cls, container):
-            held += container.__iter__(value)
+            referents += container.__iter__(value)
     if cls.__module__ in ("types", "argparse", "collections", "functools") or _is_watched(
         sys.modules.get(cls.__module__)
     ):
         with suppress(AttributeError):
-            held.append(_attributes(object.__getattribute__(value, "__dict__")))
+            referents.append(_attributes(object.__getattribute__(value, "__dict__")))
         for base in cls.__mro__:
             for slot in _attributes(vars(base)).values():
                 if type(slot) is MemberDescriptorType:
                     with suppress(AttributeError):  # an empty slot
-                        held.append(slot.__get__(value))
-    return held
+                        referents.append(slot.__get__(value))
+    return referents

@@ -35,7 +35,7 @@ def newly_needed(
         )
         for model in (old, new)
     )
-    needed_before, needed = _needed(before), _needed(after)
+    needed_before, needed = _find_needs(before), _find_needs(after)
     needs = []
     for row in after.rows:
         names = tuple(name for name in needed[row.name] if name not in needed_before.get(row.name, ()))
@@ -44,7 +44,7 @@ def newly_needed(
     return tuple(needs), _is_conclusive(before) and _is_conclusive(after)
 
 
-def _needed(report: Audit) -> dict[str, list[str]]:
+def _find_needs(report: Audit) -> dict[str, list[str]]:
     """Map each assumption to the properties that fail without it."""
     holding = {cell.property for cell in report.as_it_is.cells if cell.holds}
     return {

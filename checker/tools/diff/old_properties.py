@@ -68,8 +68,8 @@ def check_old_properties(
         result = searching.probe(declaration, names, budget, engine, symmetry=hybrid.is_symmetric)
     except QuorateError as error:
         if len(names) > 1:  # one property that cannot be evaluated must not hide the others
-            each = (check_old_properties([name], old, shared, searching, budget) for name in names)
-            return {name: verdict for verdicts in each for name, verdict in verdicts.items()}
+            separately = (check_old_properties([name], old, shared, searching, budget) for name in names)
+            return {name: verdict for verdicts in separately for name, verdict in verdicts.items()}
         return {names[0]: _unknown(names[0], error.problem.what)}
     return {} if result is None else {prop.name: hybrid.explain(prop) for prop in result.properties}
 
@@ -146,13 +146,8 @@ class _Hybrid:
 
     def declaration(self, names: Sequence[str]) -> Declaration:
         known = properties_of(self.old)
-        chosen = list(
-            {
-                method_name(known[name]): known[method_name(known[name])]
-                for name in names
-                if name != DEADLOCK
-            }.values()
-        )
+        methods = dict.fromkeys(method_name(known[name]) for name in names if name != DEADLOCK)
+        chosen = [known[name] for name in methods]
         # An unchanged definition needs no translation, which fails on states that only the new version has.
         unchanged = {
             prop.name
@@ -239,33 +234,27 @@ class _Hybrid:
 
         @wraps(prop.function)
         def formula(_: Any, *arguments: Any) -> Formula[Any]:
-            return self._translating(prop.function(self.old.model, *arguments))  # type: ignore[no-any-return]
+            return self._translate(prop.function(self.old.model, *arguments))  # type: ignore[no-any-return]
 
         return evolve(prop, function=formula)
 
-    def _translating(self, part: Any) -> Any:
+    def _translate(self, part: Any) -> Any:
         """Adapt a formula, or a part of one, so that its predicates accept states of the new version."""
         if not self.counterparts:
             return part
         match part:
             case Now(predicate):
-                return Now(self._accepting_new(predicate))
+                return Now(self._translate_predicate(predicate))
             case Pattern(where=where):
-                return part if where is None else evolve(part, where=self._accepting_new(where))
+                return part if where is None else evolve(part, where=self._translate_predicate(where))
             case tuple():
-                return tuple(map(self._translating, part))
+                return tuple(map(self._translate, part))
             case Formula():
-                fields = attrs.fields(type(part))
-                return evolve(
-                    part,
-                    **{
-                        attribute.name: self._translating(getattr(part, attribute.name))
-                        for attribute in fields
-                    },
-                )
+                names = [field.name for field in attrs.fields(type(part))]
+                return evolve(part, **{name: self._translate(getattr(part, name)) for name in names})
         return part
 
-    def _accepting_new(self, predicate: Callable[..., bool]) -> Callable[..., bool]:
+    def _translate_predicate(self, predicate: Callable[..., bool]) -> Callable[..., bool]:
         @wraps(predicate)
         def call(*values: Any, **named: Any) -> bool:
             named = {name: translate(value, self.counterparts) for name, value in named.items()}
@@ -282,10 +271,10 @@ class _Hybrid:
         wanted = constants_of(abstract_of(self.old, original).model)
         current = constants_of(self.new.model)
         defaults = {attribute.name: attribute.default for attribute in attrs.fields(refinement.abstract)}  # type: ignore[arg-type]
-        given = {
+        overrides = {
             name: repr(value) for name, value in wanted.items() if current.get(name, defaults[name]) != value
         }
-        return evolve(refinement, given=tuple(given.items()))
+        return evolve(refinement, given=tuple(overrides.items()))
 
     # -- fairness: the old one for the old steps, while an added action brings its own for new steps --
 
@@ -302,19 +291,19 @@ class _Hybrid:
             )
         return evolve(action, fair=old.fair, per=tuple(names[name] for name in old.per))
 
-    def _unclear_origins(self) -> dict[str, str]:
+    def _find_unclear_origins(self) -> dict[str, str]:
         """Find the added fair actions that may have taken over steps of a removed action, each with a reason.
 
         Such an action may replace a removed action that had different fairness, or may be split off from one.
         """
         renaming, reasons = self.shared.renaming, {}
-        fair = [action for action in renaming.added if action.fair or _assumed_of(action, self.new)]
+        fair = [action for action in renaming.added if action.fair or _list_conditions(action, self.new)]
         for action in fair:
-            fairness = fairness_of(action), _assumed_of(action, self.new)
+            fairness = fairness_of(action), _list_conditions(action, self.new)
             for old in renaming.removed:
                 if action.name in reasons:
                     break
-                if (fairness_of(old), _assumed_of(old, self.shared.old)) != fairness:
+                if (fairness_of(old), _list_conditions(old, self.shared.old)) != fairness:
                     reasons[action.name] = f"`{action.name}` may replace `{old.name}`, whose fairness differs"
                 elif len(renaming.added) > len(renaming.removed):
                     reasons[action.name] = (
@@ -328,13 +317,13 @@ class _Hybrid:
         names: dict[str | None, str | None] = {name: name for name in (None, *_action_names(self.new))}
         names |= {origin.name: name for name, origin in origins.items()}
         parts: list[Fair[Any]] = []
-        for fair in _assumptions(old):
+        for fair in _list_assumptions(old):
             patterns = tuple(
                 evolve(pattern, action=names[pattern.action])
                 for pattern in fair.steps.patterns
                 if pattern.action in names
             )
-            parts.append(evolve(fair, steps=Taken((*self._translating(patterns), *steps.inherited(fair)))))
+            parts.append(evolve(fair, steps=Taken((*self._translate(patterns), *steps.inherited(fair)))))
         successors = {
             origins[action.name].name: action for action in self.new.actions if action.name in origins
         }
@@ -342,17 +331,17 @@ class _Hybrid:
             successor = successors.get(action.name)
             kept = [] if successor is None else [*action_fairness(self._with_old_fairness(successor, action))]
             inherited = {
-                _instance(fair): evolve(fair, steps=Taken(steps.inherited(fair)))
+                _format_instance(fair): evolve(fair, steps=Taken(steps.inherited(fair)))
                 for fair in action_fairness(action)
             }
             for fair in kept:
-                match = inherited.pop(_instance(fair), None)
+                match = inherited.pop(_format_instance(fair), None)
                 parts.append(fair if match is None else evolve(fair, steps=fair.steps | match.steps))
             parts += inherited.values()
-        unclear = self._unclear_origins()
+        unclear = self._find_unclear_origins()
         self.unclear = next(iter(unclear.values()), None)
         for fair in (
-            *_assumptions(self.new),
+            *_list_assumptions(self.new),
             *(part for action in self.new.actions for part in action_fairness(action)),
         ):
             if not any(pattern.action in unclear for pattern in fair.steps.patterns):
@@ -366,18 +355,18 @@ class _Hybrid:
         its meaning.
         """
         reads, cls = Footprint(home, name), type(home.model)
-        constants = constants_of(home.model), constants_of(self.new.model)
-        has_other_types = constants[0] != constants[1] or extended_types(cls)
+        old_constants, new_constants = constants_of(home.model), constants_of(self.new.model)
+        has_other_types = old_constants != new_constants or extended_types(cls)
         if self.counterparts or reads.incomplete or (reads.enumerates and has_other_types):
             return None
-        if sort_sizes(cls, constants[0]) != sort_sizes(type(self.new.model), constants[1]):
+        if sort_sizes(cls, old_constants) != sort_sizes(type(self.new.model), new_constants):
             return None
         prefix = f"_old{len(self.drafts)}"  # private, or the copies would be reviewed as misspelt overrides
         copies = {method: f"{prefix}_{index}_{method.name}" for index, method in enumerate(reads.methods)}
         changed = {
             key: value
             for key, value in reads.values.items()
-            if not SameCode().values(value, constants[1].get(key, MISSING))
+            if not SameCode().values(value, new_constants.get(key, MISSING))
         }
         try:
             drafts = [renamed(cls, method, copies.get, copy) for method, copy in copies.items()]
@@ -396,7 +385,7 @@ class _Hybrid:
 
 
 def _rename_values(node: Definition, method: Method, names: Collection[str], prefix: str) -> None:
-    """Turn `self.MOST` into `self.old0_MOST`."""
+    """Turn `self.MOST` into `self._old0_MOST`."""
     node.decorator_list = []
     me = name_of_model(method)
     for inner in ast.walk(node):
@@ -406,7 +395,7 @@ def _rename_values(node: Definition, method: Method, names: Collection[str], pre
                 inner.attr = f"{prefix}_{name}"
 
 
-def _instance(fair: Fair[Any]) -> tuple[str, ...]:
+def _format_instance(fair: Fair[Any]) -> tuple[str, ...]:
     """Return the argument values of one instance of `per=` fairness, such as `("n1",)`.
 
     They are formatted as text, because each version has its own classes.
@@ -420,19 +409,19 @@ def _action_names(declaration: Declaration) -> set[str]:
     }
 
 
-def _assumed_of(action: Action, declaration: Declaration) -> list[tuple[Any, ...]]:
+def _list_conditions(action: Action, declaration: Declaration) -> list[tuple[Any, ...]]:
     """Return an action's fairness conditions from `@fairness` methods.
 
     The action's name is removed from them, so that renamed actions can be compared.
     """
     return [
         (fair.strength, len(fair.steps.patterns), evolve(pattern, action=None))
-        for fair in _assumptions(declaration)
+        for fair in _list_assumptions(declaration)
         for pattern in fair.steps.patterns
         if pattern.action == action.name
     ]
 
 
-def _assumptions(declaration: Declaration) -> list[Fair[Any]]:
+def _list_assumptions(declaration: Declaration) -> list[Fair[Any]]:
     formulas = (fairness.function(declaration.model) for fairness in declaration.fairness)
     return [part for formula in formulas for part in conjuncts(formula) if isinstance(part, Fair)]

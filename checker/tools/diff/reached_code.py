@@ -82,14 +82,14 @@ class ReachedCode(Walker):
 
     def find_attribute(self, namespace: Namespace, name: str) -> list[Any]:
         """Leave out the definitions that an override hides, and the model's methods if they are all in `steps`."""
-        found = []
+        definitions = []
         for value in super().find_attribute(namespace, name):
             if namespace is self._model and self._has_all_methods and isinstance(value, FunctionType):
                 break
-            found.append(value)
+            definitions.append(value)
             if (function := unwrap(value)) and name not in names_in(function.__code__):
                 break
-        return found
+        return definitions
 
 
 def find_run_code(declaration: Declaration) -> ReachedCode:

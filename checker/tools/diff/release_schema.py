@@ -81,7 +81,7 @@ def mixtures_of(
     test = f"self.{RUNNING_MUTANT} // self.{PLACES}[{{0}}] % 2 == 1"
     try:
         if methods:
-            old, new = (_partial_release(old, new, methods, start, bits) for start in (0, len(methods)))
+            old, new = (_derive_release(old, new, methods, start, bits) for start in (0, len(methods)))
             same = SameCode()
         else:
             added[RUNNING_MUTANT] = (bits, 0)
@@ -93,7 +93,7 @@ def mixtures_of(
     return mixtures
 
 
-def _partial_release(
+def _derive_release(
     old: type[Any], new: type[Any], methods: Sequence[str], start: int, bits: Any
 ) -> type[Any]:
     """Derive a model from the old version in which each of `methods` can be switched to its new code.
@@ -109,7 +109,7 @@ def _partial_release(
         drafts.append(_draft_dispatcher(before, after, f"self.{RUNNING_MUTANT} // {2**index} % 2 == 1"))
         hidden[old, before], hidden[new, after] = f"former_{name}", f"released_{name}"
     drafts += [
-        renamed(new, helper, lambda target: _name(new, target, hidden), helper.name)
+        renamed(new, helper, lambda target: _name_hidden(new, target, hidden), helper.name)
         for helper in methods_reached(new, methods)
         if find_method(old, helper.name) is None
     ]
@@ -117,18 +117,18 @@ def _partial_release(
     while missing := [key for key in hidden if key not in done]:
         for key in missing:
             done.add(key)
-            drafts.append(_renamed(*key, hidden))
+            drafts.append(_draft_hidden(*key, hidden))
     return derived(
         old, f"{old.__name__}Partly", drafts, {RUNNING_MUTANT: (bits, 0), **extra_constants(new, old)}
     )
 
 
-def _renamed(cls: type[Any], method: Method, hidden: dict[tuple[type[Any], Method], str]) -> Draft:
-    draft = renamed(cls, method, lambda target: _name(cls, target, hidden), hidden[cls, method])
+def _draft_hidden(cls: type[Any], method: Method, hidden: dict[tuple[type[Any], Method], str]) -> Draft:
+    draft = renamed(cls, method, lambda target: _name_hidden(cls, target, hidden), hidden[cls, method])
     return Draft(draft.node, draft.like, marked=False, around=draft.around)
 
 
-def _name(cls: type[Any], target: Method, hidden: dict[tuple[type[Any], Method], str]) -> str | None:
+def _name_hidden(cls: type[Any], target: Method, hidden: dict[tuple[type[Any], Method], str]) -> str | None:
     """Return a unique name for the overridden method `target`; None if it is not overridden.
 
     A method that keeps its name is dispatched on the bits of `running_mutant`.
@@ -138,7 +138,7 @@ def _name(cls: type[Any], target: Method, hidden: dict[tuple[type[Any], Method],
     return hidden.setdefault((cls, target), f"hidden_{target.name}_{len(hidden)}")
 
 
-def _parameters(method: Method) -> list[str]:
+def _list_parameters(method: Method) -> list[str]:
     """Return a plain method's positional parameters, or an empty list if it has any other kind or defaults."""
     node = method.node
     plain = isinstance(vars(method.owner)[method.name], FunctionType)
@@ -149,7 +149,7 @@ def _parameters(method: Method) -> list[str]:
 
 def _draft_dispatcher(before: Method, after: Method, test: str) -> Draft:
     """Draft a method that dispatches on whether it has been released."""
-    parameters, old_parameters = _parameters(after), _parameters(before)
+    parameters, old_parameters = _list_parameters(after), _list_parameters(before)
     if not parameters or len(parameters) != len(old_parameters):
         raise SpecError("changes/not-a-call", f"`{after.name}` does not take the same parameters as before")
     test, name = test.replace("self", parameters[0]), after.name

@@ -41,9 +41,9 @@ def has_changed(dependencies: Dependencies, snapshot: Snapshot) -> bool:
     return (
         not (dependencies.certain or is_sealed(dependencies))
         or not dependencies.is_current()
-        or any(_differing(dependencies.inputs, snapshot, snapshot.repository))
-        or any(_untracked(dependencies.inputs, snapshot))
-        or any(_changed_requirements(dependencies.inputs, snapshot, snapshot.repository))
+        or any(_find_differing(dependencies.inputs, snapshot, snapshot.repository))
+        or any(_find_untracked(dependencies.inputs, snapshot))
+        or any(_find_changed_requirements(dependencies.inputs, snapshot, snapshot.repository))
     )
 
 
@@ -85,15 +85,15 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
     by_reason = {
         GapReason.ESCAPED: [event for recorded in recordings for event in recorded.escapes],
         GapReason.UNTRACKED: [
-            path for other_snapshot in snapshots for path in _untracked(inputs, other_snapshot, snapshots)
+            path for each in snapshots for path in _find_untracked(inputs, each, snapshots)
         ],
         # Identical code is assumed to behave identically, which is false if it reads different files.
         GapReason.READ_LATE: [
-            path for other_snapshot in snapshots for path in _differing(late.inputs, other_snapshot, other)
+            path for each in snapshots for path in _find_differing(late.inputs, each, other)
         ],
-        GapReason.REQUIREMENTS: list(_changed_requirements(inputs, snapshot, other)),
+        GapReason.REQUIREMENTS: list(_find_changed_requirements(inputs, snapshot, other)),
         GapReason.NOT_REDIRECTED: [
-            path for version in versions for path in _from_working_tree(version, versions)
+            path for version in versions for path in _find_unredirected(version, versions)
         ],
     }
     for reason, details in by_reason.items():
@@ -102,7 +102,7 @@ def caveats(versions: list[VersionModules], late: Dependencies) -> Iterator[tupl
             yield reason, ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")
 
 
-def _changed_requirements(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
+def _find_changed_requirements(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
     """Yield the files whose pins differ, if the spec has read an installed package. Only one version of it is here."""
 
     def read_pins(file: Path) -> list[bytes]:
@@ -117,20 +117,19 @@ def _changed_requirements(inputs: Iterable[Input], snapshot: Snapshot, other: Pa
         source.aspect is Aspect.CONTENT and owner_of(source.subject) is Owner.INSTALLED for source in inputs
     ):
         for name in dict.fromkeys((*snapshot.files, *working_files(snapshot.repository))):
-            if any(map(Path(name).match, REQUIREMENTS)) and read_pins(snapshot.folder / name) != read_pins(
-                other / name
-            ):
+            has_pins = any(map(Path(name).match, REQUIREMENTS))
+            if has_pins and read_pins(snapshot.folder / name) != read_pins(other / name):
                 yield name
 
 
-def _from_working_tree(version: VersionModules, versions: Iterable[VersionModules]) -> Iterator[str]:
+def _find_unredirected(version: VersionModules, versions: Iterable[VersionModules]) -> Iterator[str]:
     """Yield the changed files that a revision read from the working tree, directly or through an installed package."""
     snapshot, read = version.snapshot, version.loaded.inputs
     if snapshot is None:
         return
     direct = [
         source
-        for source in _paths(read)
+        for source in _select_paths(read)
         if source.aspect is not Aspect.MODULE and version.locate(source.subject) != source.subject
     ]
     reopened = {snapshot.relative(source.subject) for source in version.loaded.opened_by_packages}
@@ -140,34 +139,36 @@ def _from_working_tree(version: VersionModules, versions: Iterable[VersionModule
         for source in other.loaded.opened_by_packages
         if snapshot.relative(source.subject) not in reopened
     ]
-    yield from _differing([*direct, *kept], snapshot, snapshot.repository)
+    yield from _find_differing([*direct, *kept], snapshot, snapshot.repository)
 
 
-def _paths(inputs: Iterable[Input]) -> Iterator[Input]:
+def _select_paths(inputs: Iterable[Input]) -> Iterator[Input]:
     """Yield the inputs that can differ. Both versions share the environment, Python, Quorate and installed packages."""
     for source in inputs:
         if source.aspect is not Aspect.VARIABLE and owner_of(source.subject) in (Owner.USER, Owner.LIBRARY):
             yield source
 
 
-def _differing(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
+def _find_differing(inputs: Iterable[Input], snapshot: Snapshot, other: Path) -> Iterator[str]:
     """Yield the paths that differ between a snapshot and another tree, or that lead to different files there."""
 
     def observe(source: Input, root: Path, path: Path) -> tuple[str, str]:
         real = os.path.realpath(root / path)
         return Input(source.aspect, str(root / path)).fingerprint(), real.removeprefix(str(root))
 
-    for source in _paths(inputs):
+    for source in _select_paths(inputs):
         path = snapshot.relative(source.subject)
         if path is not None and observe(source, snapshot.folder, path) != observe(source, other, path):
             yield os.path.normpath(path)
 
 
-def _untracked(inputs: Iterable[Input], snapshot: Snapshot, known: Iterable[Snapshot] = ()) -> Iterator[str]:
+def _find_untracked(
+    inputs: Iterable[Input], snapshot: Snapshot, known: Iterable[Snapshot] = ()
+) -> Iterator[str]:
     """Yield the paths whose old content git does not know: outside the repository, in a submodule, or ignored."""
     roots = [str(snapshot.repository), str(snapshot.folder), *(str(each.folder) for each in known)]
     inside = []
-    for source in _paths(inputs):
+    for source in _select_paths(inputs):
         real = os.path.realpath(source.subject)
         if source.aspect is Aspect.MODULE or owner_of(real) not in (Owner.USER, Owner.LIBRARY):
             continue  # a module that is found is also read

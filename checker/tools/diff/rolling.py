@@ -84,18 +84,18 @@ class Rolling:
         joined = mixtures_of(self.old, self.new, constants_of(self.model), self.nodes, self.same, methods)
         depth = None if broken.trace is None else len(broken.trace.steps) + 1
         for first in (group for size in range(1, len(methods)) for group in combinations(methods, size)):
-            steps = [*self._steps(first, joined)]
-            if any(self._fails_soon(clusters, depth) for clusters in steps):
+            rollouts = [*self._list_rollouts(first, joined)]
+            if any(self._fails_soon(clusters, depth) for clusters in rollouts):
                 continue
-            if self._can_be_upgraded(first, steps):
+            if self._can_be_upgraded(first, rollouts):
                 return Release(first), Release(tuple(name for name in methods if name not in first))
         return ()
 
     def _fails_soon(self, clusters: Clusters, depth: int | None) -> bool:
         """True if a cluster with one old node violates a property within `depth` steps."""
-        return self._check_mixtures(clusters, self._groups_of_nodes()[:1], depth).refuted is not None
+        return self._check_mixtures(clusters, self._list_node_groups()[:1], depth).refuted is not None
 
-    def _can_be_upgraded(self, first: tuple[str, ...], steps: Sequence[Clusters]) -> bool:
+    def _can_be_upgraded(self, first: tuple[str, ...], rollouts: Sequence[Clusters]) -> bool:
         """True if an upgrade in two releases is safe: the methods in `first`, and then the rest.
 
         Each release is checked with nodes that are mixed from the start, and with nodes that are upgraded
@@ -105,7 +105,7 @@ class Rolling:
         between = patched(self.old, self.new, first)
         releases = ((self.old, between), (between, self.new))
         return all(
-            self._is_safe(old, new, clusters) for (old, new), clusters in zip(releases, steps, strict=True)
+            self._is_safe(old, new, clusters) for (old, new), clusters in zip(releases, rollouts, strict=True)
         )
 
     def _is_safe(self, old: type[Any], new: type[Any], clusters: Clusters) -> bool:
@@ -132,10 +132,10 @@ class Rolling:
             reaches_initial_state(
                 model, [node for node in self.nodes if node not in old_nodes], clusters(old_nodes)
             )
-            for old_nodes in self._groups_of_nodes()
+            for old_nodes in self._list_node_groups()
         )
 
-    def _steps(self, first: tuple[str, ...], joined: Mixtures | None) -> Iterator[Clusters]:
+    def _list_rollouts(self, first: tuple[str, ...], joined: Mixtures | None) -> Iterator[Clusters]:
         """Yield the mixed clusters of the first rollout, and then those of the second."""
         if joined is not None:
             yield lambda old: joined.of(old, (), first)
@@ -172,16 +172,16 @@ class Rolling:
             model, properties=[*self.properties], deadlock=False, temporal=False, max_depth=depth
         )
 
-    def _groups_of_nodes(self) -> list[tuple[Any, ...]]:
+    def _list_node_groups(self) -> list[tuple[Any, ...]]:
         """Return the sets of old nodes to try, smallest first.
 
         If the protocol is symmetric in its nodes, one set of each size is enough.
         """
         nodes = self.nodes
-        numbers = range(1, len(nodes))
+        sizes = range(1, len(nodes))
         if symmetric(self.model, type(nodes[0])):
-            return [tuple(nodes[:number]) for number in numbers]
-        return [group for number in numbers for group in combinations(nodes, number)]
+            return [tuple(nodes[:size]) for size in sizes]
+        return [group for size in sizes for group in combinations(nodes, size)]
 
     def _check_mixtures(
         self, clusters: Clusters, groups: Sequence[tuple[Any, ...]] = (), depth: int | None = None
@@ -189,7 +189,7 @@ class Rolling:
         """Check each mixed cluster, or only those in `groups`, until one violates a property. `depth` limits
         each search.
         """
-        for old_nodes in groups or self._groups_of_nodes():
+        for old_nodes in groups or self._list_node_groups():
             try:
                 result = self._check(clusters(old_nodes), depth)
             except SpecError as error:
@@ -222,5 +222,5 @@ def symmetric(model: Model[Any], sort: type[Any]) -> bool:
     """True if the model treats all members of a sort alike."""
     declared = declare(model)
     group, _ = group_of(declared, {})
-    known = () if group is None else (sort.cls for sort in group.sorts)
-    return sort in known and sort not in find_named_sorts(declared, [])
+    symmetric_sorts = () if group is None else (each.cls for each in group.sorts)
+    return sort in symmetric_sorts and sort not in find_named_sorts(declared, [])

@@ -49,7 +49,7 @@ def same_program(old: Declaration, new: Declaration) -> bool:
         return False
     if any(as_written(each) is not each for each in (old, new)):
         return False
-    if old.state != new.state or _conditions(old) != _conditions(new):
+    if old.state != new.state or _list_conditional_actions(old) != _list_conditional_actions(new):
         return False
     terms = Terms()
     shared = {action.name for action in old.actions} & {action.name for action in new.actions}
@@ -86,9 +86,9 @@ def _normalise(declaration: Declaration, terms: Terms, named: Collection[str]) -
     numbering = Numbering(program, terms)
     actions = zip(program.actions, declaration.actions, strict=True)
     return (
-        Counter(_step(initialiser, numbering) for initialiser in program.initial),
+        Counter(_normalise_step(initialiser, numbering) for initialiser in program.initial),
         Counter(
-            (step.name if step.name in named else action.fair, _step(step, numbering))
+            (step.name if step.name in named else action.fair, _normalise_step(step, numbering))
             for step, action in actions
         ),
         {
@@ -99,7 +99,7 @@ def _normalise(declaration: Declaration, terms: Terms, named: Collection[str]) -
     )
 
 
-def _step(step: Transition, numbering: Numbering) -> tuple[Any, ...]:
+def _normalise_step(step: Transition, numbering: Numbering) -> tuple[Any, ...]:
     names = (step.state or "", *(choice.name for choice in step.choices))
     choices = tuple(
         (choice.type, choice.subsets, None if choice.domain is None else numbering.of(choice.domain, names))
@@ -108,7 +108,7 @@ def _step(step: Transition, numbering: Numbering) -> tuple[Any, ...]:
     return choices, numbering.of(step.body, names), step.fault
 
 
-def _conditions(declaration: Declaration) -> dict[str, str]:
+def _list_conditional_actions(declaration: Declaration) -> dict[str, str]:
     """Return the actions that exist only under some constants, with their conditions."""
     roles = marked_methods(type(declaration.model)).items()
     return {name: role.when for name, (_, role) in roles if role.when is not None}
@@ -153,6 +153,7 @@ class Terms:
         if key not in self._choices:
             if len(self._choices) + len(self._terms) > MAX_TERMS:
                 raise OverflowError("too many terms")
+            # Split on the lowest atom. A term is ("if", atom, then, other), so 2 and 3 select its branches.
             first = min(self._terms[term][1] for term in key if self._terms[term][0] == "if")
             yes, no = (self.choose(*(self._branch(term, first, side) for term in key)) for side in (2, 3))
             self._choices[key] = yes if yes == no else self.number("if", first, yes, no)

@@ -76,7 +76,7 @@ class PropertyMatcher:
 
     @cached_property
     def has_same_source(self) -> bool:
-        """Programs that only compile to the same steps may differ in what they raise, so they are still searched."""
+        """True if no search is needed. Versions that only compile to the same steps may differ in what they raise."""
         return has_same_source(self.old.model, self.new.model)
 
     def has_same_steps(self) -> bool:
@@ -103,7 +103,7 @@ class PropertyMatcher:
     def match(self, name: str) -> Match:
         """Compare the property with this name. Deadlock freedom is defined by the `@final` predicates."""
         if name == DEADLOCK:
-            return self._group(self.old.final, self.new.final) if self.same_end() else Match.REWORDED
+            return self._match_group(self.old.final, self.new.final) if self.same_end() else Match.REWORDED
         if name == self.failure_invariant:
             return Match.REWORDED if self.weakened_assertions or not self.processes[1] else Match.SAME
         old, new = properties_of(self.old).get(name), properties_of(self.new).get(name)
@@ -114,7 +114,7 @@ class PropertyMatcher:
             return Match.REWORDED
         if role in (None, "at_end") and not self.same_end():
             return Match.REWORDED
-        return Match.SAME if role is None else self._method(method_name(old))
+        return Match.SAME if role is None else self._match_method(method_name(old))
 
     def same_end(self) -> bool:
         """True if both versions have the same processes that must end."""
@@ -125,7 +125,7 @@ class PropertyMatcher:
         """True if the new version's `@boundary` predicates prune nothing that the old ones allow."""
         names = {predicate.name for predicate in self.new.boundary}
         shared = [predicate for predicate in self.old.boundary if predicate.name in names]
-        return self._group(shared, self.new.boundary) is Match.SAME
+        return self._match_group(shared, self.new.boundary) is Match.SAME
 
     def same_fairness(self) -> bool:
         """True if both versions are known to assume the same fairness.
@@ -149,13 +149,13 @@ class PropertyMatcher:
             if action.name in origins
         ):
             return False
-        return self._group(self.old.fairness, self.new.fairness) is Match.SAME
+        return self._match_group(self.old.fairness, self.new.fairness) is Match.SAME
 
-    def _group(self, old: Iterable[Any], new: Iterable[Any]) -> Match:
+    def _match_group(self, old: Iterable[Any], new: Iterable[Any]) -> Match:
         names = {prop.name for prop in old}
         if names != {prop.name for prop in new}:
             return Match.REWORDED
-        return max(map(self._method, names), default=Match.SAME)
+        return max(map(self._match_method, names), default=Match.SAME)
 
     def _same_signature(self, old: Any, new: Any) -> bool:
         """Compare the kind of a property, the ranges of its parameters, and its abstract model."""
@@ -174,11 +174,11 @@ class PropertyMatcher:
                     return False  # the search of that version reports it
         return False
 
-    def _method(self, name: str) -> Match:
+    def _match_method(self, name: str) -> Match:
         old, new = Footprint(self.old, name), Footprint(self.new, name)
         if not (
-            self._as_text.values(self._reads(old), self._reads(new))
-            or self.same.values(*(self._reads(each, self.same.helpers) for each in (old, new)))
+            self._as_text.values(self._list_reads(old), self._list_reads(new))
+            or self.same.values(*(self._list_reads(each, self.same.helpers) for each in (old, new)))
         ):
             return Match.REWORDED
         if is_plain(self.old) and not old.attributes.isdisjoint(self._changed_fixed_fields):
@@ -203,7 +203,7 @@ class PropertyMatcher:
             and not self._as_text.values(value, new.initial_values.get(path, value))
         }
 
-    def _reads(self, reads: Footprint, helpers: Collection[str] = ()) -> list[Any]:
+    def _list_reads(self, reads: Footprint, helpers: Collection[str] = ()) -> list[Any]:
         of_state = {
             (self.counterparts.get(cls, cls).__name__, name): value
             for (cls, name), value in reads.of_state.items()
@@ -223,15 +223,15 @@ class PropertyMatcher:
         if name == DEADLOCK:
             old, new = self.old.final, self.new.final
         else:
-            pair = properties_of(self.old).get(name), properties_of(self.new).get(name)
+            before, after = properties_of(self.old).get(name), properties_of(self.new).get(name)
             if (
-                not (isinstance(pair[0], Property) and isinstance(pair[1], Property))
-                or pair[0].kind != pair[1].kind
+                not (isinstance(before, Property) and isinstance(after, Property))
+                or before.kind != after.kind
             ):
                 return False
-            if not self.counterparts and implies(self.new, pair[1], self.old, pair[0]):
+            if not self.counterparts and implies(self.new, after, self.old, before):
                 return True
-            old, new = (pair[0],), (pair[1],)
+            old, new = (before,), (after,)
         reads = [Footprint(self.old, prop.name) for prop in old]
         reads += [Footprint(self.new, prop.name) for prop in new]
         fields = {name for read in reads for name in read.attributes}

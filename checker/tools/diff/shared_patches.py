@@ -23,20 +23,20 @@ ISOLATED = ("sys", "os")
 
 def conflicting_patches(old: Version, new: Version) -> list[str]:
     """Return the changes that the versions make to shared modules, except those known to be identical."""
-    before, after = set(_patches(old, new)), set(_patches(new, old))
+    before, after = set(_list_patches(old, new)), set(_list_patches(new, old))
     agreed = {patch for patch in before & after if patch[1] is not None}
     assigned = {target for target, _ in (before | after) - agreed}
-    return sorted(assigned or _mutations(old, new, {target.rpartition(".")[2] for target, _ in agreed}))
+    return sorted(assigned or _find_mutations(old, new, {target.rpartition(".")[2] for target, _ in agreed}))
 
 
-def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
+def _find_mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
     """Return the names of the shared globals that loading the two versions may have changed in different ways.
 
     `agreed` holds the globals to which both versions assign the same literal. Equal states after each load
     prove little, since the second version may simply have inherited the change of the first.
     """
     watchers = [version.modules.imports for version in (old, new) if version.modules is not None]
-    shared = _reachable(old, new) & _reachable(new, old)
+    shared = _find_reachable(old, new) & _find_reachable(new, old)
     copies = {module for each in (old, new) if each.modules for module in each.modules.copies.values()}
     conflicts = set()
     for module, name in {mutation for watcher in watchers for mutation in watcher.mutated()}:
@@ -47,7 +47,7 @@ def _mutations(old: Version, new: Version, agreed: set[str]) -> set[str]:
     return conflicts
 
 
-def _reachable(version: Version, other: Version) -> set[ModuleType | None]:
+def _find_reachable(version: Version, other: Version) -> set[ModuleType | None]:
     """Return the modules that `version` depends on: its own, and those that were watched while it loaded.
 
     If both versions have their own copy of a module, the copy of `other` is left out, even if a class that
@@ -87,7 +87,7 @@ def _modules(version: Version) -> dict[str, ModuleType]:
     return {} if version.modules is None else version.modules.modules
 
 
-def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None]]:
+def _list_patches(version: Version, other: Version) -> Iterator[tuple[str, str | None]]:
     """Yield a version's assignments to shared modules, such as `base.LIMIT = 5`, as (target, value) pairs.
 
     The value is None unless it is a literal.
@@ -101,7 +101,7 @@ def _patches(version: Version, other: Version) -> Iterator[tuple[str, str | None
             for name, origin in _imported_names(nodes)
             if origin not in own and origin.partition(".")[0] not in ISOLATED
         }
-        for target, value in _assignments(nodes):
+        for target, value in _list_assignments(nodes):
             root = target
             while isinstance(root, ast.Attribute | ast.Subscript):
                 root = root.value
@@ -122,7 +122,7 @@ def _imported_names(nodes: list[ast.AST]) -> Iterator[tuple[str, str]]:
             yield from ((alias.asname or alias.name, node.module) for alias in node.names)
 
 
-def _assignments(nodes: list[ast.AST]) -> Iterator[tuple[ast.expr, ast.expr | None]]:
+def _list_assignments(nodes: list[ast.AST]) -> Iterator[tuple[ast.expr, ast.expr | None]]:
     """Yield each attribute or item that is assigned, with its value if the assignment is a plain one."""
     values = {target: node.value for node in nodes if isinstance(node, ast.Assign) for target in node.targets}
     for node in nodes:

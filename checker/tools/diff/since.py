@@ -103,7 +103,7 @@ def changed_specs(
     for file in sorted(uncertain - files):
         path = snapshot.repository / file
         survey.gaps.append(Gap(os.path.relpath(path), GapReason.NOT_LOADED, at=Location(str(path), 1)))
-    with _unloaded(snapshot.repository):
+    with _hide_modules(snapshot.repository):
         for file in sorted(files):
             with separate_modules() as dependencies:
                 survey.add_file(file, dependencies)
@@ -117,7 +117,7 @@ def _differs(file: str, snapshot: Snapshot) -> bool:
 
 
 @contextmanager
-def _unloaded(repository: Path) -> Iterator[None]:
+def _hide_modules(repository: Path) -> Iterator[None]:
     """Hide the repository's modules that are already loaded, so that a spec has to read them."""
     hidden = remove_modules(
         name
@@ -161,7 +161,7 @@ class _Survey:
             with version.loading():
                 module = load_file(Path(shown)) if path.exists() or entries else ModuleType("deleted")
             models, constants = self._configured_models(
-                module, entries, self._exported(file, module, version)
+                module, entries, self._find_exported(file, module, version)
             )
         except QuorateError as error:
             # A missing package stops the load before it reaches files that may have changed.
@@ -173,13 +173,13 @@ class _Survey:
             return
         try:
             old_module, old_version = self._load_old(file)
-            old_exported = self._exported(file, old_module, old_version)
+            old_exported = self._find_exported(file, old_module, old_version)
             _, old_constants = self._configured_models(old_module, old_entries, old_exported)
         except QuorateError as error:
             self.gaps.append(Gap(shown, GapReason.DID_NOT_LOAD, error.problem.what, top))
             return
-        named = frozenset(name for entry in (*entries, *old_entries) for name in entry.properties)
-        for name in sorted({*models, *_models(old_module, old_exported)}):
+        properties = frozenset(name for entry in (*entries, *old_entries) for name in entry.properties)
+        for name in sorted({*models, *_find_models(old_module, old_exported)}):
             # A model that has moved to another file still exists here if this file imports it.
             old, new = _model_named(old_module, name), _model_named(module, name)
             spec = f"{shown}:{name}"
@@ -192,13 +192,13 @@ class _Survey:
                 self.gaps.append(Gap(spec, GapReason.ADDED, at=source.at_class(new)))
             else:
                 old_spec = f"{self.snapshot.revision}:{spec}"
-                after = self._instances(name, constants)
-                before = self._instances(name, old_constants) if name in old_constants else after
+                after = self._list_instances(name, constants)
+                before = self._list_instances(name, old_constants) if name in old_constants else after
                 self.pairs += [
-                    Pair(old_spec, spec, *given, named) for given in _pair_instances(after, before)
+                    Pair(old_spec, spec, *pair, properties) for pair in _pair_instances(after, before)
                 ]
 
-    def _exported(self, file: str, module: ModuleType, version: VersionModules) -> Set[str]:
+    def _find_exported(self, file: str, module: ModuleType, version: VersionModules) -> Set[str]:
         """Return the names of the imported models that count as specs of this file.
 
         Normally these are its re-exports. If loading the file modifies another module, all of its globals
@@ -214,7 +214,7 @@ class _Survey:
 
         An imported model is included if `[tool.quorate]` names it.
         """
-        models = _models(module, exported)
+        models = _find_models(module, exported)
         constants: Constants = {}
         for entry in entries:
             cls = model_in(module, os.path.relpath(self.snapshot.repository / entry.spec))
@@ -225,12 +225,12 @@ class _Survey:
             constants.setdefault(name, []).append(entry.constants)
         return models, constants
 
-    def _instances(self, name: str, constants: Constants) -> list[tuple[str, ...]]:
+    def _list_instances(self, name: str, constants: Constants) -> list[tuple[str, ...]]:
         """Return the constants of each instance of a model. Those on the command line take precedence."""
         overridden = {name_in(text) for text in self.request.constants}
         instances = (
-            (*(text for text in given if name_in(text) not in overridden), *self.request.constants)
-            for given in constants.get(name, [()])
+            (*(text for text in listed if name_in(text) not in overridden), *self.request.constants)
+            for listed in constants.get(name, [()])
         )
         return list(dict.fromkeys(instances))
 
@@ -241,10 +241,10 @@ class _Survey:
             return True
         with version.loading():
             complete = all(
-                _run(cls, given, self.request)
+                _run(cls, instance, self.request)
                 for name, cls in models.items()
                 if not is_broken(cls)
-                for given in self._instances(name, constants)
+                for instance in self._list_instances(name, constants)
             )
         return complete and not has_changed(version.loaded, self.snapshot)
 
@@ -296,7 +296,7 @@ def _model_named(module: ModuleType, name: str) -> type[Model[Any]] | None:
     return None
 
 
-def _models(module: ModuleType, exported: Set[str]) -> Models:
+def _find_models(module: ModuleType, exported: Set[str]) -> Models:
     """Return a file's own models: those that it defines, builds with a factory or exports.
 
     If there are none, return the models that it imports.

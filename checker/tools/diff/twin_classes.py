@@ -37,10 +37,10 @@ class TwinLoader(SourceFileLoader):
         if self.text:
             source.register_text(self.path, self.text)
         tree = ast.parse(self.text or self.get_data(self.path), self.path)
-        tree.body = [node for statement in tree.body for node in (statement, *self._replacing(statement))]
+        tree.body = [node for statement in tree.body for node in (statement, *self._replace(statement))]
         return compile(tree, self.path, "exec", dont_inherit=True)
 
-    def _replacing(self, statement: ast.stmt) -> Iterator[ast.stmt]:
+    def _replace(self, statement: ast.stmt) -> Iterator[ast.stmt]:
         if isinstance(statement, ast.ClassDef) and statement.name in self.twins:
             for assignment in ast.parse(f"{statement.name} = {TWINS}[{statement.name!r}]").body:
                 for node in ast.walk(assignment):

@@ -81,7 +81,7 @@ def version_and_origin(new: str) -> tuple[Version, Version]:
     try:
         later = _load(new, {}, None)
     except CallError as error:
-        raise _mistyped(new) or error from error
+        raise _mistyped_revision_error(new) or error from error
     origin = variant_of(later.cls)
     if origin is None:
         raise CallError(
@@ -94,7 +94,7 @@ def version_and_origin(new: str) -> tuple[Version, Version]:
     return Version(identify(origin), origin), later
 
 
-def _mistyped(text: str) -> CallError | None:
+def _mistyped_revision_error(text: str) -> CallError | None:
     """Return an error if `text` resembles a revision but names neither a revision nor a spec, and otherwise None."""
     repository = repository_of(Path.cwd())
     near = "" if repository is None or is_path(text) or ":" in text else suggest_revisions(repository, text)
@@ -124,10 +124,10 @@ def is_revision(text: str) -> bool:
 
 def _rank(spec: str) -> int:
     """Return a version's load order. The version loaded later adopts the other's classes."""
-    return 2 if _at_revision(spec) else int(is_path(spec))
+    return 2 if _match_revision(spec) else int(is_path(spec))
 
 
-def _at_revision(spec: str) -> re.Match[str] | None:
+def _match_revision(spec: str) -> re.Match[str] | None:
     match = _REVISION.fullmatch(spec)
     return None if match is None or Path(match["revision"]).suffix == ".py" else match
 
@@ -136,10 +136,10 @@ def _load(
     spec: str, shared: dict[str, ModuleType], other: Version | None, *, is_old: bool = False
 ) -> Version:
     """Load a version. If `other` is given, load it twice: the second time with the other's equal classes."""
-    snapshot, file, named = None, Path(file_and_name(spec)[0]), spec
-    if (match := _at_revision(spec)) is not None:
-        snapshot, file = _in_revision(spec, match)
-        named = f"{match['file']}{match['name'] or ''}"
+    snapshot, file, reference = None, Path(file_and_name(spec)[0]), spec
+    if (match := _match_revision(spec)) is not None:
+        snapshot, file = _locate_in_revision(spec, match)
+        reference = f"{match['file']}{match['name'] or ''}"
     elif not is_path(spec):
         return Version(spec, find(spec))
 
@@ -150,10 +150,10 @@ def _load(
 
     if other is None:
         modules, main = load({})
-        return Version(spec, model_in(main, named), modules, main)
+        return Version(spec, model_in(main, reference), modules, main)
     twin = other.main or sys.modules[other.cls.__module__]
     if snapshot is None and file.is_file() and _real_file(twin) == os.path.realpath(file):
-        return Version(spec, model_in(twin, named), other.modules, twin)
+        return Version(spec, model_in(twin, reference), other.modules, twin)
     loaded = {
         _real_file(module): module
         for module in (*sys.modules.values(), *(other.modules.modules.values() if other.modules else ()))
@@ -175,7 +175,7 @@ def _load(
 
     files = (module for module in modules.modules.values() if getattr(module, "__file__", None))
     modules, main = load(find_twins([main, *files], twin_of), text)
-    return Version(spec, model_in(main, named), modules, main, tuple(renames.items()))
+    return Version(spec, model_in(main, reference), modules, main, tuple(renames.items()))
 
 
 def _real_file(module: ModuleType) -> str | None:
@@ -183,7 +183,7 @@ def _real_file(module: ModuleType) -> str | None:
     return file and os.path.realpath(file)
 
 
-def _in_revision(spec: str, match: re.Match[str]) -> tuple[Snapshot, Path]:
+def _locate_in_revision(spec: str, match: re.Match[str]) -> tuple[Snapshot, Path]:
     """Return the snapshot of a revision, and the path of the spec file in it."""
     repository = repository_of(Path.cwd())
     start = len(match["revision"]) + 1

@@ -66,11 +66,9 @@ class Accepted:
 
 def read_baseline(file: Path, spec: str) -> list[Accepted]:
     """Return the entries for a spec. Raise CallError if the file is not a valid baseline."""
-    return [
-        entry
-        for entry in (_entry(file, number, entry) for number, entry in enumerate(_read(file)[0], 1))
-        if entry.spec == spec
-    ]
+    tables, _ = _read(file)
+    entries = (_parse_entry(file, number, table) for number, table in enumerate(tables, 1))
+    return [entry for entry in entries if entry.spec == spec]
 
 
 def read_pinned_constants(file: Path, spec: str) -> tuple[str, ...]:
@@ -102,7 +100,7 @@ def _read(file: Path) -> tuple[list[Any], dict[str, Any]]:
     return accepted, constants
 
 
-def _entry(file: Path, number: int, entry: Any) -> Accepted:
+def _parse_entry(file: Path, number: int, entry: Any) -> Accepted:
     table = entry if isinstance(entry, dict) else {}
     if "killed_with" in table:
         if not isinstance(constants := table["killed_with"], dict) or not constants:

@@ -34,4 +34,4 @@ def _changed(file: Path, revision: str) -> set[int]:
     options = ("-U0", "--no-color", "--no-ext-diff", "--no-textconv")
     diff = git(file.parent, "diff", *options, commit, "--", file.name).stdout.decode(errors="replace")
     hunks = ((int(hunk[1]), int(hunk[2] or 1)) for hunk in _HUNK.finditer(diff))
-    return {line for start, number in hunks for line in range(start, start + number)}
+    return {line for start, count in hunks for line in range(start, start + count)}

@@ -90,8 +90,8 @@ def changes_in(function: Definition, *, imperative: bool = False) -> Iterator[Ch
         for inner in ast.walk(node)
     }
     for node in (node for node in nodes if node not in asserted):
-        statements = _statements(node) if imperative and node not in looping else ()
-        for change in (*_conditions(node, function), *_mistakes(node), *statements):
+        statements = _mutate_statements(node) if imperative and node not in looping else ()
+        for change in (*_mutate_conditions(node, function), *_introduce_mistakes(node), *statements):
             changes.setdefault((change.place, change.instead), change)
     yield from sorted(changes.values(), key=lambda item: item.place[1:3])
 
@@ -118,7 +118,7 @@ class _Replacer(ast.NodeTransformer):
 # -- conditions -----------------------------------------------------------------------------------
 
 
-def _conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
+def _mutate_conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
     """Yield the mutations that replace a condition with True or False."""
     match node:
         case ast.BoolOp(op=op, values=parts):
@@ -129,22 +129,22 @@ def _conditions(node: ast.AST, function: Definition) -> Iterator[Change]:
             if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And):
                 yield _replace_with(test, False)
             else:
-                yield from _alone(test, False)  # disable the guard
+                yield from _replace_whole(test, False)  # disable the guard
         case ast.If(test=ast.BoolOp(op=ast.And()), body=[*_, last], orelse=[]) if not isinstance(
             last, _EXITS
         ):
             pass  # the operands are the guards
         case ast.If(test=test) | ast.IfExp(test=test):
-            yield from _alone(test, False, True)
+            yield from _replace_whole(test, False, True)
         case ast.match_case(guard=ast.expr() as test):
-            yield from _alone(test, True)
+            yield from _replace_whole(test, True)
         case ast.comprehension(ifs=tests):
-            yield from (change for test in tests for change in _alone(test, True))
+            yield from (change for test in tests for change in _replace_whole(test, True))
         case ast.Return(value=ast.expr() as test) if _returns_bool(function):
-            yield from _alone(test, True)
+            yield from _replace_whole(test, True)
 
 
-def _alone(test: ast.expr, *values: bool) -> Iterator[Change]:
+def _replace_whole(test: ast.expr, *values: bool) -> Iterator[Change]:
     """Yield mutations of a whole condition.
 
     Removing operands weakens an `and` and strengthens an `or`, so these are replaced only in the other direction.
@@ -174,7 +174,7 @@ def _returns_bool(function: Definition) -> bool:
 # -- statements -----------------------------------------------------------------------------------
 
 
-def _statements(node: ast.AST) -> Iterator[Change]:
+def _mutate_statements(node: ast.AST) -> Iterator[Change]:
     """Yield the mutations that drop the effect of a statement, or the repetition of a loop."""
     match node:
         case ast.AugAssign(op=ast.Add(), value=ast.Constant(value=1)):
@@ -185,7 +185,7 @@ def _statements(node: ast.AST) -> Iterator[Change]:
             if ast.unparse(called).rpartition(".")[2] not in _WITHOUT_EFFECT:
                 yield Change(DROPPED, node, lambda _: ast.Pass())
         case ast.While(test=test):
-            yield from _alone(test, False)
+            yield from _replace_whole(test, False)
 
 
 def _drop(node: ast.stmt) -> ast.stmt:
@@ -196,7 +196,7 @@ def _drop(node: ast.stmt) -> ast.stmt:
 
 # -- mistakes -------------------------------------------------------------------------------------
 
-_NEXT: dict[type[ast.cmpop], type[ast.cmpop]] = {
+_NEIGHBOURS: dict[type[ast.cmpop], type[ast.cmpop]] = {
     ast.Lt: ast.LtE,
     ast.LtE: ast.Lt,
     ast.Gt: ast.GtE,
@@ -204,22 +204,22 @@ _NEXT: dict[type[ast.cmpop], type[ast.cmpop]] = {
 }
 
 
-def _mistakes(node: ast.AST) -> Iterator[Change]:
+def _introduce_mistakes(node: ast.AST) -> Iterator[Change]:
     match node:
         case ast.Compare(left=left, ops=ops, comparators=others):
-            for number, op in enumerate(ops):
-                if type(op) in _NEXT:
-                    sides = (left, *others)[number : number + 2]
+            for index, op in enumerate(ops):
+                if type(op) in _NEIGHBOURS:
+                    sides = (left, *others)[index : index + 2]
                     half = isinstance(op, ast.Gt | ast.Lt) and any(map(_halves, sides))
-                    yield Change(HALF if half else OFF_BY_ONE, node, _off_by_one(number))
+                    yield Change(HALF if half else OFF_BY_ONE, node, _off_by_one(index))
         case ast.BinOp(left=ast.BinOp(op=ast.FloorDiv(), right=ast.Constant(value=2)), op=ast.Add(),
                        right=ast.Constant(value=1)):  # fmt: skip
             yield Change(HALF, node, lambda sum_: sum_.left)
         case ast.Call(func=ast.Name(id="majorities"), args=[_], keywords=[]):
             yield Change(HALF, node, _shrink_quorums)
         case ast.Call(func=ast.Name(id="max" | "min" as name), args=[_, _, *_] as args, keywords=[]):
-            for number in range(0 if _awaits(node) else len(args)):
-                yield Change(NO_MAX if name == "max" else NO_MIN, node, _only(number))
+            for index in range(0 if _awaits(node) else len(args)):
+                yield Change(NO_MAX if name == "max" else NO_MIN, node, _keep_argument(index))
         case ast.keyword(arg=str(name), value=ast.BinOp(left=ast.Attribute(attr=attr), op=ast.Add(),
                                                        right=ast.Constant(value=1)) as sum_) if name == attr:  # fmt: skip
             yield Change(USED_AGAIN, sum_, lambda sum_: sum_.left)
@@ -236,17 +236,17 @@ def _halves(side: ast.expr) -> bool:
     return False
 
 
-def _off_by_one(number: int) -> Rewrite:
+def _off_by_one(index: int) -> Rewrite:
     def rewrite(node: ast.Compare) -> ast.expr:
-        ops = [_NEXT[type(op)]() if at == number else op for at, op in enumerate(node.ops)]
+        ops = [_NEIGHBOURS[type(op)]() if at == index else op for at, op in enumerate(node.ops)]
         return ast.Compare(node.left, ops, node.comparators)
 
     return rewrite
 
 
-def _only(number: int) -> Rewrite:
+def _keep_argument(index: int) -> Rewrite:
     def rewrite(node: ast.Call) -> ast.expr:
-        return node.args[number]
+        return node.args[index]
 
     return rewrite
 

@@ -55,7 +55,7 @@ def migrate(declaration: Declaration, recorded: RecordedTrace) -> RecordedTrace:
 
 def _follow(system: ReferenceSystem, start: State, recorded: Step) -> Iterator[tuple[State, list[Step]]]:
     """Yield each way to take a recorded step, after any statements that its process used to run locally."""
-    name, given = str(recorded["action"]), recorded.get("arguments", {})
+    name, recorded_arguments = str(recorded["action"]), recorded.get("arguments", {})
     pending: list[tuple[State, list[Step]]] = [(start, [])]
     seen = {start}
     for state, group in pending:
@@ -64,7 +64,7 @@ def _follow(system: ReferenceSystem, start: State, recorded: Step) -> Iterator[t
             arguments = {
                 p.name: encode(value, p.type) for p, value in zip(action.parameters, values, strict=True)
             }
-            if not _list_arguments(given) <= _list_arguments(arguments):
+            if not _list_arguments(recorded_arguments) <= _list_arguments(arguments):
                 continue
             system.fault(after, state)  # widens the guessed types
             longer = [*group, {"action": action.name, "arguments": arguments}]

@@ -276,14 +276,12 @@ class _Replayer:
     def _compare(self, recorded: State, actual: State) -> tuple[Change, ...]:
         """Return the differences between two states, including where each process is."""
         view = self.system.processes
-        places = [
-            Change(instance.name, PartialText(pair[0]), PartialText(pair[1]))
-            for instance in view.instances
-            if (pair := ["; ".join(view.whereabouts(state, [instance])) for state in (recorded, actual)])[0]
-            != pair[1]
-        ]
-        differences = (*changes(view.visible(recorded), view.visible(actual)), *places)
-        return differences or tuple(changes(recorded, actual))
+        differences = [*changes(view.visible(recorded), view.visible(actual))]
+        for instance in view.instances:
+            old, new = ("; ".join(view.whereabouts(state, [instance])) for state in (recorded, actual))
+            if old != new:
+                differences.append(Change(instance.name, PartialText(old), PartialText(new)))
+        return tuple(differences or changes(recorded, actual))
 
     # -- lassos --
 

@@ -76,7 +76,9 @@ def find_start(declaration: Declaration, initial: Sequence[State], recorded: Rec
     """Return the index of the trace's initial state. A model's only one will do, whatever values it has."""
     states = [encode(state, declaration.state) for state in initial]
     first = recorded.steps[0].get("state")
-    return states.index(first) if first in states else 0 if len(states) == 1 else None
+    if first in states:
+        return states.index(first)
+    return 0 if len(states) == 1 else None
 
 
 def align_step(
@@ -109,10 +111,10 @@ def align_step(
     for before, path in paths:
         if (arguments := match(before)) is not None:
             return [*path, (index, arguments)]
-        for action, given, after in system.successors(before) if len(path) < MAX_ADDED_STEPS else ():
-            is_own = action == own and given[:-1] == wanted[:-1]
-            if is_own and _is_mergeable(given[-1]):
-                paths.append((after, [*path, (action, given)]))
+        for action, values, after in system.successors(before) if len(path) < MAX_ADDED_STEPS else ():
+            is_own = action == own and values[:-1] == wanted[:-1]
+            if is_own and _is_mergeable(values[-1]):
+                paths.append((after, [*path, (action, values)]))
     return [] if index == own and _is_mergeable(wanted[-1]) else None
 
 

@@ -82,28 +82,28 @@ def instantiate_from_logs(
     """Instantiate the model with the constants in the log headers. `assignments` (NAME=VALUE) take precedence."""
     constants = collect_constants(logs)
     try:
-        recorded = {name: piece.data for name, piece in constants.items()}
+        recorded = {name: value.data for name, value in constants.items()}
         return instantiate_recorded(cls, recorded, assignments)
     except CallError as error:
-        for piece in constants.values():
-            raise with_location(error, LogValue(None, piece.line, ("constants",)).at) from None
+        for value in constants.values():
+            raise with_location(error, LogValue(None, value.line, ("constants",)).at) from None
         raise
 
 
 def collect_constants(logs: Sequence[Log]) -> dict[str, LogValue]:
     """Collect the constants in the log headers; raise CallError if two logs disagree."""
     constants: dict[str, LogValue] = {}
-    for piece in _header_values(logs, "constants"):
-        for name in piece.data:
-            earlier = constants.setdefault(name, piece[name])
-            if earlier.data != piece[name].data:
+    for value in _header_values(logs, "constants"):
+        for name in value.data:
+            earlier = constants.setdefault(name, value[name])
+            if earlier.data != value[name].data:
                 raise CallError(
                     "log/constants",
-                    f"the constant `{name}` is {json.dumps(piece[name].data)} here, "
+                    f"the constant `{name}` is {json.dumps(value[name].data)} here, "
                     f"and {json.dumps(earlier.data)} in {earlier.line}",
                     why="All logs must come from the same system, so they must have the same constants.",
                     instead="Pass logs from a single run.",
-                    at=piece[name].at,
+                    at=value[name].at,
                 )
     return constants
 
@@ -113,7 +113,7 @@ def parse_initial_states(declaration: Declaration, logs: Sequence[Log]) -> list[
     for line in filter(None, map(find_header, logs)):
         check_keys(line.root, HEADER_KEYS, "the header line", declaration)
     return [
-        (piece.line, parse_partial(piece, declaration.state)) for piece in _header_values(logs, "initial")
+        (value.line, parse_partial(value, declaration.state)) for value in _header_values(logs, "initial")
     ]
 
 
@@ -159,33 +159,33 @@ def _guess_format(logs: Sequence[Log]) -> str:
 
 
 def _parse_event(declaration: Declaration, names: ActionNames, line: Line) -> Event:
-    piece = line.root
-    check_keys(piece, STEP_KEYS, "a line", declaration)
-    arguments = _require_object(piece["arguments"]) if "arguments" in line.data else None
+    root = line.root
+    check_keys(root, STEP_KEYS, "a line", declaration)
+    arguments = _require_object(root["arguments"]) if "arguments" in line.data else None
     if "action" in line.data:
-        indices = _parse_action(declaration, names, piece["action"])
+        indices = _parse_action(declaration, names, root["action"])
     else:
         indices = range(len(declaration.actions))
     return Event(
         line=line,
         actions=_find_candidate_actions(declaration, indices, arguments),
-        state=parse_partial(_require_object(piece["state"]), declaration.state)
+        state=parse_partial(_require_object(root["state"]), declaration.state)
         if "state" in line.data
         else WILDCARD,
         is_observation="action" not in line.data and not (arguments and arguments.data),
-        time=_parse_time(piece["time"]) if "time" in line.data else None,
+        time=_parse_time(root["time"]) if "time" in line.data else None,
     )
 
 
-def _require_object(piece: LogValue) -> LogValue:
-    if not isinstance(piece.data, dict):
+def _require_object(value: LogValue) -> LogValue:
+    if not isinstance(value.data, dict):
         raise CallError(
             "log/no-object",
-            f"`{piece.name}` is not an object",
-            instead=f'Write {{"{piece.name}": {{"name": value, …}}}}, with what is known.',
-            at=piece.at,
+            f"`{value.name}` is not an object",
+            instead=f'Write {{"{value.name}": {{"name": value, …}}}}, with what is known.',
+            at=value.at,
         )
-    return piece
+    return value
 
 
 def _name_actions(declaration: Declaration) -> ActionNames:
@@ -197,16 +197,16 @@ def _name_actions(declaration: Declaration) -> ActionNames:
     return shared | {action.name: [index] for index, action in enumerate(declaration.actions)}
 
 
-def _parse_action(declaration: Declaration, names: ActionNames, piece: LogValue) -> Sequence[int]:
-    if not isinstance(piece.data, str) or piece.data not in names:
+def _parse_action(declaration: Declaration, names: ActionNames, value: LogValue) -> Sequence[int]:
+    if not isinstance(value.data, str) or value.data not in names:
         raise CallError(
             "log/unknown-action",
-            f"`{declaration.name}` has no action {json.dumps(piece.data)} under these constants",
+            f"`{declaration.name}` has no action {json.dumps(value.data)} under these constants",
             why="`action` must name the action of the spec that the logged step corresponds to.",
-            instead=f"{suggestion(str(piece.data), names)} Leave `action` out where it is not known.",
-            at=piece.at,
+            instead=f"{suggestion(str(value.data), names)} Leave `action` out where it is not known.",
+            at=value.at,
         )
-    return names[piece.data]
+    return names[value.data]
 
 
 def _parse_arguments(action: Action, logged: LogValue | None) -> KnownArguments:
@@ -238,29 +238,28 @@ def _find_candidate_actions(
         except CallError as error:
             if error.problem.code == "trace/outside-type":
                 raise  # with larger bounds it might be this action
-            failure = (
-                failure if failure is not None and error.problem.code == "log/unknown-argument" else error
-            )
+            if failure is None or error.problem.code != "log/unknown-argument":
+                failure = error
     if not candidates and failure is not None:
         raise failure
     return candidates
 
 
-def _parse_time(piece: LogValue) -> int | float | None:
+def _parse_time(value: LogValue) -> int | float | None:
     """Return a line's numeric timestamp. A textual timestamp gives None, since the loggers' clocks may not be
     synchronised.
     """
-    if isinstance(piece.data, str):
+    if isinstance(value.data, str):
         return None
-    if isinstance(piece.data, bool) or not isinstance(piece.data, int | float):
+    if isinstance(value.data, bool) or not isinstance(value.data, int | float):
         raise CallError(
             "log/bad-time",
-            f"`time` is {json.dumps(piece.data)}, which is not a number",
+            f"`time` is {json.dumps(value.data)}, which is not a number",
             why="Timestamps are compared to merge several logs into one order.",
             instead="Write a number, in any unit that all logs share, or leave `time` out.",
-            at=piece.at,
+            at=value.at,
         )
-    return piece.data
+    return value.data
 
 
 def is_timestamped(events: Sequence[Sequence[Event]]) -> bool:

@@ -57,7 +57,7 @@ def _validate(mapping: MappingClass, logs: Sequence[Log], meter: Meter) -> Valid
     stopped: str | None = None
     refusal: Refusal | None = None
     try:
-        refusal = run.refusal()
+        refusal = run.find_refusal()
     except OutOfBudget as error:
         stopped = error.reason
     return Validation(
@@ -143,7 +143,7 @@ class _Replay:
                 self.nodes[entry.node] = self.mapping(entry.node, together)
             self.remaining.setdefault(entry.node, deque()).append(entry)
 
-    def refusal(self) -> Refusal | None:
+    def find_refusal(self) -> Refusal | None:
         """Replay all lines, and return the first one that is not explained, or None."""
         for entry in self.entries:
             if self.meter.due() and (
@@ -152,9 +152,9 @@ class _Replay:
                 raise OutOfBudget(stopped)
             names = [entry.node]
             while names:
-                wrong = self._catch_up(names.pop(), entry.position)
-                if wrong is not None:
-                    return self._blame(*wrong)
+                failure = self._catch_up(names.pop(), entry.position)
+                if failure is not None:
+                    return self._blame(*failure)
                 names += self._wake_nodes()
         return self._blame(None, None) if self.waiting else None
 
@@ -212,7 +212,7 @@ class _Replay:
             raise _incomplete_log_error(
                 f"a message is received, but the logs have no line from node {silent[0]}", first
             )
-        return _refusal(first, "a message is received before any node has sent it")
+        return _build_refusal(first, "a message is received before any node has sent it")
 
     def _is_never_sent(self, name: str, missing: NotSent) -> bool:
         """True if no remaining line of another node contains the message that a node is waiting for."""
@@ -228,7 +228,7 @@ class _Replay:
         if not isinstance(error, NotExplained):
             frame = traceback.extract_tb(error.__traceback__)[-1]
             at = f"{frame.filename.rpartition('/')[2]}:{frame.lineno}"
-            return _refusal(
+            return _build_refusal(
                 entry,
                 f"the protocol raises an error on this line: {type(error).__name__}: {error} ({at})",
                 why,
@@ -239,7 +239,7 @@ class _Replay:
             for path, value in expected.items()
             if logged.get(path) != value
         ]
-        return _refusal(entry, error.why, (*why, *([DIFFERENCES_HEADING] if changes else [])), changes)
+        return _build_refusal(entry, error.why, (*why, *([DIFFERENCES_HEADING] if changes else [])), changes)
 
 
 def _incomplete_log_error(what: str, entry: NodeLine) -> CallError:
@@ -264,7 +264,7 @@ def _mapping_error(node: LoggedNode[Any, Any], error: Exception, entry: NodeLine
     )
 
 
-def _refusal(
+def _build_refusal(
     entry: NodeLine, what: str, why: Sequence[str] = (), differences: Sequence[Change] = ()
 ) -> Refusal:
     text = json.dumps(entry.event, ensure_ascii=False)
@@ -310,5 +310,5 @@ def _format_call(frame: FrameType) -> str:
     code = frame.f_code
     names = code.co_varnames[1 : code.co_argcount]
     shown = [(name, show(frame.f_locals[name])) for name in names if name in frame.f_locals]
-    given = ", ".join(f"{name}={text}" for name, text in shown if len(text) <= MAX_ARGUMENT_LENGTH)
-    return f"{code.co_name}({given})"
+    arguments = ", ".join(f"{name}={text}" for name, text in shown if len(text) <= MAX_ARGUMENT_LENGTH)
+    return f"{code.co_name}({arguments})"

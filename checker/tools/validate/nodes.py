@@ -67,14 +67,14 @@ def validate(
     With `any_order`, the effects of a step may be in another order. A handler that iterates over a set produces
     them in an order that differs between processes.
     """
-    followers = {}
+    replayers = {}
     for node, log in logs.items():
-        follower = NodeReplayer(confine_methods(protocol), node, digest, any_order=any_order)
-        failure = follower.replay(log)
+        replayer = NodeReplayer(confine_methods(protocol), node, digest, any_order=any_order)
+        failure = replayer.replay(log)
         if failure is not None:
             return failure
-        followers[node] = follower
-    return check_causal_order(followers)
+        replayers[node] = replayer
+    return check_causal_order(replayers)
 
 
 @define
@@ -126,8 +126,8 @@ class NodeReplayer:
                 )
             if recovered != with_last:
                 lost = self.turns.pop()
-                if left := [(index, entry) for index, entry in lost if entry.early]:
-                    self.turns.append(left)  # others may have received these messages
+                if sent_early := [(index, entry) for index, entry in lost if entry.early]:
+                    self.turns.append(sent_early)  # others may have received these messages
         self.states = dict(started.states)
         self.before = dict(self.states)
         self.discarded -= self.states.keys()  # a crash has lost the turn in which they were forgotten

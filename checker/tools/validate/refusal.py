@@ -137,5 +137,5 @@ def select_relevant_fields(
     differing = {re.split(r"[.\[]", change.path)[0] for item in refusals for change in item.differences}
     visible = system.processes.visible(state)
     fields = [(name, getattr(visible, name)) for name, _ in system.processes.state_type.fields]
-    chosen = [(n, v) for n, v in fields if n in differing or n in guarded]
+    chosen = [(name, value) for name, value in fields if name in differing or name in guarded]
     return tuple(chosen or fields)

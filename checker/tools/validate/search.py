@@ -183,9 +183,9 @@ class LogSearch:
         lines = list(self.next_lines(node))
         for unlogged, state in self._skip_steps(node.state):
             for log, event in lines:
-                places = (*node.positions[:log], node.positions[log] + 1, *node.positions[log + 1 :])
+                positions = (*node.positions[:log], node.positions[log] + 1, *node.positions[log + 1 :])
                 for taken, after in self._matching_steps(event, state):
-                    yield (*unlogged, taken), Node(places, after)
+                    yield (*unlogged, taken), Node(positions, after)
 
     def _expand_after_last_line(self, node: Node) -> Iterator[tuple[SearchPath, Node]]:
         """Yield the implicit steps, by which a process may still finish."""
@@ -197,12 +197,12 @@ class LogSearch:
         the earliest.
         """
         heads = [
-            (n, log[at])
-            for n, (log, at) in enumerate(zip(self.logs, node.positions, strict=True))
+            (index, log[at])
+            for index, (log, at) in enumerate(zip(self.logs, node.positions, strict=True))
             if at < len(log)
         ]
         earliest = min((event.time or 0 for _, event in heads), default=0) if self._timed else None
-        return (head for head in heads if earliest is None or (head[1].time or 0) == earliest)
+        return ((index, event) for index, event in heads if earliest is None or (event.time or 0) == earliest)
 
     # -- steps --
 

@@ -117,9 +117,7 @@ def _validate(request: ValidationRequest) -> Validation:
     events = parse_events(declaration, request.logs, request.meter.poll)
     names_actions = all(not event.is_observation for log in events for event in log)
     skip = request.skip if request.skip is not None else 0 if names_actions else DEFAULT_SKIP
-    return _Validator(
-        request, declaration, system, initial, events, skip, is_timestamped(events)
-    ).validation()
+    return _Validator(request, declaration, system, initial, events, skip, is_timestamped(events)).run()
 
 
 @frozen(eq=False)
@@ -134,7 +132,7 @@ class _Validator:
     skip: int
     timed: bool
 
-    def validation(self) -> Validation:
+    def run(self) -> Validation:
         """Search for a matching behaviour, and prefer one that assumes no steps."""
         search = self._search()
         path = search.run()
@@ -143,7 +141,7 @@ class _Validator:
                 failure = self._report_failure(search)
             if failure.explained == failure.lines and not search.stopped:
                 # Only the final state is lacking, which must not hide a violation on the way.
-                prefix = evolve(self, request=evolve(self.request, final=False)).validation()
+                prefix = evolve(self, request=evolve(self.request, final=False)).run()
                 if prefix.verdict == "violated":
                     return prefix
             return failure
@@ -267,9 +265,9 @@ class _Validator:
 
     def _notes(self) -> tuple[str, ...]:
         """Return notes on ignored input, and on timestamps that could not be used."""
-        return (*describe_ignored(self.request.logs), *self._times())
+        return (*describe_ignored(self.request.logs), *self._note_unused_times())
 
-    def _times(self) -> Iterator[str]:
+    def _note_unused_times(self) -> Iterator[str]:
         events = [event for log in self.events for event in log]
         untimed = next((event for event in events if event.time is None), None)
         if len(self.events) < 2 or untimed is None or not any("time" in event.line.data for event in events):

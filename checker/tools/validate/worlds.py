@@ -169,7 +169,7 @@ class Replay:
         # The model starts all nodes in one step. Nodes with seeded states restart instead.
         if world is None or _has_just_booted(model, world):
             booted = {*model.every(type(self._order[0][0]))}
-            first_steps = [self._lost(me, model.start(me, model.boot(me))[1]) for me in booted]
+            first_steps = [self._list_lost(me, model.start(me, model.boot(me))[1]) for me in booted]
             world = world or Cluster.boots(model, frozenset().union(*first_steps))
         yield None, None, world
         queues: dict[Any, deque[tuple[int, Stepped | None]]] = defaultdict(deque)
@@ -202,7 +202,7 @@ class Replay:
         return [("crashes", crashed), (entry.event, self._step(crashed, me, entry))]
 
     def _step(self, world: Any, me: Any, entry: Stepped) -> Any:
-        begun: Any
+        occurrence: Any
         arguments: tuple[Any, ...]
         match entry.event:
             case Receive(sender, message):
@@ -211,22 +211,22 @@ class Replay:
                     raise OutsideModel("the network of the model cannot deliver a message at that point")
                 stays = self._model.duplicating and self._is_delivered_again(packet)
                 action, arguments = "network_delivers_a_copy" if stays else "network_delivers", (packet,)
-                begun = Copy(packet) if stays else packet
+                occurrence = Copy(packet) if stays else packet
             case Timeout(timer):
-                action, arguments, begun = "timer_fires", (me, timer), Firing(me, timer)
+                action, arguments, occurrence = "timer_fires", (me, timer), Firing(me, timer)
             case Request(command):
-                action, arguments, begun = "client_requests", (me, command), Asking(me, command)
+                action, arguments, occurrence = "client_requests", (me, command), Asking(me, command)
             case _:
-                action, arguments, begun = "node_restarts", (me,), Starting(me)
+                action, arguments, occurrence = "node_restarts", (me,), Starting(me)
         after = self._take(action, world, *arguments)
         if self._digest(after.nodes[me]) != entry.after:
             raise OutsideModel("a step of the model leads a node to another state")
         if isinstance(entry.event, Receive):
             self._copies[self._due[entry.event.sender, me].popleft()] -= 1
         # The journal may have the effects in another order.
-        _, _, (_, effects) = self._model.begun_step(world, begun)
-        lost = self._lost(me, effects)
-        return self._take("network_loses", world, begun, lost) if lost else after
+        _, _, (_, effects) = self._model.begun_step(world, occurrence)
+        lost = self._list_lost(me, effects)
+        return self._take("network_loses", world, occurrence, lost) if lost else after
 
     def _take(self, action: str, world: Any, *arguments: Any) -> Any:
         method = getattr(self._model, action)
@@ -239,7 +239,7 @@ class Replay:
         due = self._due[packet.sender, packet.to]
         return len(due) > 1 and due[1] == packet if self._model.fifo else self._copies[packet] > 1
 
-    def _lost(self, me: Any, effects: Sequence[Any]) -> frozenset[Any]:
+    def _list_lost(self, me: Any, effects: Sequence[Any]) -> frozenset[Any]:
         """Return the messages of a step that never arrive. Without `lossy`, they stay in flight instead."""
         return frozenset(
             Outgoing(me, index, effect.to)
