@@ -19,6 +19,7 @@ from impl.services.store.replicated import Replicated
 from impl.services.store.simulated_changes import Change
 from impl.services.store.watching import Keys, Watcher
 from impl.simulation.cluster import Cluster, Host, Parts
+from impl.simulation.protocols import NullCaller
 from impl.simulation.services import ServiceSubject
 from impl.simulation.users import Event, History, User
 from impl.timers import Delays
@@ -208,16 +209,6 @@ class SimulatedWatcher:
         if self._service is not None:
             self._watcher = Watcher(Keys("", prefix=True), self._revision)
             self._service.watchers.add(self._watcher)
-
-
-class NullCaller:
-    """A caller that discards the outcome of its request."""
-
-    def answer(self, answer: Any) -> None:
-        """Ignore the reply."""
-
-    def refuse(self, *, done: bool | None) -> None:
-        """Ignore the failure."""
 
 
 class SimulatedStore(ServiceSubject):
