@@ -35,29 +35,21 @@ def invocation_event(process: int, time: float, operation: op.Operation) -> Even
 def completion_event(process: int, time: float, operation: op.Operation, answer: op.Answer | None) -> Event:
     """Return the history event for the completion of an operation. `answer` is None if the outcome is unknown."""
     invocation = _encode_operation(operation)
+
+    def event(type_: str, result: Event) -> Event:
+        return {"process": process, "type": type_, "time": time, **invocation, **result}
+
     if answer is None or isinstance(answer, op.Expired | op.Passed):
-        return {"process": process, "type": "info", "time": time, **invocation}
+        return event("info", {})
     expected = invocation.pop("version", None)
     is_mismatch = isinstance(answer, op.Missing) and expected is not None  # counts as a revision mismatch
     if is_mismatch or isinstance(answer, op.Conflict):
-        return {"process": process, "type": "ok", "time": time, **invocation, "value": False}
+        return event("ok", {"value": False})
     if isinstance(answer, op.Held | op.Full | op.TooLarge | op.TooMuch | op.Mistaken):
-        return {"process": process, "type": "fail", "time": time, **invocation}
+        return event("fail", {})
     if isinstance(operation, op.Transact) and isinstance(answer, op.Committed | op.Unmet):
-        return {
-            "process": process,
-            "type": "ok",
-            "time": time,
-            **invocation,
-            **_encode_result(operation, answer),
-        }
-    return {
-        "process": process,
-        "type": "ok",
-        "time": time,
-        **invocation,
-        **_encode_answer(answer, invocation),
-    }
+        return event("ok", _encode_result(operation, answer))
+    return event("ok", _encode_answer(answer, invocation))
 
 
 def _encode_operation(operation: op.Operation) -> Event:
