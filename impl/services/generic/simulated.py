@@ -18,10 +18,8 @@ from specs.store import operations as op
 KEYS = "xy"
 
 
-class CausalUser(StoreUser):
-    """A causal store client that sticks to one replica, since causal consistency holds per replica."""
-
-    model = "causal"
+class KeyValueUser(StoreUser):
+    """A client of a service that has gets, puts and deletions, but no revisions."""
 
     @classmethod
     def drawn(cls, rng: Random) -> op.Operation:
@@ -35,6 +33,19 @@ class CausalUser(StoreUser):
             op.Delete(key),
         ]
         return rng.choice(operations)
+
+    def learn(self, answer: Any) -> None:
+        """Record the reply in the store's format, with revision 0."""
+        if isinstance(self.left[0], op.Put | op.Delete):
+            self.end(op.Written(0))
+        else:
+            self.end(op.Missing() if answer.value is None else op.Entry(answer.value, 0))
+
+
+class CausalUser(KeyValueUser):
+    """A causal store client that sticks to one replica, since causal consistency holds per replica."""
+
+    model = "causal"
 
     def hosts(self) -> list[Host]:
         """Return the one replica that this client uses."""
@@ -52,18 +63,9 @@ class CausalUser(StoreUser):
             case _:
                 return "", causal.Read(operation.key)
 
-    def learn(self, answer: causal.Answer) -> None:
-        """Record the reply in the store's format."""
-        self.end(to_store_answer(self.left[0], answer.value))
 
-
-class RegisterUser(StoreUser):
+class RegisterUser(KeyValueUser):
     """A register client that tries nodes until it finds the primary."""
-
-    @classmethod
-    def drawn(cls, rng: Random) -> op.Operation:
-        """Generate the same operations as a client of the causal store."""
-        return CausalUser.drawn(rng)
 
     def command(self, host: Host) -> tuple[str, failover.Command]:
         """Translate the next operation into a protocol command. Each key is a separate register."""
@@ -75,17 +77,6 @@ class RegisterUser(StoreUser):
             case op.Get(key):
                 return key, failover.Read()
         raise ValueError(f"a register does not support {self.left[0]}")
-
-    def learn(self, answer: failover.Copy) -> None:
-        """Record the reply in the store's format."""
-        self.end(to_store_answer(self.left[0], answer.value))
-
-
-def to_store_answer(operation: op.Operation, value: Any) -> op.Answer:
-    """Convert a reply to the store's format, with revision 0."""
-    if isinstance(operation, op.Put | op.Delete):
-        return op.Written(0)
-    return op.Missing() if value is None else op.Entry(value, 0)
 
 
 def causal_store() -> ServiceSubject:
