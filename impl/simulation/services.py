@@ -12,7 +12,7 @@ from impl.cluster.settings import Timing
 from impl.services.assembly import Assembly, NodeConfig
 from impl.services.registry import assemble
 from impl.simulation.cluster import Cluster, Parts
-from impl.simulation.users import History, User, start_all
+from impl.simulation.users import History, User
 from impl.storage.archive import Archive
 from impl.timers import Delays
 
@@ -68,11 +68,13 @@ class ServiceSubject:
             self._user(cluster, name, [operation for client, operation in work if client == name], history)
             for name in range(USERS)
         ]
-        idle, over = start_all(users), False
+        for user in users:
+            user.send_request()
+        over = False
 
         def done() -> bool:
             nonlocal over
-            over = over or (idle() and self._user.over(cluster, history))
+            over = over or (not any(user.left for user in users) and self._user.over(cluster, history))
             return over
 
         return done

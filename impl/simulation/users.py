@@ -6,7 +6,7 @@ The resulting history is in the format of `quorate history check` (docs/historie
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from functools import partial
 from random import Random
 from typing import Any, ClassVar
@@ -58,11 +58,6 @@ class User(ABC):
         self.name = name
         self.history = history
         self.left = [*work]
-
-    @property
-    def idle(self) -> bool:
-        """True once all operations have finished."""
-        return not self.left
 
     # -- for subclasses --
 
@@ -142,10 +137,3 @@ class User(ABC):
     def _note(self, event: Event | None) -> None:
         if event is not None:
             self.history.append(event)
-
-
-def start_all(users: Sequence[User]) -> Callable[[], bool]:
-    """Start the clients. Returns a function that is true once all have finished."""
-    for user in users:
-        user.send_request()
-    return lambda: all(user.idle for user in users)
