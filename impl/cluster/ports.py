@@ -13,6 +13,7 @@ import socket
 import tempfile
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager, suppress
+from itertools import islice
 from pathlib import Path
 from random import SystemRandom
 from typing import IO
@@ -105,14 +106,9 @@ def _holds(holder: str, port: str) -> bool:
 
 
 def _free(count: int, held: Collection[str]) -> list[int]:
-    ports: list[int] = []
     candidates = [port for port in port_range() if str(port) not in held]
     SystemRandom().shuffle(candidates)
-    for port in candidates:
-        if len(ports) == count:
-            break
-        if is_free(port):
-            ports.append(port)
+    ports = [*islice(filter(is_free, candidates), count)]
     if len(ports) < count:
         raise CallError(
             "cluster/no-ports",
