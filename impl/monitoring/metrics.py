@@ -59,21 +59,13 @@ class Latency:
         return round(1000 * sorted(self._latest)[int(share * (len(self._latest) - 1))], 1)
 
 
-def _answers() -> Latency:
-    return Latency("answer", "How long clients waited for an answer.")
-
-
-def _writes() -> Latency:
-    return Latency("disk", "Time to write a batch of state changes to disk.")
-
-
 @define
 class NodeMetrics:
     """The metrics that every node has, whatever its service."""
 
     turns: int = 0
-    answers: Latency = Factory(_answers)
-    writes: Latency = Factory(_writes)
+    answers: Latency = Factory(lambda: Latency("answer", "How long clients waited for an answer."))
+    writes: Latency = Factory(lambda: Latency("disk", "Time to write a batch of state changes to disk."))
     traffic: Traffic = Factory(Traffic)
     # Nodes that have lost their data, or could do so undetected.
     memories: Callable[[], dict[str, Any]] = dict
