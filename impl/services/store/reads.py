@@ -19,7 +19,7 @@ from typing import Any
 from checker.lang import Request
 from impl.calls import REQUEST_TIMEOUT_S, Caller
 from impl.host import Busy, Host
-from impl.monitoring.metrics import NodeMetrics
+from impl.monitoring.metrics import Latency
 from impl.node import Input
 from specs.consensus.raft.reads import Read
 
@@ -33,9 +33,10 @@ Waiting = list[tuple[float, Caller]]
 class Round:
     """A batch of reads that share one confirmation round. The node sees it as a single caller."""
 
-    def __init__(self, reads: Waiting, owner: Reads) -> None:
+    def __init__(self, reads: Waiting, owner: Reads, latency: Latency) -> None:
         self.reads = reads
         self._owner = owner
+        self._latency = latency
 
     def answer(self, answer: Any) -> None:
         """Deliver the state to each client in a separate callback, so that one failing connection cannot
@@ -44,7 +45,7 @@ class Round:
         now, loop = time.perf_counter(), asyncio.get_running_loop()
         for arrived, caller in self.reads:
             loop.call_soon(caller.answer, answer)
-            self._owner.figures.answers.observe(now - arrived)
+            self._latency.observe(now - arrived)
         self._owner.end(self)
 
     def refuse(self, *, done: bool | None) -> None:
@@ -63,11 +64,6 @@ class Reads:
         self._round: Round | None = None
         self._queued: Waiting = []
         self._check_scheduled = False
-
-    @property
-    def figures(self) -> NodeMetrics:
-        """The node's metrics."""
-        return self._host.metrics
 
     def __len__(self) -> int:
         """Return the number of pending reads."""
@@ -95,7 +91,7 @@ class Reads:
         """Submit one read request for all queued reads, unless a round is in flight."""
         if self._round is not None or not self._queued:
             return
-        self._round, self._queued = Round(self._queued, self), []
+        self._round, self._queued = Round(self._queued, self, self._host.metrics.answers), []
         try:
             self._host.submit(Input("", Request(Read()), self._round))
         except Busy:
