@@ -15,6 +15,7 @@ from __future__ import annotations
 import shutil
 import time
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 from typing import Any, cast
 
@@ -96,11 +97,9 @@ def seed_nodes(
     names = tuple(cluster.nodes)
     identity = certificates.identity(folder / files.AUTHORITY)
     first = assemble(NodeConfig(names[0], names, dict.fromkeys(names, ""), cluster.timing, ""))
-    disk = SQLiteDisk(folder / names[0], Owner(cluster=identity))  # a node adds its name when it starts
-    try:
+    # A node adds its name to the owner when it starts.
+    with closing(SQLiteDisk(folder / names[0], Owner(cluster=identity))) as disk:
         disk.write(records(first, state))
-    finally:
-        disk.close()
     progress(1 / 2)
     for done, name in enumerate(names, 1):
         if name != names[0]:
