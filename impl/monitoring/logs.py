@@ -98,7 +98,7 @@ class LibraryLogHandler(logging.Handler):
         self._log(record.getMessage().strip(), level=level, by=record.name, exc_info=record.exc_info)
 
 
-def logger(node: str, level: str = "info") -> Log:
+def logger(node: str) -> Log:
     """Configure logging and return the log function for a node."""
     structlog.configure(
         processors=[
@@ -107,7 +107,7 @@ def logger(node: str, level: str = "info") -> Log:
             structlog.processors.format_exc_info,
             structlog.processors.JSONRenderer(default=str),
         ],
-        wrapper_class=structlog.make_filtering_bound_logger(level),
+        wrapper_class=structlog.make_filtering_bound_logger("info"),
         logger_factory=structlog.WriteLoggerFactory(cast(TextIO, StandardError())),
     )
     bound = structlog.get_logger(node=node)

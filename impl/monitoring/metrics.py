@@ -86,13 +86,13 @@ class NodeMetrics:
         }
 
 
-def exposition(status: Mapping[str, Any], figures: NodeMetrics, vitals: Vitals | None = None) -> str:
+def exposition(status: Mapping[str, Any], figures: NodeMetrics, vitals: Vitals) -> str:
     """Render a node's metrics, and every number in its service's status, in the Prometheus text format."""
     registry = CollectorRegistry()
     for latency in (figures.answers, figures.writes):
         registry.register(latency.histogram)
     registry.register(CounterCollector(status, figures))
-    registry.register(HealthCollector(figures, vitals or Vitals()))
+    registry.register(HealthCollector(figures, vitals))
     ProcessCollector(registry=registry)
     return generate_latest(registry).decode()
 

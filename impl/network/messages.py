@@ -65,8 +65,8 @@ class Inbox:
         frames: FrameReader,
         *,
         released: bool,
-        is_stale: Callable[[], bool] = lambda: False,
-        is_redundant: Callable[[Any], bool] = lambda message: False,
+        is_stale: Callable[[], bool],
+        is_redundant: Callable[[Any], bool],
     ) -> None:
         """Deliver a peer's messages until its connection closes or is stale.
 

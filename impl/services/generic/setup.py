@@ -51,7 +51,6 @@ def assemble_protocol(
     delays: Delays | None = None,
     reads_back: bool = True,
     title: str = "",
-    doc: str = "",
 ) -> Assembly:
     """Build a node that runs `protocol`, whose node sort must have one member for each node in `config`.
 
@@ -76,7 +75,7 @@ def assemble_protocol(
         by_path = {route.path: route for route in (*gateway.routes, *routes(gateway))}
         return application(
             title or f"Quorate {type(protocol).__name__}",
-            doc or type(protocol).__doc__ or "",
+            type(protocol).__doc__ or "",
             [*by_path.values()],
             host,
             lambda: {"role": "node", **status(gateway), "failed steps": node.failures},
