@@ -163,7 +163,8 @@ class Replicated(Service):
         A leader that faces a long compaction first tries once to transfer leadership. Its followers have been
         compacting all along, so they can serve clients meanwhile.
         """
-        due = compactions(self._node.me, server, *self._limits(server))
+        size, retained = self._uncompacted_bytes(server), self._entries_to_retain(server)
+        due = compactions(self._node.me, server, size, self.max_log, self.patience, retained)
         if not due or server.role is not Role.LEADER or self._earlier_keys < MANY_KEYS:
             return due
         if server.handover is not Handover.NONE:
@@ -180,12 +181,12 @@ class Replicated(Service):
         names, voters, connected = self._roster.names, self._roster.members.voters, self.connected()
         return 2 * sum(names.get(node) in connected for node in voters - {self._node.me}) > len(voters)
 
-    def _limits(self, server: StoreState) -> tuple[int, int, int, int]:
-        """Return the `size`, `max_log`, `patience` and `min_retained` arguments for `compactions`."""
+    def _uncompacted_bytes(self, server: StoreState) -> int:
+        """Return the size that counts towards the next compaction: the applied commands and the keys they changed."""
         key_bytes = KEY_BYTES * len(self._keys)
         if key_bytes > MAX_BYTES and self._has_lagging_peer(server):
             key_bytes = MAX_BYTES  # makes compaction due without using up the wait for the lagging node
-        return self._bytes + key_bytes, self.max_log, self.patience, self._entries_to_retain(server)
+        return self._bytes + key_bytes
 
     def _has_lagging_peer(self, server: StoreState) -> bool:
         """True if a connected server is missing committed entries."""
