@@ -198,7 +198,7 @@ class Membership:
         self._require_leader()
         if not await self._wait_until(lambda: self._roster.is_settled):
             self._require_leader()
-            silent = ", ".join(self._names(await self._find_unresponsive(self._roster.members.voters)))
+            silent = self._format_names(await self._find_unresponsive(self._roster.members.voters))
             raise HTTPException(
                 409, f"not done: another change is in progress, and {silent or 'a node'} does not answer"
             )
@@ -263,7 +263,7 @@ class Membership:
         """
         silent = await self._find_unresponsive(voters, stopping)
         if 2 * (len(voters) - len(silent)) <= len(voters):
-            names = ", ".join(self._names(silent))
+            names = self._format_names(silent)
             left = counted(len(voters) - len(silent), "node")
             raise HTTPException(
                 409,
@@ -296,8 +296,8 @@ class Membership:
             await asyncio.sleep(POLL_S)
         return True
 
-    def _names(self, nodes: Iterable[Node]) -> list[str]:
-        return [str(self._roster.name(node)) for node in nodes]
+    def _format_names(self, nodes: Iterable[Node]) -> str:
+        return ", ".join(str(self._roster.name(node)) for node in nodes)
 
 
 def _validate_address(text: str) -> str:
