@@ -85,9 +85,7 @@ class Server:
         began = clock()
         self._draining.leaving = True
         await self._stop_listening()
-        while clock() < began + (
-            DRAIN_S if self._has_pending_request() else IDLE_S if self._is_open() else MIN_DRAIN_S
-        ):
+        while clock() < began + self._drain_timeout():
             await asyncio.sleep(0.01)
 
     async def close(self) -> None:
@@ -118,13 +116,11 @@ class Server:
                 self._register(client, host)
         self.listener.close()
 
-    def _has_pending_request(self) -> bool:
-        """True if any request is in flight."""
-        return any(connection.has_pending_request() for connection in self._connections)
-
-    def _is_open(self) -> bool:
-        """True if any client is connected or connecting."""
-        return bool(self._connections or self._tasks)
+    def _drain_timeout(self) -> float:
+        """Return the seconds that draining may last, given the clients that are still connected or connecting."""
+        if any(connection.has_pending_request() for connection in self._connections):
+            return DRAIN_S
+        return IDLE_S if self._connections or self._tasks else MIN_DRAIN_S
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
         task = asyncio.create_task(work)
