@@ -209,7 +209,7 @@ def draw_operation(rng: Random, value: str) -> op.Operation:
         op.Delete(key),
         op.Add(key, 1),
     ]
-    return operations[rng.choices(range(5), [4, 4, 6, 1, 3])[0]]
+    return rng.choices(operations, weights=[4, 4, 6, 1, 3])[0]
 
 
 def draw_with_transactions(rng: Random, value: str) -> op.Operation:
