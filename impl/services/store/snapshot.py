@@ -64,6 +64,8 @@ class Applied:
         """Apply entries and return the new state and each entry's result. `on_request` gets the states before
         and after each request.
         """
+        if not entries:
+            return self, []
         state, configuration, answers = self.state, self.configuration, list[Any]()
         for entry in entries:
             if isinstance(entry.command, Configuration):
@@ -73,8 +75,6 @@ class Applied:
                 state, answer = self.apply(state, entry.command)
                 on_request(before, state)
             answers.append(answer)
-        if not entries:
-            return self, []
         return Applied(self.apply, state, self.length + len(entries), entries[-1], configuration), answers
 
 
