@@ -91,7 +91,7 @@ def decode_vector(data: bytes) -> Vector:
 
 
 def require_vector(vector: Any) -> Vector:
-    """Return a copy of a version vector, or raise ValueError if it is none."""
+    """Return a copy of a version vector, or raise ValueError if it is not one."""
     if isinstance(vector, Mapping) and all(
         isinstance(site, str) and type(count) is int and count >= 0 for site, count in vector.items()
     ):

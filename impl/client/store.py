@@ -243,8 +243,8 @@ class Store:
                     lease.mark_lost()
             raise LeaseLost(error_message(response))
         entries = {
-            key: None if found is None else Entry(value_from_json(found) or b"", found["revision"])
-            for key, found in body["entries"].items()
+            key: None if entry is None else Entry(value_from_json(entry) or b"", entry["revision"])
+            for key, entry in body["entries"].items()
         }
         if not response.is_success:
             failed = {each["key"]: each["revision"] for each in body["failed"]}

@@ -152,8 +152,8 @@ class Identities:
         """
         if "" not in {introduction.cluster, self.cluster} and introduction.cluster != self.cluster:
             raise Malformed(f"{introduction.name} belongs to another cluster")
-        name, me = introduction.name, introduction.known.get(self.me)
-        if me is not None and me.born != self.known[self.me].born:
+        name, own_identity = introduction.name, introduction.known.get(self.me)
+        if own_identity is not None and own_identity.born != self.known[self.me].born:
             raise self._refusal(self.me)
         if introduction.lost:
             raise self._refusal(name)
@@ -164,14 +164,14 @@ class Identities:
             raise self._refusal(name)
         others = {other: identity for other, identity in introduction.known.items() if other != self.me}
         others[name] = evolve(
-            claimed, knows=tuple(sorted(b for entry in introduction.known.values() for b in entry.born))
+            claimed, knows=tuple(sorted(born for entry in introduction.known.values() for born in entry.born))
         )
-        joined = {
+        merged = {
             other: self.known[other].merge(identity) if other in self.known else identity
             for other, identity in others.items()
         }
         self.refused.pop(name, None)
-        return {other: identity for other, identity in joined.items() if identity != self.known.get(other)}
+        return {other: identity for other, identity in merged.items() if identity != self.known.get(other)}
 
     def _refusal(self, name: str) -> DataLost:
         self.refused[name] = f"has lost its data: {REPLACE} {name_in(name)}"

@@ -17,8 +17,7 @@ from impl.node import Changes
 from impl.storage.disk import SQLiteDisk
 from impl.storage.integrity import Owner
 
-BITS = 64
-"""Size of a random incarnation id in bits."""
+INCARNATION_BITS = 64
 Write = Callable[[Changes], Coroutine[Any, Any, None]]
 """Durably writes records to a running node's disk."""
 
@@ -93,6 +92,6 @@ def create_guard(host: Host, disk: SQLiteDisk, owner: Owner, log: Log) -> Introd
     """
     identities = Identities(owner.node, owner.cluster, disk.find(PREFIX))
     if identities.is_new():
-        disk.write(identities.begin(f"{secrets.randbits(BITS):016x}"))
+        disk.write(identities.begin(f"{secrets.randbits(INCARNATION_BITS):016x}"))
         host.hold()
     return Introductions(identities, host.persist, host.halt, log)

@@ -61,15 +61,15 @@ def check_data(folder: Path, cluster: Settings) -> None:
     """
     if not (folder / BORN).exists():
         return
-    service, *nodes = (folder / BORN).read_text(encoding="utf-8").split("\n")
-    database, now = Files(folder).database, _lineage(folder, cluster)
+    service, *recorded = (folder / BORN).read_text(encoding="utf-8").split("\n")
+    database, configured = Files(folder).database, _lineage(folder, cluster)
     if service != cluster.service:
         raise DiskError(
             f"{folder} holds data of the service `{service}`, and cluster.toml says `{cluster.service}`"
         )
-    if nodes != now:
+    if recorded != configured:
         raise DiskError(
-            f"{folder} has the data of a cluster of {', '.join(nodes)}, and cluster.toml has {', '.join(now)}. "
+            f"{folder} has the data of a cluster of {', '.join(recorded)}, and cluster.toml has {', '.join(configured)}. "
             "A different list or order of nodes could overturn earlier decisions. Restore the original "
             "list, start the nodes, and move the data to a new cluster: `quorate cluster export FILE`, "
             "then `quorate cluster init --from FILE`."

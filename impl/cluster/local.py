@@ -63,10 +63,11 @@ def select_nodes(cluster: Settings, names: Sequence[str]) -> list[str]:
     """
     for name in names:
         if name not in cluster.nodes:
+            removed = name in cluster.began_with
             raise CallError(
                 "cluster/no-node",
                 f"there is no node `{name}` in this cluster",
-                why="It was removed." if (removed := name in cluster.began_with) else "",
+                why="It was removed." if removed else "",
                 instead=f"`quorate cluster add {name}` creates a new node with this name."
                 if removed
                 else suggestion(name, cluster.nodes),
@@ -94,12 +95,12 @@ def start(folder: Path, cluster: Settings, names: Sequence[str], *, tied: bool =
                     raise _cannot_write(folder / name, error) from error
     deadline = time.monotonic() + START_TIMEOUT_S
     failed = [name for name in startable if not _wait_until_listening(folder, name, deadline)]
-    others = [name for name in cluster.nodes if listens(folder, name)]
+    listening = [name for name in cluster.nodes if listens(folder, name)]
     if failed:
-        raise start_error(folder, failed[0], failed[1:], others)
+        raise start_error(folder, failed[0], failed[1:], listening)
     if lacking:
         first, *more = lacking.values()
-        for note in (*(error.problem.what for error in more), _format_running(others)):
+        for note in (*(error.problem.what for error in more), _format_running(listening)):
             first.add(note)
         raise first
 
@@ -138,8 +139,8 @@ def _wait_until_listening(folder: Path, name: str, deadline: float) -> bool:
 @contextmanager
 def _cluster_lock(folder: Path) -> Iterator[None]:
     """Lock the cluster while nodes are started, so that two commands do not start the same node."""
-    with (folder / FILE).open(encoding="utf-8") as shared:
-        fcntl.flock(shared, fcntl.LOCK_EX)
+    with (folder / FILE).open(encoding="utf-8") as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
         yield
 
 
@@ -163,7 +164,7 @@ def refusals(folder: Path, names: Sequence[str]) -> dict[str, str]:
 def _spawn(folder: Path, name: str, *, tied: bool) -> None:
     """Start a node's process and write its pid file, in case the process fails before writing it."""
     parent = [str(os.getpid())] if tied else []
-    write_atomically(folder / name / PID, "0\n")  # if that fails, no process has started
+    write_atomically(folder / name / PID, "0\n")  # fail on an unwritable folder before the process starts
     (folder / name / LOG).touch(mode=0o600)
     with (folder / name / LOG).open("ab") as log:
         process = subprocess.Popen(  # noqa: S603 - our own module
@@ -198,10 +199,10 @@ def start_error(folder: Path, name: str, more: Sequence[str], others: Sequence[s
 
 
 def _format_running(names: Sequence[str]) -> str:
-    run = ", ".join(f"`{name}`" for name in names)
+    listed = ", ".join(f"`{name}`" for name in names)
     return (
-        f"Nodes running on this machine: {run}."
-        if run
+        f"Nodes running on this machine: {listed}."
+        if listed
         else "No node of this cluster is running on this machine."
     )
 

@@ -22,9 +22,11 @@ class LogFile:
 
     def __init__(self, folder: Path, most: int, keeps: int) -> None:
         self._file = folder / FILE
-        self._most = most
+        self._max_bytes = most
         self._keeps = keeps
-        self._is_ours = self._is_current()  # in the foreground a node logs to a terminal, or to its parent
+        self._logs_to_file = (
+            self._is_current()
+        )  # in the foreground a node logs to a terminal, or to its parent
 
     def _is_current(self) -> bool:
         """True if standard error still points to the log file."""
@@ -35,10 +37,10 @@ class LogFile:
 
     def rotate_if_needed(self) -> None:
         """Rotate or reopen the file if necessary. On failure, keep the old file until the next call."""
-        if not self._is_ours:
+        if not self._logs_to_file:
             return
         is_current = self._is_current()
-        if is_current and not 0 < self._most <= os.fstat(ERR).st_size:
+        if is_current and not 0 < self._max_bytes <= os.fstat(ERR).st_size:
             return
         with suppress(OSError):
             if is_current:

@@ -26,7 +26,7 @@ SIZE_THRESHOLDS = (50, 75, 90, 95)
 """Percentages of the size limit at which a warning is logged."""
 HYSTERESIS = 5
 """Percentage points by which the size must drop below a warning threshold before that warning can repeat."""
-DAYS = (30, 14, 7, 3, 1, 0)
+EXPIRY_WARNING_DAYS = (30, 14, 7, 3, 1, 0)
 """Days before certificate expiry at which a warning is logged."""
 
 
@@ -35,10 +35,10 @@ class HealthLogger:
 
     def __init__(self, log: Log) -> None:
         self._log = log
-        self._trouble = STARTS  # the last problem logged
-        self._before, self._streak = STARTS, 0  # the last problem seen, and for how many checks
-        self._share = 0
-        self._days: tuple[datetime | None, int | None] = None, None
+        self._logged_trouble = STARTS
+        self._last_trouble, self._streak = STARTS, 0  # and for how many checks it has lasted
+        self._logged_threshold = 0
+        self._logged_expiry: tuple[datetime | None, int | None] = None, None  # the date, and the days left
 
     def update(self, vitals: Vitals, certificate_ends: datetime | None) -> None:
         """Log whatever has changed since the last check."""
@@ -50,11 +50,11 @@ class HealthLogger:
 
     def _log_readiness(self, trouble: str) -> None:
         """Log a change in readiness. A problem must last three checks, which is longer than an election takes."""
-        self._streak = self._streak + 1 if trouble == self._before else 1
-        self._before = trouble
-        if trouble == self._trouble or (trouble and self._streak < MIN_STREAK):
+        self._streak = self._streak + 1 if trouble == self._last_trouble else 1
+        self._last_trouble = trouble
+        if trouble == self._logged_trouble or (trouble and self._streak < MIN_STREAK):
             return
-        self._trouble = trouble
+        self._logged_trouble = trouble
         if trouble:
             self._log("not ready", level="warning", why=trouble)
         else:
@@ -62,21 +62,23 @@ class HealthLogger:
 
     def _log_size(self, vitals: Vitals) -> None:
         percent = 100 * vitals.size // vitals.limit
-        reached = max((share for share in SIZE_THRESHOLDS if share <= percent), default=0)
-        if reached > self._share:
+        reached = max((threshold for threshold in SIZE_THRESHOLDS if threshold <= percent), default=0)
+        if reached > self._logged_threshold:
             self._log("fills up", level="warning", percent=percent, bytes=vitals.size, limit=vitals.limit)
-        if reached > self._share or percent < self._share - HYSTERESIS:
-            self._share = reached
+        if reached > self._logged_threshold or percent < self._logged_threshold - HYSTERESIS:
+            self._logged_threshold = reached
 
     def _log_expiry(self, ends: datetime) -> None:
-        left = (ends - datetime.now(UTC)).total_seconds() / 86400
-        reached = min((days for days in DAYS if left <= days), default=None)
-        if (ends, reached) == self._days:
+        days_left = (ends - datetime.now(UTC)).total_seconds() / 86400
+        reached = min((days for days in EXPIRY_WARNING_DAYS if days_left <= days), default=None)
+        if (ends, reached) == self._logged_expiry:
             return
-        self._days = ends, reached
+        self._logged_expiry = ends, reached
         if reached is not None:
-            what = "certificate has expired" if reached == 0 else "certificate expires soon"
-            self._log(what, level="warning", at=f"{ends:%Y-%m-%d %H:%M} UTC", renew="quorate cluster certify")
+            event = "certificate has expired" if reached == 0 else "certificate expires soon"
+            self._log(
+                event, level="warning", at=f"{ends:%Y-%m-%d %H:%M} UTC", renew="quorate cluster certify"
+            )
 
 
 class Maintenance:
@@ -86,18 +88,18 @@ class Maintenance:
         self,
         disk: SQLiteDisk,
         log_file: LogFile,
-        notices: HealthLogger,
+        health_logger: HealthLogger,
         renewal: Renewal | None,
         vitals: Callable[[], Vitals],
-        figures: NodeMetrics,
+        metrics: NodeMetrics,
     ) -> None:
         """A cluster without TLS has no `renewal`."""
         self._disk = disk
         self._log_file = log_file
-        self._notices = notices
+        self._health_logger = health_logger
         self._renewal = renewal
         self._vitals = vitals
-        self._figures = figures
+        self._metrics = metrics
 
     async def run(self) -> None:
         """Run the checks until cancelled.
@@ -121,6 +123,6 @@ class Maintenance:
         self._log_file.rotate_if_needed()
         if self._renewal:
             await self._renewal.poll()
-            self._figures.certificate_ends = self._renewal.expiry
-        self._notices.update(self._vitals(), self._figures.certificate_ends)
+            self._metrics.certificate_ends = self._renewal.expiry
+        self._health_logger.update(self._vitals(), self._metrics.certificate_ends)
         notify("WATCHDOG=1")

@@ -83,9 +83,9 @@ class MembershipView:
 
     def summary(self) -> str:
         """Describe the number of voters and the size of a majority."""
-        votes = sum(map(self.votes, self.members))
-        majority = votes // 2 + 1
-        return f"{counted(votes, 'node')}, {majority} {'is' if majority == 1 else 'are'} a majority\n"
+        voters = sum(map(self.votes, self.members))
+        majority = voters // 2 + 1
+        return f"{counted(voters, 'node')}, {majority} {'is' if majority == 1 else 'are'} a majority\n"
 
 
 class Operator(Client):
@@ -182,11 +182,11 @@ def remove(folder: Path, name: str, report: Report) -> None:
         for label in reversed(labels):
             operator.dismiss(label)
         remaining = operator.fetch_membership()
-    rest = {other: node for other, node in cluster.nodes.items() if other != name}
-    settings_editor.update(folder, evolve(cluster, nodes=rest, began_with=membership.began_with))
+    other_nodes = {other: node for other, node in cluster.nodes.items() if other != name}
+    settings_editor.update(folder, evolve(cluster, nodes=other_nodes, began_with=membership.began_with))
     if (folder / name).is_dir():
-        end = time.monotonic() + EXIT_WAIT_S
-        while local.running(folder, name) is not None and time.monotonic() < end:
+        deadline = time.monotonic() + EXIT_WAIT_S
+        while local.running(folder, name) is not None and time.monotonic() < deadline:
             time.sleep(0.05)
         local.stop(folder, [name])
         (folder / name / REMOVED).touch(mode=0o600)
@@ -203,7 +203,7 @@ def _join(
 ) -> None:
     """Join a new node as a learner, wait for it to catch up, remove `old` if given, and promote the new node."""
     folder, cluster, membership = operator.folder, operator.cluster, operator.fetch_membership()
-    with _addresses(folder, cluster, membership, name, host) as addresses:
+    with _choose_addresses(folder, cluster, membership, name, host) as addresses:
         certificate = certificates.certify_new(folder, name, [LOCAL, "localhost", addresses.peers.host])
         request = {
             "name": name,
@@ -242,7 +242,7 @@ def _join(
 
 
 @contextmanager
-def _addresses(
+def _choose_addresses(
     folder: Path, cluster: Settings, membership: MembershipView, name: str, host: str | None
 ) -> Iterator[NodeSettings]:
     """Choose the peer and client addresses of a new node.

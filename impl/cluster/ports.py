@@ -31,6 +31,7 @@ EPHEMERAL_START = 32768
 PORT_LIMIT = 30_000
 """Start of the Kubernetes NodePort range, which nodes stay below."""
 SPAN = 10_000
+"""Number of ports from which nodes get theirs."""
 MIN_PORT = 1024
 """The lowest unprivileged port."""
 
@@ -60,8 +61,8 @@ def reserved(count: int, folder: Path | None = None) -> Iterator[list[int]]:
     holder = str(os.getpid() if folder is None else folder.resolve())
     with _open_registry() as file:
         lines = (line.rstrip("\n").partition(" ") for line in file or ())
-        held = {port: owner for port, _, owner in lines if _holds(owner, port)}
-        ports = _free(count, held)
+        held = {port: owner for port, _, owner in lines if _is_still_reserved(owner, port)}
+        ports = _pick_free_ports(count, held)
         if file:
             held |= dict.fromkeys(map(str, ports), holder)
             file.seek(0)
@@ -95,7 +96,7 @@ def _open_registry() -> Iterator[IO[str] | None]:
             file.close()
 
 
-def _holds(holder: str, port: str) -> bool:
+def _is_still_reserved(holder: str, port: str) -> bool:
     """True if a reservation is still valid: its process is alive, or its cluster still lists the port."""
     if holder.isdecimal():
         return psutil.pid_exists(int(holder))
@@ -105,7 +106,7 @@ def _holds(holder: str, port: str) -> bool:
         return False
 
 
-def _free(count: int, held: Collection[str]) -> list[int]:
+def _pick_free_ports(count: int, held: Collection[str]) -> list[int]:
     candidates = [port for port in port_range() if str(port) not in held]
     SystemRandom().shuffle(candidates)
     ports = [*islice(filter(is_free, candidates), count)]

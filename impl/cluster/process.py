@@ -89,16 +89,16 @@ def check(folder: Path, cluster: Settings, name: str, log: Log) -> None:
     """
     files.check(folder, cluster, name)
     lineage.check_membership(folder, cluster, name)
-    if others := files.restrict_permissions(folder, name):
-        log("others can read files of this node", level="warning", files=others)
+    if exposed := files.restrict_permissions(folder, name):
+        log("others can read files of this node", level="warning", files=exposed)
     lineage.check_data(folder / name, cluster)
 
 
 async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> RunningNode:
     """Assemble a node and start listening."""
-    own, authority, stem = cluster.nodes[name], folder / files.AUTHORITY, folder / name / "node"
+    addresses, authority, stem = cluster.nodes[name], folder / files.AUTHORITY, folder / name / "node"
     label = lineage.own_label(folder, name)
-    secure = certificates.load_security(authority, stem) if cluster.tls else Security(None, None)
+    security = certificates.load_security(authority, stem) if cluster.tls else Security(None, None)
     config = evolve(build_node_config(folder, cluster, label), log=log)
     parts = assemble(cluster.service, config)
 
@@ -132,51 +132,51 @@ async def start_node(folder: Path, cluster: Settings, name: str, log: Log) -> Ru
     guard: Guard = TRUSTING if parts.tolerates_disk_loss else create_guard(host, disk, owner, log)
     if parts.schema:
         guard = SchemaGuard(guard, parts.schema, label, parts.earlier_schema)
-    links = await open_links(cluster, label, parts, host, secure, guard, log)
+    links = await open_links(cluster, label, parts, host, security, guard, log)
 
-    with explain_bind_errors(name, "clients", own.clients):
+    with explain_bind_errors(name, "clients", addresses.clients):
         application = parts.application(host)
-        server = create_server(own.clients, application, stem if cluster.tls else None)
+        server = create_server(addresses.clients, application, stem if cluster.tls else None)
     host.metrics.refusals = server.refusals
 
-    async def connect_again() -> None:
+    async def reconnect() -> None:
         await links.close()
-        await links.open(own.peers)
+        await links.open(addresses.peers)
 
     upkeep = Maintenance(
         disk,
         LogFile(folder / name, cluster.logs.log * MEGABYTE, cluster.logs.files),
         HealthLogger(log),
-        Renewal(authority, stem, secure, partial(reload_certificate, server, stem), connect_again, log)
+        Renewal(authority, stem, security, partial(reload_certificate, server, stem), reconnect, log)
         if cluster.tls
         else None,
         application.state.vitals,
         host.metrics,
     )
-    log("starts", service=cluster.service, peers=str(own.peers), clients=str(own.clients))
+    log("starts", service=cluster.service, peers=str(addresses.peers), clients=str(addresses.clients))
     server.open()
     return RunningNode(parts, host, links, server, upkeep)
 
 
 async def open_links(
-    cluster: Settings, label: str, parts: Assembly, host: Host, secure: Security, guard: Guard, log: Log
+    cluster: Settings, label: str, parts: Assembly, host: Host, security: Security, guard: Guard, log: Log
 ) -> Links:
     """Open a node's peer links, and connect them to its membership and metrics."""
     name = name_in(label)
-    own, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
+    address, routes = cluster.nodes[name].peers, cluster.routes.get(name, {})
     peers = {other: node.peers for other, node in cluster.nodes.items()} | routes
-    links = Links(label, peers, secure, parts.codec, parts.message, host, log, guard, parts.downgrade)
+    links = Links(label, peers, security, parts.codec, parts.message, host, log, guard, parts.downgrade)
     links.is_ordered, links.on_disconnect = parts.schema is not None, host.note_peer_lost
     links.is_redundant = parts.is_redundant
     parts.service.released, host.peers_below = links.released, links.peers_below
-    with explain_bind_errors(name, "peers", own):
-        await links.open(own)
+    with explain_bind_errors(name, "peers", address):
+        await links.open(address)
     if parts.roster:
         links.roster = parts.roster
         parts.roster.subscribe(lambda members: links.set_peers(resolve_addresses(members, peers, routes)))
-    figures = host.metrics
-    figures.traffic, figures.memories, figures.progress = links.traffic, links.identity_status, links.progress
-    figures.connected, figures.missing = links.connected, links.missing
+    metrics = host.metrics
+    metrics.traffic, metrics.memories, metrics.progress = links.traffic, links.identity_status, links.progress
+    metrics.connected, metrics.missing = links.connected, links.missing
     return links
 
 
@@ -211,15 +211,15 @@ async def run(node: RunningNode, folder: Path, log: Log) -> None:
     host_task = asyncio.create_task(node.host.run())
     maintenance_task = asyncio.create_task(node.upkeep.run())
     ready_task = asyncio.create_task(announce_ready(node.links, folder, node.host))
-    stop = asyncio.create_task(wait_for_stop_signal())
+    stop_task = asyncio.create_task(wait_for_stop_signal())
     removed_task = asyncio.create_task(node.links.removed.wait())
-    tasks: set[asyncio.Task[Any]] = {host_task, maintenance_task, stop, removed_task}
+    tasks: set[asyncio.Task[Any]] = {host_task, maintenance_task, stop_task, removed_task}
     done, _ = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
     notify("STOPPING=1")
     if removed_task in done:
         write_atomically(folder / lineage.REMOVED, "")
         log("removed from the cluster", why=str(lineage.removed_error(folder.name)))
-    if done <= {stop, removed_task}:
+    if done <= {stop_task, removed_task}:
         leave = node.parts.leave
         await asyncio.gather(node.server.drain(), *([leave(node.host)] if leave else []))
         done |= {task for task in (host_task, maintenance_task) if task.done()}
@@ -227,7 +227,7 @@ async def run(node: RunningNode, folder: Path, log: Log) -> None:
         task.cancel()
     await node.links.close()
     await asyncio.gather(host_task, node.server.close(), return_exceptions=True)
-    for task in done - {stop, removed_task}:
+    for task in done - {stop_task, removed_task}:
         task.result()
 
 

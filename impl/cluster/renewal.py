@@ -22,7 +22,7 @@ Stamps = tuple[tuple[int, ...], ...]
 class Renewal:
     """Watches a node's certificate and the CAs that it trusts.
 
-    `serve` loads the new certificate into the HTTP server. `connect_again` closes and reopens all peer
+    `reload_server` loads the new certificate into the HTTP server. `reconnect` closes and reopens all peer
     connections.
     """
 
@@ -30,25 +30,25 @@ class Renewal:
         self,
         authority: Path,
         stem: Path,
-        secure: Security,
-        serve: Callable[[], None],
-        connect_again: Callable[[], Coroutine[Any, Any, None]],
+        security: Security,
+        reload_server: Callable[[], None],
+        reconnect: Callable[[], Coroutine[Any, Any, None]],
         log: Log,
     ) -> None:
         self._authority = authority
         self._stem = stem
-        self._secure = secure
-        self._serve = serve
-        self._connect_again = connect_again
+        self._security = security
+        self._reload_server = reload_server
+        self._reconnect = reconnect
         self._log = log
         self._log_filter = RepeatFilter()
-        self._seen = self._before = self._stamps()
-        self._trusts = certificates.trusted(authority)
+        self._loaded_stamps = self._polled_stamps = self._stamps()
+        self._trusted = certificates.trusted(authority)
 
     @property
     def expiry(self) -> datetime | None:
         """The expiry date of the certificate in use."""
-        return self._secure.own.ends if self._secure.own else None
+        return self._security.own.ends if self._security.own else None
 
     def _stamps(self) -> Stamps:
         """Return the version stamps of the watched files."""
@@ -57,24 +57,25 @@ class Renewal:
 
     async def poll(self) -> None:
         """Reload the files if they have changed and have been stable since the previous poll."""
-        now = self._stamps()
-        is_stable, self._before = now == self._before, now
-        if now == self._seen or not is_stable:
+        stamps = self._stamps()
+        is_stable, self._polled_stamps = stamps == self._polled_stamps, stamps
+        if stamps == self._loaded_stamps or not is_stable:
             return
         try:
             if why := certificates.find_certificate_problem(self._authority, self._stem):
                 raise ValueError(why)
-            secure = certificates.load_security(self._authority, self._stem)
-            trusts = certificates.trusted(self._authority)
-            self._serve()
+            security = certificates.load_security(self._authority, self._stem)
+            trusted = certificates.trusted(self._authority)
+            self._reload_server()
         except Exception as error:  # bad files must never stop the node
             if self._log_filter.is_new("", str(error)):
                 self._log("new certificates cannot be used", level="warning", why=str(error))
             return
-        withdrawn, self._seen, self._trusts = self._trusts - trusts, now, trusts
+        withdrawn = self._trusted - trusted
+        self._loaded_stamps, self._trusted = stamps, trusted
         self._log_filter.reset("")
-        self._secure.update(secure)
-        assert secure.own is not None
-        self._log("takes over certificates", until=f"{secure.own.ends:%Y-%m-%d}", authorities=len(trusts))
+        self._security.update(security)
+        assert security.own is not None
+        self._log("takes over certificates", until=f"{security.own.ends:%Y-%m-%d}", authorities=len(trusted))
         if withdrawn:  # open connections may depend on a CA that is no longer trusted
-            await self._connect_again()
+            await self._reconnect()

@@ -25,10 +25,10 @@ def read_facts(records: Mapping[str, bytes]) -> dict[str, str]:
 def check_database(disk: SQLiteDisk, schema: Schema, earlier: Schema | None = None) -> None:
     """Check that the stored states were written with this schema. A database without states adopts it.
 
-    So does one with the schema `earlier`, whose states this version must be able to read.
+    A database with the schema `earlier` adopts it too, so this version must be able to read its states.
 
     Raises:
-        DiskError: if not.
+        DiskError: if the states were written with any other schema.
     """
     written = read_facts(disk.find(KEY))
     if difference := find_difference(schema.stored, written, "in the spec", "in the database"):
@@ -65,13 +65,11 @@ class SchemaGuard:
         facts = CODEC.value(data.get(KEY, {}) if isinstance(data, dict) else {}, FACTS)
         if difference := find_difference(facts, self._facts, f"on {name}", f"on {self._me}"):
             if self._earlier and facts == self._earlier.shared:
-                self._mismatches[name] = (
-                    "outdated",
-                    f"runs an earlier version than {self._me}: upgrade it too",
-                )
+                key, reason = "outdated", f"runs an earlier version than {self._me}: upgrade it too"
             else:
-                self._mismatches[name] = "mismatched", f"runs another spec than {self._me}: {difference}"
-            raise Malformed(f"{name} {self._mismatches[name][1]}")
+                key, reason = "mismatched", f"runs another spec than {self._me}: {difference}"
+            self._mismatches[name] = key, reason
+            raise Malformed(f"{name} {reason}")
         self._mismatches.pop(name, None)
         return await self._inner.meet(name, introduction)
 

@@ -106,7 +106,7 @@ def read(folder: Path) -> Settings:
             _check_range(low, high)
         return cluster
     except (ValueError, RecursionError, cattrs.BaseValidationError) as error:
-        reasons = _reasons(error)
+        reasons = _format_errors(error)
         raise CallError(
             "cluster/unreadable",
             f"`{path}` cannot be understood",
@@ -186,13 +186,13 @@ def is_ipv6(host: str) -> bool:
         return False
 
 
-def _reasons(error: Exception) -> list[str]:
+def _format_errors(error: Exception) -> list[str]:
     if isinstance(error, cattrs.BaseValidationError):
-        return cattrs.transform_error(error, path="cluster", format_exception=_reason)
+        return cattrs.transform_error(error, path="cluster", format_exception=_format_value_error)
     return [str(error)]
 
 
-def _reason(error: BaseException, kind: type[Any] | None) -> str:
+def _format_value_error(error: BaseException, kind: type[Any] | None) -> str:
     """Format the error for one value, using the message from a hook below or from cattrs."""
     if isinstance(error, AttributeError):  # cattrs found a string where a table belongs
         return "a table is needed"
@@ -228,8 +228,8 @@ def _check_range(low: float, high: float) -> None:
         raise ValueError(f"[{low}, {high}] is not a valid range of seconds: write the shorter one first")
 
 
-def _parse_timing(given: Any, _: Any) -> Timing:
-    timing: Timing = _PLAIN.structure(given, Timing)
+def _parse_timing(table: Any, _: Any) -> Timing:
+    timing: Timing = _PLAIN.structure(table, Timing)
     for low, high in (timing.heartbeat, timing.patience):
         _check_range(low, high)
     if timing.patience[0] < 2 * timing.heartbeat[1]:

@@ -13,7 +13,7 @@ from impl.storage.atomic_files import write_atomically
 
 TABLE = re.compile(r"(?m)^(?=[ \t]*\[)")
 NODE = re.compile(r"""[ \t]*\[\s*nodes\s*\.\s*["']?([\w-]+)["']?\s*\]""")
-BEGAN = re.compile(r"(?m)^began_with\b.*\n?")
+BEGAN_WITH = re.compile(r"(?m)^began_with\b.*\n?")
 
 
 def update(folder: Path, cluster: Settings) -> None:
@@ -31,7 +31,7 @@ def edit_nodes(text: str, cluster: Settings) -> str:
     """Return the TOML text with its nodes and `began_with` updated to match `cluster`."""
     before = from_toml(text).nodes
     head, *tables = TABLE.split(text)
-    head = BEGAN.sub("", head).rstrip("\n")
+    head = BEGAN_WITH.sub("", head).rstrip("\n")
     if cluster.began_with:
         names = ", ".join(f'"{name}"' for name in cluster.began_with)
         head = f"{head}\nbegan_with = [{names}]".lstrip("\n")

@@ -29,24 +29,24 @@ def locate_setting(reason: str, text: str, file: str) -> Location | None:
     wanted = [dotted or quoted for dotted, quoted in _STEP.findall(path[1]) if dotted or quoted]
     best: Location | None = None
     length = 0
-    for names, location in _settings(text, file):
+    for names, location in _locate_all(text, file):
         if len(names) > length and names == wanted[: len(names)]:
             best, length = location, len(names)
     return best
 
 
-def _settings(text: str, file: str) -> Iterator[tuple[list[str], Location]]:
+def _locate_all(text: str, file: str) -> Iterator[tuple[list[str], Location]]:
     """Yield the key path and location of every table and value."""
     table: list[str] = []
     for number, line in enumerate(text.split("\n"), start=1):
         start = len(line) - len(line.lstrip())
         if line.lstrip().startswith("["):
-            names = _names(line)
+            names = _parse_key_path(line)
             if names is None:
                 continue  # a line inside a list
             table, end = names, line.rfind("]") + 1
         elif key := _KEY.match(line):
-            inner = _names(f"{key[1]} = 0")
+            inner = _parse_key_path(f"{key[1]} = 0")
             if inner is None:
                 continue
             names, end = [*table, *inner], key.end(1)
@@ -55,7 +55,7 @@ def _settings(text: str, file: str) -> Iterator[tuple[list[str], Location]]:
         yield names, Location(file, number, start + 1, end + 1, None)
 
 
-def _names(line: str) -> list[str] | None:
+def _parse_key_path(line: str) -> list[str] | None:
     """Return the key path in one line of TOML, or None if the line is not valid on its own."""
     try:
         table: Any = tomllib.loads(line)
