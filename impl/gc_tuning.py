@@ -50,9 +50,9 @@ class ShortPauses:
     def __init__(self) -> None:
         self.collections = 0  # a freeze counts as a collection
         self._began = 0.0
-        self._frozen_by = 0  # the collection count at the last freeze
-        self._old = 0  # closed connections in the older generations
-        self._stranded = 0  # closed connections that are frozen
+        self._last_freeze = 0  # the collection count at the last freeze
+        self._closed_old = 0  # closed connections in the older generations
+        self._closed_frozen = 0  # closed connections that are frozen
 
     def install(self) -> None:
         """Install the thresholds and the callback in this process."""
@@ -66,7 +66,7 @@ class ShortPauses:
             return
         self.collections += 1
         if collection["generation"] == OLDEST:
-            self._old = 0
+            self._closed_old = 0
         if time.thread_time() - self._began > PAUSE_S:
             self.freeze()
 
@@ -74,19 +74,21 @@ class ShortPauses:
         """Freeze all objects, including open and closed connections."""
         gc.freeze()
         self.collections += 1
-        self._frozen_by, self._stranded, self._old = self.collections, self._stranded + self._old, 0
+        self._last_freeze = self.collections
+        self._closed_frozen += self._closed_old
+        self._closed_old = 0
 
     def connection_closed(self, collections: int) -> None:
         """Count a closed connection, and run a full collection if too many have leaked.
 
         `collections` is the number of collections that had run when the connection was opened.
         """
-        if collections < self._frozen_by:
-            self._stranded += 1
+        if collections < self._last_freeze:
+            self._closed_frozen += 1
         elif collections < self.collections:
-            self._old += 1
-        if self._stranded > MAX_LEAKED:
-            self._stranded = 0
+            self._closed_old += 1
+        if self._closed_frozen > MAX_LEAKED:
+            self._closed_frozen = 0
             gc.unfreeze()
             gc.collect()
 

@@ -59,16 +59,16 @@ class Host:
         names: Mapping[Sort, str],
         send: Callable[[str, str, Any], None],
         journal: Journal | NullJournal,
-        patient: Collection[Any] = (),
+        deferrable_timers: Collection[Any] = (),
         heartbeat: Any = None,
         idle_slowdown: float = 1,
     ) -> None:
         """`send` takes the receiver's name, the instance and the message, and passes the message to the network.
 
-        `patient` lists the timers that wait for a peer's message, such as the election timer. `heartbeat` is
-        the timer that triggers heartbeats. `idle_slowdown` stretches the timers of instances without requests.
+        `deferrable_timers` wait for a peer's message, as the election timer does. `heartbeat` is the timer that
+        triggers heartbeats. `idle_slowdown` stretches the timers of instances without requests.
         """
-        self._patient = patient
+        self._deferrable_timers = deferrable_timers
         self._send = send
         # The connected peers that cannot decode the messages of an `impl.network.greetings.Level`.
         self.peers_below: Callable[[int], Collection[str]] = lambda level: ()
@@ -156,7 +156,7 @@ class Host:
 
     def note_peer_alive(self) -> None:
         """Restart the election timers: a large message is arriving, so its sender is alive."""
-        self._timers.postpone(self._patient)
+        self._timers.postpone(self._deferrable_timers)
 
     def note_peer_lost(self) -> None:
         """Wake all instances, since some may have to fail over."""
@@ -198,13 +198,13 @@ class Host:
         self._send_early(batch.early)
         started = self.metrics.write_began = time.perf_counter()
         pending_write = self._loop.run_in_executor(self._writer, self._store, batch, records)
-        self._repeat_later(pending_write, started + LONGEST_WRITE_S)
+        self._schedule_heartbeats(pending_write, started + LONGEST_WRITE_S)
         if self._may_send.is_set():
             self.service.during_write(batch)
         has_written = await pending_write
         self.metrics.write_began = None
         if has_written:
-            # Messages go first.
+            # Deferred, so that recording the latency does not delay the messages.
             self._loop.call_soon(self.metrics.writes.observe, time.perf_counter() - started)
 
     def _send_early(self, steps: Sequence[Step]) -> None:
@@ -220,16 +220,16 @@ class Host:
         self._disk.write(changes)
         return bool(changes)
 
-    def _repeat_later(self, writing: asyncio.Future[bool], until: float) -> None:
+    def _schedule_heartbeats(self, writing: asyncio.Future[bool], until: float) -> None:
         """Resend the last heartbeats at the heartbeat interval until the write completes."""
         if self._heartbeats:
-            self._loop.call_later(self._heartbeat_interval, self._repeat, writing, until)
+            self._loop.call_later(self._heartbeat_interval, self._resend_heartbeats, writing, until)
 
-    def _repeat(self, writing: asyncio.Future[bool], until: float) -> None:
+    def _resend_heartbeats(self, writing: asyncio.Future[bool], until: float) -> None:
         if not writing.done() and time.perf_counter() < until:
             for instance, sent in self._heartbeats.items():
                 self._send_all(instance, sent)
-            self._repeat_later(writing, until)
+            self._schedule_heartbeats(writing, until)
 
     def _send_all(self, instance: Instance, sent: Sequence[Send[Any, Any]]) -> None:
         for effect in () if self.halted else sent:
@@ -240,8 +240,8 @@ class Host:
         await self._has_input.wait()
         self._has_input.clear()
         self._has_room.set()
-        batch, self._inbox, self._bytes = self._inbox, [], 0
-        return batch
+        inputs, self._inbox, self._bytes = self._inbox, [], 0
+        return inputs
 
     def perform(self, step: Step) -> None:
         """Apply the effects of a step: send its messages and set its timers."""

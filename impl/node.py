@@ -123,17 +123,17 @@ class Node:
             self.states.pop(instance, None)
             self._started.discard(instance)
         if instances:
-            self.timers = {which for which in self.timers if which[0] not in instances}
-            for which in [which for which in self._timer_versions if which[0] in instances]:
-                del self._timer_versions[which]
+            self.timers = {key for key in self.timers if key[0] not in instances}
+            for key in [key for key in self._timer_versions if key[0] in instances]:
+                del self._timer_versions[key]
 
     def _step(self, batch: Batch, input_: Input) -> None:
         instance, event = input_.instance, input_.event
         if isinstance(event, Timeout):
-            which = (instance, event.timer)
-            if which not in self.timers or input_.timer_version not in {None, self._timer_versions[which]}:
+            key = (instance, event.timer)
+            if key not in self.timers or input_.timer_version not in {None, self._timer_versions[key]}:
                 return  # an earlier step has cancelled the timer, or set it again
-            self.timers.remove(which)
+            self.timers.remove(key)
         before = self.states[instance]
         step = self._apply(before, event)
         if step is None:
@@ -150,9 +150,9 @@ class Node:
     def _set_timers(self, instance: Instance, effects: Iterable[Effect]) -> None:
         for effect in effects:
             if isinstance(effect, SetTimer | CancelTimer):
-                which = (instance, effect.timer)
-                self._timer_versions[which] += 1
-                (self.timers.add if isinstance(effect, SetTimer) else self.timers.discard)(which)
+                key = (instance, effect.timer)
+                self._timer_versions[key] += 1
+                (self.timers.add if isinstance(effect, SetTimer) else self.timers.discard)(key)
 
 
 class Service:

@@ -59,9 +59,9 @@ class Timers:
 
     def postpone(self, timers: Collection[Any]) -> None:
         """Restart those of the given timers that are running. Call it while a large message is still arriving."""
-        for key in self._deadlines:
-            if key[1] in timers:
-                self._deadlines[key] = self._now() + self._rng.uniform(*self._delays[key[1]])
+        for instance, timer in self._deadlines:
+            if timer in timers:
+                self._deadlines[instance, timer] = self._now() + self._rng.uniform(*self._delays[timer])
 
     def wake(self, instance: Instance) -> None:
         """Run an instance's timers at their normal speed for a while, starting with those that are set."""
@@ -88,9 +88,9 @@ class Timers:
         self._deadlines.clear()
 
     def _set(self, key: tuple[Instance, Any]) -> None:
-        seconds = self._rng.uniform(*self._delays[key[1]]) * (
-            self._idle_slowdown if self._is_idle(key[0]) else 1
-        )
+        instance, timer = key
+        slowdown = self._idle_slowdown if self._is_idle(instance) else 1
+        seconds = self._rng.uniform(*self._delays[timer]) * slowdown
         self._deadlines[key] = self._now() + seconds
         if key not in self._waiting:  # a postponed timer is rechecked at its old deadline
             self._wait(key, seconds)

@@ -70,9 +70,9 @@ def application(
 
     async def get_schema(request: Request) -> Response:
         """Serve the cached OpenAPI document."""
-        return JSONResponse(described())
+        return JSONResponse(document())
 
-    described = cache(lambda: build_document(title, doc, app.routes))
+    document = cache(lambda: build_document(title, doc, app.routes))
     common = [
         ExactRoute(LIVE, health.live),
         ExactRoute(READY, health.ready),

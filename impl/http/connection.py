@@ -16,11 +16,11 @@ from impl.gc_tuning import SHORT_PAUSES
 from impl.http.draining import Draining, common_header_lines
 from impl.http.names import MAX_IN_URL, TOO_LONG
 
-SILENCE_S = 10
-"""Idle timeout: seconds within which a client must send a request."""
+IDLE_TIMEOUT_S = 10
+"""Seconds within which a client must send a request."""
 MAX_HEAD = 1 << 16
 """Maximum size of a request in bytes, excluding its body."""
-MAX_LINES = 100
+MAX_HEADERS = 100
 """Maximum number of headers. A short header takes far more memory than its length suggests."""
 LINGER_S = 1
 """Seconds that a rejected client gets to read the error before the connection is aborted."""
@@ -77,7 +77,7 @@ class CoalescingTransport:
 
 
 class TooManyHeaders(Exception):
-    """A request has more than `MAX_LINES` headers."""
+    """A request has more than `MAX_HEADERS` headers."""
 
 
 class Connection(asyncio.Protocol):
@@ -86,23 +86,23 @@ class Connection(asyncio.Protocol):
     transport: asyncio.Transport
     _out: CoalescingTransport
 
-    def __init__(self, http: asyncio.Protocol, all_: set[Connection], draining: Draining) -> None:
-        """`http` is uvicorn's protocol, which serves the requests. The connection stays in the set `all_`
+    def __init__(self, http: asyncio.Protocol, connections: set[Connection], draining: Draining) -> None:
+        """`http` is uvicorn's protocol, which serves the requests. The connection stays in the set `connections`
         while it is open.
         """
         self._http = http
-        self._all = all_
+        self._connections = connections
         self._draining = draining
-        self._is_between = True  # True between the end of one request and the start of the next
+        self._is_between_requests = True
         self._parser = httptools.HttpRequestParser(self)
         self._parser.set_dangerous_leniencies(lenient_data_after_close=True)  # the same setting as in uvicorn
-        self._head = 0  # bytes of the current request, excluding its body
-        self._lines = 0
+        self._head_bytes = 0  # of the current request, excluding its body
+        self._header_count = 0
         self._url = b""
         self._collections = SHORT_PAUSES.collections
         self._requests = 0
         self._answered = 0
-        self._before = (0, 0)  # both counts at the last idle check
+        self._counts_at_last_check = (0, 0)  # of requests and answers
 
     # -- called by asyncio --
 
@@ -110,8 +110,8 @@ class Connection(asyncio.Protocol):
         """Register the connection and start its idle timer."""
         # uvloop's transport has the same methods but a different base class.
         self.transport = cast(asyncio.Transport, transport)
-        self._all.add(self)
-        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._check_idle)
+        self._connections.add(self)
+        self._idle_timer = asyncio.get_running_loop().call_later(IDLE_TIMEOUT_S, self._check_idle)
         self._out = CoalescingTransport(self.transport)
         self._http.connection_made(cast(asyncio.Transport, self._out))
 
@@ -120,7 +120,7 @@ class Connection(asyncio.Protocol):
         self._idle_timer.cancel()
         # Given an error, uvicorn would not cancel its timer, which keeps the connection alive.
         self._http.connection_lost(None)
-        self._all.discard(self)
+        self._connections.discard(self)
         self.transport = ClosedTransport()
         self._out.end()
         SHORT_PAUSES.connection_closed(self._collections)
@@ -129,7 +129,7 @@ class Connection(asyncio.Protocol):
         """Forward the bytes to uvicorn, unless the headers or trailers exceed the limits."""
         if self.transport.is_closing():
             return
-        self._head += len(data)
+        self._head_bytes += len(data)
         try:
             self._parser.feed_data(data)
         except httptools.HttpParserUpgrade:  # uvicorn ignores the upgrade, and answers the request
@@ -140,7 +140,7 @@ class Connection(asyncio.Protocol):
             else:
                 self._refuse("400 Bad Request", "Invalid HTTP request received.")
             return
-        if self._head > MAX_HEAD:
+        if self._head_bytes > MAX_HEAD:
             self._refuse_head()
         else:
             self._http.data_received(data)
@@ -161,8 +161,8 @@ class Connection(asyncio.Protocol):
 
     def on_message_begin(self) -> None:
         """Reset the per-request counters."""
-        self._url, self._lines = b"", 0
-        self._is_between = False
+        self._url, self._header_count = b"", 0
+        self._is_between_requests = False
 
     def on_url(self, url: bytes) -> None:
         """Collect a fragment of the URL."""
@@ -172,10 +172,10 @@ class Connection(asyncio.Protocol):
         """Count a header.
 
         Raises:
-            TooManyHeaders: if there are too many lines.
+            TooManyHeaders: if this one exceeds the limit.
         """
-        self._lines += 1
-        if self._lines > MAX_LINES:
+        self._header_count += 1
+        if self._header_count > MAX_HEADERS:
             raise TooManyHeaders
 
     def on_headers_complete(self) -> None:
@@ -185,12 +185,12 @@ class Connection(asyncio.Protocol):
 
     def on_body(self, body: bytes) -> None:
         """Exclude body bytes from the header limit. The application limits the size of the body."""
-        self._head -= len(body)
+        self._head_bytes -= len(body)
 
     def on_message_complete(self) -> None:
         """The request is complete."""
-        self._head = 0
-        self._is_between = True
+        self._head_bytes = 0
+        self._is_between_requests = True
 
     # -- requests and answers --
 
@@ -208,20 +208,20 @@ class Connection(asyncio.Protocol):
 
     def _check_idle(self) -> None:
         """Close the connection if it has been idle since the last check and no request is in flight."""
-        now = self._requests, self._answered
-        if self._before == now and not self.has_pending_request():
-            if not self._requests or not self._is_between or self.transport.is_closing():
+        counts = self._requests, self._answered
+        if self._counts_at_last_check == counts and not self.has_pending_request():
+            if not self._requests or not self._is_between_requests or self.transport.is_closing():
                 self.transport.abort()
                 return
             self.close()  # the next check aborts if the client does not read the rest
-        self._before = now
-        self._idle_timer = asyncio.get_running_loop().call_later(SILENCE_S, self._check_idle)
+        self._counts_at_last_check = counts
+        self._idle_timer = asyncio.get_running_loop().call_later(IDLE_TIMEOUT_S, self._check_idle)
 
     def _refuse_head(self) -> None:
         if len(self._url) > MAX_IN_URL:
             self._refuse("414 URI Too Long", TOO_LONG)
             return
-        message = f"a request may have at most {MAX_LINES} headers, and {MAX_HEAD} bytes besides its body"
+        message = f"a request may have at most {MAX_HEADERS} headers, and {MAX_HEAD} bytes besides its body"
         self._refuse("431 Request Header Fields Too Large", message)
 
     def _refuse(self, status: str, why: str) -> None:

@@ -17,8 +17,7 @@ DRAIN_BODY_S = 1.0
 """Seconds spent draining the body of a rejected request. A client that is still sending does not read the response."""
 ANSWERED = "answered"
 """The ASGI state key for a callback that runs once the request has been answered."""
-ERRORS = 400
-"""The lowest HTTP status that counts as an error."""
+MIN_ERROR_STATUS = 400
 
 Headers = tuple[tuple[bytes, bytes], ...]
 
@@ -44,21 +43,21 @@ class Draining:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve a request, and notify the server when it is finished."""
 
-        async def complete(message: Message) -> None:
+        async def send_with_headers(message: Message) -> None:
             if message["type"] == "http.response.start":
                 self.count_response(message["status"])
-                ends = [(b"connection", b"close")] if self.leaving else []
-                message = {**message, "headers": [*common_headers(), *message["headers"], *ends]}
+                closing = [(b"connection", b"close")] if self.leaving else []
+                message = {**message, "headers": [*common_headers(), *message["headers"], *closing]}
             await send(message)
 
         try:
-            await (self._refuse if self.leaving else self._app)(scope, receive, complete)
+            await (self._refuse if self.leaving else self._app)(scope, receive, send_with_headers)
         finally:
             scope["state"][ANSWERED]()
 
     def count_response(self, status: int) -> None:
         """Count a response if its status is an error."""
-        if status >= ERRORS:
+        if status >= MIN_ERROR_STATUS:
             self.refusals[status] += 1
 
     async def _refuse(self, scope: Scope, receive: Receive, send: Send) -> None:

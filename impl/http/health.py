@@ -35,12 +35,12 @@ class Health:
         If a disk write has been stuck for longer than the request timeout, the node is not ready, whatever
         its service reports.
         """
-        figures = self._host.metrics
-        vitals = self._vitals() if self._vitals else Vitals("" if figures.turns else STARTS)
-        if vitals.trouble and (memories := figures.memories()).get("role") == "refused":
-            [why] = memories["refused"].values()
+        metrics = self._host.metrics
+        vitals = self._vitals() if self._vitals else Vitals("" if metrics.turns else STARTS)
+        if vitals.trouble and (identities := metrics.memories()).get("role") == "refused":
+            [why] = identities["refused"].values()
             return evolve(vitals, trouble=f"it {why}")
-        if figures.write_began is None or time.perf_counter() < figures.write_began + REQUEST_TIMEOUT_S:
+        if metrics.write_began is None or time.perf_counter() < metrics.write_began + REQUEST_TIMEOUT_S:
             return vitals
         leads = None if vitals.leads is None else False
         return evolve(vitals, trouble=DISK_STALLED, leads=leads, has_leader=False)

@@ -152,13 +152,13 @@ async def read_json_object(request: Request) -> dict[str, Any]:
     Raises:
         HTTPException: (415) if the content type is not JSON, (422) if the body is no object.
     """
-    body = await _json(request)
+    body = await _read_json(request)
     if not isinstance(body, dict):
         raise HTTPException(422, "the body must be an object")
     return body
 
 
-async def _json(request: Request) -> Any:
+async def _read_json(request: Request) -> Any:
     """Parse a request body as JSON."""
     content_type = request.headers.get("Content-Type", JSON).partition(";")[0].strip().lower()
     if content_type != JSON:
@@ -179,7 +179,7 @@ async def read_fields(request: Request, **kinds: type) -> tuple[Any, ...]:
     Raises:
         HTTPException: (415) if the content type is not JSON, (422) if the body is not such an object.
     """
-    body = await _json(request)
+    body = await _read_json(request)
     if not isinstance(body, dict) or {*body} != {*kinds}:
         raise HTTPException(422, f"the body must be an object with {', '.join(kinds)}, and nothing else")
     for name, kind in kinds.items():

@@ -28,7 +28,7 @@ from impl.network.addresses import Address
 
 HANDSHAKE_S = 5
 """Timeout in seconds for the TLS handshake and the TLS shutdown."""
-MAX_STRANGERS = 500
+MAX_UNAUTHENTICATED = 500
 """Maximum number of unauthenticated connections. Each takes a file descriptor."""
 DRAIN_S = 6
 """Seconds that a stopping node waits for requests in flight: slightly more than the request timeout."""
@@ -54,12 +54,12 @@ class Server:
     out.
     """
 
-    def __init__(self, config: uvicorn.Config, door: socket.socket, draining: Draining) -> None:
+    def __init__(self, config: uvicorn.Config, listener: socket.socket, draining: Draining) -> None:
         config.load()
-        self.listener = door
+        self.listener = listener
         self._config = config
         self._draining = draining
-        self._http = ServerState()
+        self._uvicorn_state = ServerState()
         # Unauthenticated connections and their addresses, oldest first.
         self._unauthenticated: dict[socket.socket, str] = {}
         self._connections: set[Connection] = set()
@@ -70,14 +70,14 @@ class Server:
         """The number of error responses, by status."""
         return self._draining.refusals
 
-    def set_tls_context(self, secure: ssl.SSLContext) -> None:
+    def set_tls_context(self, context: ssl.SSLContext) -> None:
         """Use a new TLS context for future connections."""
-        self._config.ssl = secure
+        self._config.ssl = context
 
     def open(self) -> None:
         """Begin to accept clients."""
         self.listener.setblocking(False)
-        self._accepts = self._spawn(self._accept_forever())
+        self._accept_task = self._spawn(self._accept_forever())
 
     async def drain(self) -> None:
         """Drain the server: reject new requests and wait for those in flight."""
@@ -107,8 +107,8 @@ class Server:
 
     async def _stop_listening(self) -> None:
         """Accept the connections in the backlog and stop listening, so that later clients fail fast."""
-        self._accepts.cancel()
-        await asyncio.gather(self._accepts, return_exceptions=True)
+        self._accept_task.cancel()
+        await asyncio.gather(self._accept_task, return_exceptions=True)
         with suppress(OSError):  # no client is left
             while True:
                 client, (host, *_) = self.listener.accept()
@@ -143,7 +143,7 @@ class Server:
         with suppress(OSError):  # the client has gone already
             client.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # an answer goes out in two parts
         self._unauthenticated[client] = host
-        if len(self._unauthenticated) > MAX_STRANGERS:
+        if len(self._unauthenticated) > MAX_UNAUTHENTICATED:
             self._evict_one()
         self._spawn(self._serve(client))
 
@@ -168,7 +168,7 @@ class Server:
         state: dict[str, Any] = {ON_AUTHENTICATED: partial(self._unauthenticated.pop, client, None)}
         http: Any = self._config.http_protocol_class
         connection = Connection(
-            http(config=self._config, server_state=self._http, app_state=state),
+            http(config=self._config, server_state=self._uvicorn_state, app_state=state),
             self._connections,
             self._draining,
         )

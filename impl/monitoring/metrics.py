@@ -16,6 +16,7 @@ from prometheus_client.registry import Collector
 WINDOW = 1000
 """Number of recent latency samples from which the status computes its quantiles."""
 STARTS = "it starts"
+"""The `Vitals.trouble` of a node that has not loaded its state yet."""
 
 
 @frozen
@@ -43,8 +44,8 @@ class Traffic:
 class Latency:
     """A latency metric: a histogram of all samples, and a window of recent ones for quantiles."""
 
-    def __init__(self, name: str, what: str) -> None:
-        self.histogram = Histogram(f"quorate_{name}_seconds", what, registry=None)
+    def __init__(self, name: str, description: str) -> None:
+        self.histogram = Histogram(f"quorate_{name}_seconds", description, registry=None)
         self._latest: deque[float] = deque(maxlen=WINDOW)
 
     def observe(self, seconds: float) -> None:
@@ -52,11 +53,11 @@ class Latency:
         self.histogram.observe(seconds)
         self._latest.append(seconds)
 
-    def quantile_ms(self, share: float) -> float | None:
+    def quantile_ms(self, quantile: float) -> float | None:
         """Return a quantile of the recent samples in milliseconds, or None if there are none."""
         if not self._latest:
             return None
-        return round(1000 * sorted(self._latest)[int(share * (len(self._latest) - 1))], 1)
+        return round(1000 * sorted(self._latest)[int(quantile * (len(self._latest) - 1))], 1)
 
 
 @define
@@ -86,13 +87,13 @@ class NodeMetrics:
         }
 
 
-def exposition(status: Mapping[str, Any], figures: NodeMetrics, vitals: Vitals) -> str:
+def exposition(status: Mapping[str, Any], metrics: NodeMetrics, vitals: Vitals) -> str:
     """Render a node's metrics, and every number in its service's status, in the Prometheus text format."""
     registry = CollectorRegistry()
-    for latency in (figures.answers, figures.writes):
+    for latency in (metrics.answers, metrics.writes):
         registry.register(latency.histogram)
-    registry.register(CounterCollector(status, figures))
-    registry.register(HealthCollector(figures, vitals))
+    registry.register(CounterCollector(status, metrics))
+    registry.register(HealthCollector(metrics, vitals))
     ProcessCollector(registry=registry)
     return generate_latest(registry).decode()
 
@@ -100,13 +101,13 @@ def exposition(status: Mapping[str, Any], figures: NodeMetrics, vitals: Vitals) 
 class CounterCollector(Collector):
     """Exports the traffic and request counters, and the numbers in the status."""
 
-    def __init__(self, status: Mapping[str, Any], figures: NodeMetrics) -> None:
+    def __init__(self, status: Mapping[str, Any], metrics: NodeMetrics) -> None:
         self._status = status
-        self._figures = figures
+        self._metrics = metrics
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current values."""
-        traffic = self._figures.traffic
+        traffic = self._metrics.traffic
         frames = CounterMetricFamily("quorate_frames", "Messages between nodes.", labels=["fate"])
         for fate in ("sent", "lost", "received"):
             frames.add_metric([fate], getattr(traffic, fate))
@@ -115,12 +116,12 @@ class CounterCollector(Collector):
             "quorate_connections_dropped", "Peer connections dropped because of bad input.", traffic.dropped
         )
         yield CounterMetricFamily(
-            "quorate_turns", "Batches of protocol steps processed.", self._figures.turns
+            "quorate_turns", "Batches of protocol steps processed.", self._metrics.turns
         )
         refused = CounterMetricFamily(
             "quorate_requests_refused", "Requests that were answered with an error.", labels=["code"]
         )
-        for status, times in self._figures.refusals.items():
+        for status, times in self._metrics.refusals.items():
             refused.add_metric([str(status)], times)
         yield refused
         for name, value in self._status.items():
@@ -133,16 +134,16 @@ class CounterCollector(Collector):
 class HealthCollector(Collector):
     """Exports the health metrics that alerts are based on."""
 
-    def __init__(self, figures: NodeMetrics, vitals: Vitals) -> None:
-        self._figures = figures
+    def __init__(self, metrics: NodeMetrics, vitals: Vitals) -> None:
+        self._metrics = metrics
         self._vitals = vitals
 
     def collect(self) -> Iterable[Metric]:
         """Yield the current health. Metrics that do not apply to the service are omitted, since a 0 would
         trigger alerts.
         """
-        vitals, ends = self._vitals, self._figures.certificate_ends
-        connected, missing = len(self._figures.connected()), len(self._figures.missing())
+        vitals, ends = self._vitals, self._metrics.certificate_ends
+        connected, missing = len(self._metrics.connected()), len(self._metrics.missing())
         build = GaugeMetricFamily("quorate_build_info", "The version of Quorate.", labels=["version"])
         build.add_metric([version("quorate")], 1)
         yield build

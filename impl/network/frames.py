@@ -36,9 +36,9 @@ MAX_UNSENT = 1 << 20
 """Maximum bytes buffered for one peer; further messages are dropped. Larger messages are streamed in chunks."""
 CHUNK_BYTES = 1 << 16
 """Chunk size in bytes. Without chunking, the TLS layer would accept the whole message and report an empty buffer."""
-REST_S = 1.0
+MIN_COOLDOWN_S = 1.0
 """Minimum seconds before the same large message is resent, to give the receiver time to read and store it."""
-READS = 4 << 20
+SLOW_READ_RATE = 4 << 20
 """Assumed rate, in bytes per second, at which a slow receiver reads and stores a message."""
 
 
@@ -52,11 +52,12 @@ class FrameType(IntEnum):
 
 
 SHIFT = 30
+"""The position of the frame type in a header, in bits."""
 
 
-def header(length: int, holds: FrameType = FrameType.MESSAGE) -> bytes:
+def header(length: int, frame_type: FrameType = FrameType.MESSAGE) -> bytes:
     """Encode a frame header."""
-    return (length | holds << SHIFT).to_bytes(HEADER, "big")
+    return (length | frame_type << SHIFT).to_bytes(HEADER, "big")
 
 
 def end_payload(length: int, checksum: int) -> bytes:
@@ -104,7 +105,7 @@ class FrameWriter:
             return False
         self._large_message = message
         stream = self._stream_chunks(parts) if self.supports_chunks else self._stream_whole(parts)
-        self._stream_task = asyncio.create_task(self._stream_with_cooldown(stream, length / READS))
+        self._stream_task = asyncio.create_task(self._stream_with_cooldown(stream, length / SLOW_READ_RATE))
         return True
 
     def end(self) -> None:
@@ -115,13 +116,13 @@ class FrameWriter:
         """Send an introduction."""
         self._writer.writelines([header(len(introduction), FrameType.INTRODUCTION), introduction])
 
-    async def _stream_with_cooldown(self, stream: Coroutine[Any, Any, None], reads_s: float) -> None:
-        """Stream a large message, then start its resend cooldown. The peer may need `reads_s` seconds to process it."""
+    async def _stream_with_cooldown(self, stream: Coroutine[Any, Any, None], processing_s: float) -> None:
+        """Stream a large message, then start its resend cooldown. The peer may need `processing_s` seconds to process it."""
         began = time.monotonic()
         with suppress(OSError):  # the connection has ended
             await stream
         now = self._streamed_at = time.monotonic()
-        self._cooldown_until = now + max(REST_S, now - began, reads_s)
+        self._cooldown_until = now + max(MIN_COOLDOWN_S, now - began, processing_s)
         self._stream_task = None
 
     async def _stream_whole(self, parts: Sequence[bytes]) -> None:
@@ -176,21 +177,21 @@ class FrameReader:
         self._pieces = bytearray()
         self._checksum = 0
 
-    async def greeting(self, most: int) -> bytes:
+    async def greeting(self, limit: int) -> bytes:
         """Read the first frame, whose header has no type bits."""
-        return await self._read(await self._number(), most)
+        return await self._read(await self._read_header(), limit)
 
     async def introduction(self) -> bytes:
         """Read the next frame, which must be an introduction."""
-        holds, length = divmod(await self._number(), 1 << SHIFT)
-        if holds != FrameType.INTRODUCTION:
+        frame_type, length = divmod(await self._read_header(), 1 << SHIFT)
+        if frame_type != FrameType.INTRODUCTION:
             raise Malformed("an introduction expected")
         return await self._read(length, MAX_INTRODUCTION)
 
     async def next_legacy(self) -> bytes:
         """Read the next message from a peer that runs an older release."""
         while True:
-            length = await self._number()
+            length = await self._read_header()
             if length:
                 return await self._read(length, MAX_FRAME)
             self._alive()
@@ -198,7 +199,7 @@ class FrameReader:
     async def next(self) -> tuple[FrameType, bytes]:
         """Read the next message or introduction, reassembling chunks."""
         while True:
-            number, length = divmod(await self._number(), 1 << SHIFT)
+            number, length = divmod(await self._read_header(), 1 << SHIFT)
             match FrameType(number):
                 case FrameType.MESSAGE if length:
                     return FrameType.MESSAGE, await self._read(length, MAX_FRAME)
@@ -207,11 +208,11 @@ class FrameReader:
                 case FrameType.INTRODUCTION:
                     return FrameType.INTRODUCTION, await self._read(length, MAX_INTRODUCTION)
                 case FrameType.PIECE:
-                    await self._piece(length)
+                    await self._read_chunk(length)
                 case FrameType.END:
                     return FrameType.MESSAGE, self._reassemble(await self._read(length, 2 * HEADER))
 
-    async def _piece(self, length: int) -> None:
+    async def _read_chunk(self, length: int) -> None:
         if not length:
             raise Malformed("received an empty message chunk")
         if len(self._pieces) + length > MAX_FRAME:
@@ -228,7 +229,7 @@ class FrameReader:
         message, self._pieces, self._checksum = self._pieces, bytearray(), 0
         return cast(bytes, message)  # copying would take as long as decoding
 
-    async def _number(self) -> int:
+    async def _read_header(self) -> int:
         return int.from_bytes(await self._reader.readexactly(HEADER), "big")
 
     async def _read(self, length: int, limit: int) -> bytes:

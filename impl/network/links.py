@@ -56,7 +56,7 @@ ACK_TIMEOUT_MS = 5000
 """Milliseconds without a TCP acknowledgement after which a connection is dropped and reopened."""
 MAX_QUEUED = 1 << 17
 """Maximum unsent bytes in the kernel's buffer. Without a limit, heartbeats would queue behind megabytes of snapshot."""
-LASTS_S = 1.0
+STABLE_AFTER_S = 1.0
 """A connection that closes within this many seconds counts as refused.
 
 A successful handshake is not enough: in TLS 1.3, the client finishes it before the server checks the client's
@@ -74,22 +74,20 @@ class Links:
         peers: Mapping[str, Address],
         security: Security,
         codec: Codec,
-        kind: Any,
-        hearer: MessageSink,
+        message_type: Any,
+        sink: MessageSink,
         log: Log,
         guard: Guard = TRUSTING,
         downgrade: Callable[[Any, int], Any] = lambda message, level: message,
     ) -> None:
-        """`kind` is the message type. `downgrade` translates a message for a peer of a lower `Level`, or
-        returns None to drop it.
-        """
+        """`downgrade` translates a message for a peer of a lower `Level`, or returns None to drop it."""
         self.me = me
         self.traffic = Traffic()
         self._peers: Mapping[str, Address] = peers
         self._security = security
-        self._hearer = hearer
-        framed: Any = tuple[(str, kind)]  # the instance and the message
-        self._inbox = Inbox(codec, framed, hearer, self.traffic, guard.check, self._meet)
+        self._sink = sink
+        framed: Any = tuple[(str, message_type)]  # the instance and the message
+        self._inbox = Inbox(codec, framed, sink, self.traffic, guard.check, self._meet)
         self._outbox = Outbox(codec, framed, log)
         self._log = log
         self._guard = guard
@@ -100,7 +98,7 @@ class Links:
         self._frame_writers: dict[str, FrameWriter] = {}
         self._listener = Listener(security, self._greet, self.traffic, log)
         self._tasks: set[asyncio.Task[None]] = set()
-        self._outgoing: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}  # outgoing connections
+        self._outgoing: dict[str, tuple[Reconnection, asyncio.Task[None]]] = {}
         self._incoming: dict[str, asyncio.StreamWriter] = {}  # the latest incoming connection from each peer
         self._greeted: dict[str, asyncio.StreamWriter] = {}  # the last connection that each peer has opened
         self.is_ordered = False  # True to drop messages that would otherwise arrive out of order
@@ -183,12 +181,14 @@ class Links:
         """
         if (level := self._level(to)) < LEVEL:
             message = self._downgrade(message, level)
-        frame_writer = (
-            None if message is None or self._is_covered(to, message) else self._frame_writers.get(to)
-        )
-        if frame_writer is not None and self.is_ordered and frame_writer.is_streaming():
-            frame_writer = None
-        if frame_writer is not None and self._outbox.send(frame_writer, to, (instance, message)):
+        frame_writer = self._frame_writers.get(to)
+        if (
+            message is not None
+            and frame_writer is not None
+            and not self._is_covered(to, message)
+            and not (self.is_ordered and frame_writer.is_streaming())
+            and self._outbox.send(frame_writer, to, (instance, message))
+        ):
             self.traffic.sent += 1
         else:
             self.traffic.lost += 1
@@ -217,7 +217,7 @@ class Links:
             set_ack_timeout(writer.get_extra_info("socket"), ACK_TIMEOUT_MS)
             limit_unsent(writer.get_extra_info("socket"), MAX_QUEUED)
             introduction = await self._await_introduction(
-                name, FrameReader(reader, self._hearer.note_peer_alive)
+                name, FrameReader(reader, self._sink.note_peer_alive)
             )
             if introduction == REMOVED:
                 self.removed.set()
@@ -292,7 +292,7 @@ class Links:
             Refused: if the connection closes at once, or the peer sends data.
         """
         try:
-            async with asyncio.timeout(LASTS_S):
+            async with asyncio.timeout(STABLE_AFTER_S):
                 data = await reader.read(1)
         except TimeoutError:
             if name in self._outgoing:
@@ -311,7 +311,7 @@ class Links:
 
     async def _greet(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> ReceiveLoop:
         """Exchange introductions on an incoming connection. Returns the coroutine that receives the peer's messages."""
-        frames = FrameReader(reader, self._hearer.note_peer_alive)
+        frames = FrameReader(reader, self._sink.note_peer_alive)
         name = self._accept_greeting(await frames.greeting(MAX_GREETING), writer)
         if self._is_former(name):
             return self._dismiss(writer)
@@ -331,7 +331,9 @@ class Links:
             await self._meet(name, introduction)
         self._incoming[name] = writer
         # Count only a stable connection: a new node may mistake this one for a removed node and hang up.
-        stable_timer = asyncio.get_running_loop().call_later(LASTS_S, self._end_rest, name, time.monotonic())
+        stable_timer = asyncio.get_running_loop().call_later(
+            STABLE_AFTER_S, self._end_cooldown, name, time.monotonic()
+        )
         try:
             await self._inbox.listen(
                 name,
@@ -351,7 +353,7 @@ class Links:
                 if frame_writer := self._frame_writers.pop(name, None):
                     frame_writer.end()
 
-    def _end_rest(self, name: str, heard_since: float) -> None:
+    def _end_cooldown(self, name: str, heard_since: float) -> None:
         if name in self._frame_writers:
             self._frame_writers[name].end_cooldown(heard_since)
 

@@ -45,17 +45,17 @@ class Inbox:
     def __init__(
         self,
         codec: Codec,
-        kind: Any,
-        hearer: MessageSink,
+        payload_type: Any,
+        sink: MessageSink,
         traffic: Traffic,
         check: Callable[[str], None],
         meet: Callable[[str, bytes], Coroutine[Any, Any, None]],
     ) -> None:
-        """`kind` is the message type. `check` is called before each delivery, and `meet` handles introductions."""
+        """`check` is called before each delivery, and `meet` handles introductions."""
         self._traffic = traffic
         self._codec = codec
-        self._kind = kind
-        self._hearer = hearer
+        self._payload_type = payload_type
+        self._sink = sink
         self._check = check
         self._meet = meet
 
@@ -74,7 +74,7 @@ class Inbox:
             Malformed: if the peer sends anything but messages and introductions.
         """
         while True:
-            await self._room()
+            await self._wait_for_room()
             frame_type, frame = (
                 (FrameType.MESSAGE, await frames.next_legacy()) if released else await frames.next()
             )
@@ -89,41 +89,41 @@ class Inbox:
             self._check(name)
             self._traffic.received += 1
             if not is_redundant(message):
-                self._hearer.deliver(name, instance, message, len(frame))
+                self._sink.deliver(name, instance, message, len(frame))
 
     async def _decode(self, frame: bytes) -> tuple[str, Any]:
         """Decode a frame into its instance and message. A large frame is decoded on a thread to keep the node
         responsive.
         """
         if len(frame) <= MAX_UNSENT:
-            return cast(tuple[str, Any], self._codec.unpack(frame, self._kind))
+            return cast(tuple[str, Any], self._codec.unpack(frame, self._payload_type))
         loop = asyncio.get_running_loop()
-        work = loop.run_in_executor(None, self._unpack_long, frame)
+        work = loop.run_in_executor(None, self._unpack_large, frame)
         while not (await asyncio.wait([work], timeout=KEEPALIVE_S))[0]:
-            self._hearer.note_peer_alive()
+            self._sink.note_peer_alive()
         return cast(tuple[str, Any], work.result())
 
-    def _unpack_long(self, frame: bytes) -> Any:
+    def _unpack_large(self, frame: bytes) -> Any:
         with long_lived_objects() if len(frame) > SNAPSHOT_BYTES else nullcontext():
-            return self._codec.unpack(frame, self._kind)
+            return self._codec.unpack(frame, self._payload_type)
 
-    async def _room(self) -> None:
+    async def _wait_for_room(self) -> None:
         """Wait for room in the inbox, with a timeout: the peer will time out too, and reconnect."""
-        if self._hearer.has_room():
+        if self._sink.has_room():
             return
         try:
             async with asyncio.timeout(BUSY_S):
-                await self._hearer.wait_for_room()
+                await self._sink.wait_for_room()
         except TimeoutError as error:
             raise TimeoutError("timed out waiting for buffer space for the peer's messages") from error
 
 
 class Outbox:
-    """Encodes and sends messages of type `kind`."""
+    """Encodes messages and sends them to peers."""
 
-    def __init__(self, codec: Codec, kind: Any, log: Log) -> None:
+    def __init__(self, codec: Codec, payload_type: Any, log: Log) -> None:
         self._codec = codec
-        self._kind = kind
+        self._payload_type = payload_type
         self._log = log
         self._latest: Any = None  # the last message that was packed
         self._parts: Sequence[bytes] = ()  # its encoding
@@ -148,7 +148,7 @@ class Outbox:
         try:
             if not writer.is_duplicate(message):
                 if message != self._latest:  # often all peers get the same message
-                    self._latest, self._parts = message, self._codec.parts(message, self._kind)
+                    self._latest, self._parts = message, self._codec.parts(message, self._payload_type)
                 return self._parts
         except NotReady:
             pass

@@ -66,18 +66,18 @@ class Reconnection:
             except (OSError, asyncio.IncompleteReadError, Malformed, Refused) as error:
                 # That includes `ssl.SSLError`, which is an `OSError`.
                 tries += 1
-                bad_certificate = not self._security.accepts(error)
-                if bad_certificate or isinstance(error, Malformed):
+                needs_operator = not self._security.may_be_temporary(error) or isinstance(error, Malformed)
+                if needs_operator:
                     max_backoff = MAX_OPERATOR_BACKOFF_S
-                if bad_certificate or isinstance(error, Malformed) or tries >= TRIES:
+                if needs_operator or tries >= TRIES:
                     await self._log_failure(error)
             except Exception as error:
                 why = f"{type(error).__name__}: {error}"
                 self._log("cannot connect", level="error", to=self._name, why=why)
-            await self._rest(rng.uniform(backoff / 2, backoff))
+            await self._back_off(rng.uniform(backoff / 2, backoff))
             backoff = min(2 * backoff, max_backoff)
 
-    async def _rest(self, seconds: float) -> None:
+    async def _back_off(self, seconds: float) -> None:
         """Sleep for the backoff, or until the peer connects to this node."""
         with suppress(TimeoutError):
             async with asyncio.timeout(seconds):

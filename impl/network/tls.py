@@ -59,10 +59,10 @@ class CertificateInfo:
         """Return an error message if the certificate is expired or not yet valid, or else an empty string."""
         now = datetime.now(UTC)
         if now > self.ends:
-            return f"{whose} certificate expired on {_day(self.ends)}, and it is {_day(now)} here. {RENEW.format(node)}"
+            return f"{whose} certificate expired on {_format_time(self.ends)}, and it is {_format_time(now)} here. {RENEW.format(node)}"
         if now < self.begins:
             return (
-                f"{whose} certificate is valid from {_day(self.begins)} on, and it is {_day(now)} here. "
+                f"{whose} certificate is valid from {_format_time(self.begins)} on, and it is {_format_time(now)} here. "
                 "The clock is wrong on this machine, or on the one that issued the certificate"
             )
         return ""
@@ -72,7 +72,7 @@ def _common_name(name: x509.Name) -> str:
     return ", ".join(str(attribute.value) for attribute in name.get_attributes_for_oid(NameOID.COMMON_NAME))
 
 
-def _day(time: datetime) -> str:
+def _format_time(time: datetime) -> str:
     return f"{time:%Y-%m-%d %H:%M} UTC"
 
 
@@ -121,9 +121,8 @@ def _explain_verify_error(
     error: ssl.SSLCertVerificationError, node: str, shown: CertificateInfo | None
 ) -> str:
     if error.verify_code in {EXPIRED, NOT_YET}:
-        return (
-            shown and shown.validity_problem("its", node)
-        ) or f"{error.verify_message}. {RENEW.format(node)}"
+        problem = shown.validity_problem("its", node) if shown else ""
+        return problem or f"{error.verify_message}. {RENEW.format(node)}"
     if error.verify_code == OTHER_NAME:
         return f"a different node is at that address: {shown.name if shown else 'its certificate has another name'}. See `peers` in cluster.toml"
     signed = f" by `{shown.issuer}`" if shown else ""
@@ -158,19 +157,17 @@ class Security:
 
     def update(self, other: Security) -> None:
         """Adopt the contexts of `other` for all future connections."""
-        self.server, self.client, self.curious, self.own = (
-            other.server,
-            other.client,
-            other.curious,
-            other.own,
-        )
+        self.server, self.client = other.server, other.client
+        self.curious, self.own = other.curious, other.own
 
-    def accepts(self, error: Exception) -> bool:
+    def may_be_temporary(self, error: Exception) -> bool:
         """True if a connection error may be temporary. False for a certificate error, which only the operator
         can fix.
         """
-        own = isinstance(error, Refused) and self.own is not None and self.own.validity_problem("", "")
-        return not own and not isinstance(error, ssl.SSLCertVerificationError)
+        own_problem = (
+            isinstance(error, Refused) and self.own is not None and self.own.validity_problem("", "")
+        )
+        return not own_problem and not isinstance(error, ssl.SSLCertVerificationError)
 
 
 def owner(certificate: Any) -> str | None:

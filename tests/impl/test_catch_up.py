@@ -176,7 +176,7 @@ def test_other_tasks_run_between_the_pieces_of_a_long_message():
 
 
 def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatch):  # noqa: F811 - the fixture
-    monkeypatch.setattr(frames, "REST_S", 3600)
+    monkeypatch.setattr(frames, "MIN_COOLDOWN_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():
@@ -193,8 +193,8 @@ def test_a_long_message_goes_again_if_its_answer_may_be_lost(secured, monkeypatc
 
 def test_a_connection_that_ends_at_once_repeats_no_message(secured, monkeypatch):  # noqa: F811 - the fixture
     """A new node calls all first nodes, and hangs up where another node has taken the place of one."""
-    monkeypatch.setattr(frames, "REST_S", 3600)
-    monkeypatch.setattr("impl.network.links.LASTS_S", 3600)
+    monkeypatch.setattr(frames, "MIN_COOLDOWN_S", 3600)
+    monkeypatch.setattr("impl.network.links.STABLE_AFTER_S", 3600)
     long = AppendEntries(1, 0, 0, (Entry(1, LONG),), 0)
 
     async def talk():

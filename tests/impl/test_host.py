@@ -38,8 +38,8 @@ def test_what_waits_for_a_slow_node_is_limited_in_bytes(
 ) -> None:
     """It takes nothing out of its inbox, as while its disk hangs.  Once it does, it hears more."""
     # Otherwise the sender waits a second before it repeats a long message.
-    monkeypatch.setattr("impl.network.frames.REST_S", 0)
-    monkeypatch.setattr("impl.network.frames.READS", 1 << 40)
+    monkeypatch.setattr("impl.network.frames.MIN_COOLDOWN_S", 0)
+    monkeypatch.setattr("impl.network.frames.SLOW_READ_RATE", 1 << 40)
 
     async def talk() -> None:
         ports = zip(("n1", "n2"), free_ports(2), strict=True)

@@ -124,7 +124,7 @@ def test_whoever_sends_too_many_headers_is_told(line: bytes) -> None:
 
 
 def test_a_connection_without_a_request_is_closed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("impl.http.connection.SILENCE_S", 0.05)
+    monkeypatch.setattr("impl.http.connection.IDLE_TIMEOUT_S", 0.05)
 
     async def wait() -> None:
         async with running() as connect:
@@ -139,7 +139,7 @@ def test_an_idle_connection_is_closed_after_its_answer(monkeypatch: pytest.Monke
         server, writer = await answered_once()
         (connection,) = server._connections
         # Shortened only now, so that the timeout cannot beat the request.
-        monkeypatch.setattr("impl.http.connection.SILENCE_S", 0.01)
+        monkeypatch.setattr("impl.http.connection.IDLE_TIMEOUT_S", 0.01)
         connection._idle_timer.cancel()
         connection._check_idle()
         async with asyncio.timeout(60):
@@ -241,7 +241,7 @@ def test_whoever_does_not_shake_hands_is_sent_away(tmp_path: Path, monkeypatch: 
 @pytest.mark.parametrize("secure", [False, True])
 def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Of those who say nothing the first goes when there are too many, and nobody who is known."""
-    monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
+    monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
     make(tmp_path / "cluster", ("n1",), "store")
 
     async def crowd() -> None:
@@ -260,7 +260,7 @@ def test_strangers_keep_nobody_out(secure: bool, tmp_path: Path, monkeypatch: py
 
 def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     """They show no token, and come from anywhere: each has a connection of its own, which ends with the answer."""
-    monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
+    monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
     host: Any = SimpleNamespace(metrics=NodeMetrics())
     app = web.application("", "", [], host, dict, "secret", Vitals)
 
@@ -286,7 +286,7 @@ def test_health_checks_work_when_the_server_is_full(monkeypatch: pytest.MonkeyPa
 @pytest.mark.skipif(sys.platform != "linux", reason="elsewhere a machine has only one address of its own")
 def test_a_crowd_keeps_out_nobody_from_elsewhere(monkeypatch: pytest.MonkeyPatch) -> None:
     """However slow that one is to show a token."""
-    monkeypatch.setattr("impl.http.server.MAX_STRANGERS", 3)
+    monkeypatch.setattr("impl.http.server.MAX_UNAUTHENTICATED", 3)
 
     async def crowd() -> None:
         async with running() as connect:

@@ -87,7 +87,7 @@ def test_nodes_that_cannot_talk_say_why_once(
         rests["n1" if self._name == "n2" else "n2"].append(seconds)
         await asyncio.sleep(0.001)
 
-    monkeypatch.setattr(Reconnection, "_rest", rest)
+    monkeypatch.setattr(Reconnection, "_back_off", rest)
 
     async def talk() -> None:
         peers = {name: Address("127.0.0.1", port) for name, port in zip(rests, free_ports(2), strict=True)}
