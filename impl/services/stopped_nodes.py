@@ -141,7 +141,7 @@ def _select_best(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recove
     protocol, server, name = cast(StoreServer, best.parts.node.protocol), server_of(best), name_in(best.label)
     log, voters = log_of(server), protocol.voters(server)
     state, committed = log.snapshot.after(tuple(log.entries)).state, log.snapshot.state.revision
-    summary = _count_present(len(intact & voters), len(voters))
+    summary = _format_present(len(intact & voters), len(voters))
     if protocol.is_quorum(server, intact):
         caveats = [f"{summary}, a majority: no acknowledged write is missing"]
     else:
@@ -155,7 +155,6 @@ def _select_best(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recove
 
 
 def _merge(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
-    """Merge the nodes' states."""
     first = nodes[0]
     if (export := first.parts.export) is None:
         raise cannot_export(first.service)
@@ -168,11 +167,11 @@ def _merge(nodes: Sequence[StoppedNode], intact: frozenset[Any]) -> Recovered:
     return Recovered(
         to_store_state(export, [node.states for node in nodes]),
         {"service": first.service, "cluster": first.cluster},
-        [f"{_count_present(len(intact), total)}: {verdict}"],
+        [f"{_format_present(len(intact), total)}: {verdict}"],
     )
 
 
-def _count_present(count: int, total: int) -> str:
+def _format_present(count: int, total: int) -> str:
     return f"{count} of {total} nodes {'is' if count == 1 else 'are'} there"
 
 

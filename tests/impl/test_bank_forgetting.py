@@ -57,7 +57,7 @@ def make_forgetful(parts: Parts) -> None:
     """Before the bank starts."""
     service: Any = parts.service
     service.forgetting = parts.node.over = Forgetting(
-        begins_ends=parts.node.me == RM(1), kept=KEPT, step=STEP
+        proposes_markers=parts.node.me == RM(1), kept=KEPT, step=STEP
     )
 
 

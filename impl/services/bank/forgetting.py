@@ -37,8 +37,8 @@ def timestamp_of(instance: Instance) -> str | None:
 class Forgetting:
     """Tracks a bank's timestamped transactions. `name in self` is true for transactions that were forgotten."""
 
-    def __init__(self, *, begins_ends: bool = False, kept: int = MIN_RETAINED, step: int = STEP) -> None:
-        self._begins_ends = begins_ends
+    def __init__(self, *, proposes_markers: bool = False, kept: int = MIN_RETAINED, step: int = STEP) -> None:
+        self._proposes_markers = proposes_markers
         self._kept = kept
         self._step = step
         self._threshold = kept + step  # number of decided transactions that triggers the next marker
@@ -90,7 +90,7 @@ class Forgetting:
 
     def next_end(self) -> Instance | None:
         """Return the end marker to propose if too many transfers have accumulated, else None."""
-        if not self._begins_ends or len(self._decided) < self._threshold:
+        if not self._proposes_markers or len(self._decided) < self._threshold:
             return None
         self._threshold = len(self._decided) + self._step  # in case this marker aborts
         return f"{END}{sorted(self._decided.values())[-self._kept - 1]}"
@@ -104,5 +104,5 @@ class Forgetting:
         It is the highest cutoff of any end marker that has committed or may still commit.
         """
         if marker_cutoff(instance):
-            ends = (date for name, date in self._undecided.items() if marker_cutoff(name))
-            self._rejected_through = max(self._forgotten_through, *ends, "")
+            cutoffs = (date for name, date in self._undecided.items() if marker_cutoff(name))
+            self._rejected_through = max([self._forgotten_through, *cutoffs])

@@ -122,5 +122,5 @@ class Bank:
         if form not in {"number", "text"}:
             raise HTTPException(422, "`as` must be `number` or `text`")
         return JSONResponse(
-            balances if form == "number" else {name: str(sum_) for name, sum_ in balances.items()}
+            balances if form == "number" else {name: str(balance) for name, balance in balances.items()}
         )

@@ -15,7 +15,7 @@ from impl.services.bank.ledger import Transfer, number_of
 UUID7 = re.compile(r"0(?:19|1[a-f]|2[0-9a-f])[0-9a-f]{9}7[0-9a-f]{3}[89ab][0-9a-f]{15}")
 """Matches a UUIDv7 from the years 2024 to 2074, without hyphens. A random number is very unlikely to match."""
 MAX_NAME_LENGTH = 200
-"""Maximum length of a transaction name, as enforced by `impl.network.links`."""
+"""Maximum length of a transaction name, as enforced by `impl.network.messages.INSTANCE`."""
 
 
 def new_number(transfer: Transfer) -> str:

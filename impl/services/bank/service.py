@@ -43,7 +43,7 @@ class BankService(Service):
         self.outcomes: dict[str, Outcome] = {}  # of transfers
         self.balances: dict[str, int] = {}  # durable balances, the only ones that clients see
         self._names: dict[str, str] = {}  # transactions by number
-        self._ends: set[str] = set()  # decided end markers
+        self._decided_markers: set[str] = set()
         self._waiting: dict[str, Caller] = {}
 
     def start(self, node: Node, records: Records) -> Iterable[Input]:
@@ -97,7 +97,7 @@ class BankService(Service):
     def _remember(self, name: str, outcome: Outcome) -> None:
         """Record a decision that is now durable."""
         if marker_cutoff(name):
-            self._ends.add(name)
+            self._decided_markers.add(name)
             return
         self.outcomes[name] = outcome
         if outcome is Outcome.COMMIT:
@@ -107,7 +107,7 @@ class BankService(Service):
 
     def _forget(self, name: str) -> None:
         """Drop a decision that was deleted from disk."""
-        self._ends.discard(name)
+        self._decided_markers.discard(name)
         self.outcomes.pop(name, None)
         if self._names.get(number_of(name)) == name:
             del self._names[number_of(name)]
@@ -115,7 +115,7 @@ class BankService(Service):
     @property
     def undecided(self) -> int:
         """The number of transactions that have started but are not decided."""
-        return len(self._node.states) - len(self.outcomes) - len(self._ends)
+        return len(self._node.states) - len(self.outcomes) - len(self._decided_markers)
 
     def is_forgotten(self, transaction: str) -> bool:
         """True if a transfer is older than any that this bank remembers."""
@@ -135,13 +135,13 @@ class BankService(Service):
         for deletion.
         """
         changed: dict[str, int] = {}
-        ended = False
+        has_committed_marker = False
         for step in filter(is_decision, batch.steps):
             commit = step.after.log is Outcome.COMMIT
             changed.update(self.ledger.settle(step.instance, commit=commit))
             self.forgetting.record_decision(step.instance, commit=commit)
-            ended |= commit and marker_cutoff(step.instance) is not None
-        if ended:
+            has_committed_marker |= commit and marker_cutoff(step.instance) is not None
+        if has_committed_marker:
             batch.forgotten = self.forgetting.collect()
         return {PREFIX + account: b"%d" % balance for account, balance in changed.items()}
 
@@ -163,8 +163,8 @@ class BankService(Service):
                 refused.caller.answer(self.outcomes[refused.instance])
             elif refused.caller:
                 refused.caller.refuse(done=None)
-        end = None if self.released else self.forgetting.next_end()
-        return () if end is None else [Input(end, Request(self.command(end)))]
+        marker = None if self.released else self.forgetting.next_end()
+        return () if marker is None else [Input(marker, Request(self.command(marker)))]
 
 
 def is_decision(step: Step) -> bool:

@@ -52,7 +52,7 @@ def assemble_bank(
 ) -> Assembly:
     """Build a bank on any atomic commitment protocol. `command` builds the protocol command for a transaction name."""
     names = config.members(RM)
-    forgetting = Forgetting(begins_ends=config.name == config.nodes[0])
+    forgetting = Forgetting(proposes_markers=config.name == config.nodes[0])
     service = BankService(Ledger(config.name), patience, command, forgetting)
 
     def app(host: Host) -> Any:
@@ -64,7 +64,7 @@ def assemble_bank(
             counts = Counter(service.outcomes.values())
             return {
                 "role": "bank",
-                **{o.value: counts[o] for o in Outcome},
+                **{outcome.value: counts[outcome] for outcome in Outcome},
                 "undecided": service.undecided,
             }
 

@@ -101,14 +101,15 @@ def withhold_snapshots(message: Any, level: int) -> Any:
 
 
 def is_redundant(message: Any, large: Any) -> bool:
-    """A peer keeps asking while a snapshot is on its way, and building another for each request would stall this node."""
-    if isinstance(large, Snapshot) and isinstance(message, causal.Progress):
-        return any(message.vector[r] < large.vector[r] for r in large.vector)
-    return (
-        isinstance(large, Snapshot)
-        and isinstance(message, Snapshot)
-        and not large.updates.isdisjoint(message.updates)
-    )
+    """True if a message would only repeat the snapshot `large`, which the peer is still receiving.
+
+    The peer keeps asking meanwhile, and building a snapshot for each request would stall this node.
+    """
+    if not isinstance(large, Snapshot):
+        return False
+    if isinstance(message, causal.Progress):
+        return any(message.vector[replica] < large.vector[replica] for replica in large.vector)
+    return isinstance(message, Snapshot) and not large.updates.isdisjoint(message.updates)
 
 
 class CausalApi(KeyValueApi):

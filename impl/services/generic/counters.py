@@ -91,7 +91,8 @@ class CounterRoutes:
           503:
           504:
         """
-        name, [amount] = read_name(self._service, request), await read_fields(request, amount=object)
+        name = read_name(self._service, request)
+        (amount,) = await read_fields(request, amount=object)
         return await self._add(name, parse_json_int(amount, "amount"))
 
     async def _add(self, name: str, amount: int) -> Response:

@@ -101,7 +101,8 @@ class CheckedNode(Node):
     def _check_state(self, state: Any, before: Any = None) -> None:
         """Raise `StepError` unless everything that differs from `before` can be stored and read back."""
         for name, hint in self._fields.items():
-            old, new = ... if before is None else getattr(before, name), getattr(state, name)
+            old = ... if before is None else getattr(before, name)  # `...` differs from every value
+            new = getattr(state, name)
             if self._reads_back and new is not old:
                 diff(self._types.codec, old, new, hint, partial(self._check, what=f"the field `{name}`"))
 

@@ -43,7 +43,9 @@ def format_type(types: Types, hint: Any) -> str:
     if len(options := members(plain_type(hint))) > 1:
         return "|".join(format_type(types, option) for option in options)
     if is_any_record(cls):
-        fields = (f"{name}={format_type(types, field)}" for name, field in _list_given(types, hint).items())
+        fields = (
+            f"{name}={format_type(types, field)}" for name, field in _client_fields(types, hint).items()
+        )
         return f"{cls.__name__}({', '.join(fields)})"
     if cls is int and high is not None:
         return f"{low}..{high}"
@@ -106,7 +108,7 @@ def _name_of(node: ast.expr) -> str:
     return ast.unparse(node.func if isinstance(node, ast.Call) else node)
 
 
-def _list_given(types: Types, record: Any) -> dict[str, Any]:
+def _client_fields(types: Types, record: Any) -> dict[str, Any]:
     """Return the fields that a client supplies: all but a command's own id. The id of an earlier request has no bounds."""
     is_command = plain_type(record) in map(plain_type, members(plain_type(types.command)))
     return {
@@ -118,14 +120,14 @@ def _list_given(types: Types, record: Any) -> dict[str, Any]:
 
 def _convert_record(types: Types, node: ast.expr, hint: Any) -> Any:
     """A command's own id is read as 0, whether or not the text has one."""
-    fields = _list_given(types, hint)
+    fields = _client_fields(types, hint)
     ids = dict.fromkeys(types.fields(hint).keys() - fields.keys(), 0)
     positional, keywords = (node.args, node.keywords) if isinstance(node, ast.Call) else ([], [])
     keywords = [each for each in keywords if each.arg not in ids]
-    given = dict(zip(fields, positional, strict=False)) | {str(each.arg): each.value for each in keywords}
-    if given.keys() != fields.keys() or len(positional) + len(keywords) != len(fields):
+    arguments = dict(zip(fields, positional, strict=False)) | {str(each.arg): each.value for each in keywords}
+    if arguments.keys() != fields.keys() or len(positional) + len(keywords) != len(fields):
         raise Malformed(f"expected {format_type(types, hint)}, not `{ast.unparse(node):.80}`")
-    values = ids | {name: _convert(types, given[name], fields[name]) for name in fields}
+    values = ids | {name: _convert(types, arguments[name], fields[name]) for name in fields}
     return build(types.split(hint)[0], {name: values[name] for name in types.fields(hint)})
 
 

@@ -37,15 +37,15 @@ class RequestIds:
             raise _build_error(f"{unmarked[0] if unmarked else 'the reply type'} has no `RequestId`")
 
     def _find_fields(self, union: Any) -> dict[Any, str | None]:
-        found = {}
+        marked = {}
         for option in members(plain_type(union)):
             cls = self._types.split(option)[0]
             fields = self._types.fields(plain_type(option)) if is_any_record(cls) else {}
             names = [name for name, hint in fields.items() if is_request_id(hint)]
-            if names[1:] or any(plain_type(fields[name]) is not int for name in names):
+            if len(names) > 1 or any(plain_type(fields[name]) is not int for name in names):
                 raise _build_error(f"the `RequestId` of `{cls.__name__}` is not a single integer field")
-            found[cls] = names[0] if names else None
-        return found
+            marked[cls] = names[0] if names else None
+        return marked
 
     def __bool__(self) -> bool:
         return bool(self._fields)

@@ -89,7 +89,8 @@ class Gateway:
             pending = Pending(lambda: self.service.redirect(instance))
             caller = submit(self.host, instance, command, pending)
             try:
-                return await asyncio.wait_for(pending.future, REPLY_S + QUEUE_S * self._concurrent)
+                timeout = REPLY_S + QUEUE_S if self._concurrent else REPLY_S
+                return await asyncio.wait_for(pending.future, timeout)
             except Refused as error:
                 if error.done is None:
                     raise
@@ -182,7 +183,7 @@ class Gateway:
                     if name != ROLES
                 },
                 "undelivered": [
-                    format_value(reply) for at, reply in self.service.undelivered if at == instance
+                    format_value(reply) for source, reply in self.service.undelivered if source == instance
                 ],
             }
         )

@@ -95,12 +95,13 @@ class ProtocolService(Service):
         """Decide who gets each reply of a batch. Returns the counts of unanswered requests that have changed."""
         before = {step.instance: self._unanswered[step.instance] for step in batch.steps}
         if self.keyed and before:
-            batch.forgotten, self._unused = self._unused - {*before}, {*filter(self._is_unused, before)}
+            batch.forgotten = self._unused - {*before}
+            self._unused = {*filter(self._is_unused, before)}
         for step in batch.steps:
             if self._id_of is not None:
                 self._match_by_id(step)
             elif self.types.reply is not Never:
-                self._match(step)
+                self._match_by_count(step)
             elif isinstance(step.event, Request):
                 self._after_write.append(partial(step.caller.answer, ACCEPTED))
         return {
@@ -113,7 +114,7 @@ class ProtocolService(Service):
         """True if forgetting an instance changes nothing, as after a read of a key that has no value."""
         return self._node.states[instance] == self._booted and instance not in dict(self._node.timers)
 
-    def _wait(self, step: Step, command: Any) -> None:
+    def _register_client(self, step: Step, command: Any) -> None:
         """Register the client of an accepted request. Any client that it displaces learns nothing more."""
         slot = self._slot(step.instance, command)
         if slot in self._waiting:
@@ -123,19 +124,20 @@ class ProtocolService(Service):
 
     def _match_by_id(self, step: Step) -> None:
         if isinstance(step.event, Request):
-            self._wait(step, step.event.command)
+            self._register_client(step, step.event.command)
         for reply in replies_in(step.effects):
             if waiting := self._waiting.pop(self._slot(step.instance, reply), None):
                 self._after_write.append(partial(waiting.caller.answer, reply))
             else:
                 self.undelivered.append((step.instance, reply))
 
-    def _match(self, step: Step) -> None:
+    def _match_by_count(self, step: Step) -> None:
         instance, replies = step.instance, replies_in(step.effects)
         count = self._unanswered[instance]
         if isinstance(step.event, Request):
-            self._wait(step, step.event.command)
-            count += count != UNKNOWN
+            self._register_client(step, step.event.command)
+            if count != UNKNOWN:
+                count += 1
         self._unanswered[instance] = max(UNKNOWN, count - len(replies))
         waiting = self._waiting.pop(instance, None) if replies else None
         if waiting is not None and count == len(replies) == 1:

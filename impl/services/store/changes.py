@@ -89,9 +89,9 @@ class Changes:
         while end < len(self._changes) and end < first + max_count and length < max_bytes:
             length += len(self._changes[end])
             end += 1
-        return self._changes[
-            first : self._first_after(self._changes[end - 1].revision) if end > first else end
-        ]
+        if end > first:
+            end = self._first_after(self._changes[end - 1].revision)  # complete the last revision
+        return self._changes[first:end]
 
     def _first_after(self, revision: int) -> int:
         if revision < self.since:

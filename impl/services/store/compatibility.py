@@ -67,14 +67,13 @@ def is_unfenced(entry: Entry) -> bool:
 def is_compatible_entry(entry: Entry) -> bool:
     """True if earlier versions can decode this log entry."""
     command: Any = entry.command
-    return not isinstance(command, Configuration) and not isinstance(
-        decode_command(command).operation, NEW_OPERATIONS
-    )
+    if isinstance(command, Configuration):
+        return False
+    return not isinstance(decode_command(command).operation, NEW_OPERATIONS)
 
 
 def is_compatible_state(state: State) -> bool:
     """True if earlier versions can decode this state."""
-    sessions = state.sessions.items()
-    return not any(getattr(state, name) for name in NEWER_FIELDS) and not any(
-        isinstance(session.answer, NEW_ANSWERS) for _, session in sessions
-    )
+    if any(getattr(state, name) for name in NEWER_FIELDS):
+        return False
+    return not any(isinstance(session.answer, NEW_ANSWERS) for _, session in state.sessions.items())

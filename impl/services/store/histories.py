@@ -152,7 +152,7 @@ def add_expiries(history: list[Event]) -> list[Event]:
     Each expiry is a separate process that deletes the key if it still has the leased value. It may take
     effect at any later time, or never.
     """
-    ends = [
+    expiries = [
         {
             "process": f"lease {index} {key}",
             "type": "invoke",
@@ -165,10 +165,10 @@ def add_expiries(history: list[Event]) -> list[Event]:
         if event["type"] == "invoke"
         for key, lease in event.get("leased", {}).items()
     ]
-    if not ends:
+    if not expiries:
         return history
     events = [{name: part for name, part in event.items() if name != "leased"} for event in history]
-    return sorted(events + ends, key=lambda event: event["time"])
+    return sorted(events + expiries, key=lambda event: event["time"])
 
 
 def group_by_object(history: list[Event]) -> dict[str, list[Event]]:
@@ -266,5 +266,6 @@ def find_watch_violation(history: list[Event]) -> str | None:
             bisect_right(all_changes, (after, MAX_KEY)) : bisect_right(all_changes, (event["upto"], MAX_KEY))
         ]
         if missing := [change for change in expected if change not in {*delivered}]:
-            return f"{name} missed the watch event saying that {missing[0][1]} changed with revision {missing[0][0]}"
+            revision, key = missing[0]
+            return f"{name} missed the watch event saying that {key} changed with revision {revision}"
     return None

@@ -134,18 +134,17 @@ class Store:
           503:
           504:
         """
-        key, value, revision = (
-            path_name(request, "lease_ms"),
-            await read_body(request),
-            _parse_revision(request),
-        )
+        key = path_name(request, "lease_ms")
+        value = await read_body(request)
+        revision = _parse_revision(request)
         if not (lease := query_parameters(request, "lease_ms")):
             return await self._respond(request, op.Put(key, value, revision))
         write = op.Write(key, value, parse_bounded_int(lease["lease_ms"], "lease_ms", 1, MAX_LEASE_MS))
         conditions = () if revision is None else (op.Condition(key, revision),)
         result = await self._execute(op.Transact(conditions, (write,)), *_parse_session(request))
         if isinstance(result, op.Unmet):
-            result = op.Conflict(result.failed[0][1])
+            _, current_revision = result.failed[0]
+            result = op.Conflict(current_revision)
         return to_response(op.Written(result.revision) if isinstance(result, op.Committed) else result)
 
     async def delete(self, request: Request) -> Response:
@@ -175,7 +174,9 @@ class Store:
           504:
         """
         old, new = await read_fields(request, old=object, new=object)
-        return await self._respond(request, op.Swap(path_name(request), _bytes(old), _bytes(new)))
+        return await self._respond(
+            request, op.Swap(path_name(request), _parse_swap_value(old), _parse_swap_value(new))
+        )
 
     async def count(self, request: Request) -> Response:
         """
@@ -293,11 +294,9 @@ class Store:
         query_parameters(request)
         operation = parse_transaction(await read_json_object(request))
         result = await self._execute(operation, *_parse_session(request))
-        return (
-            transaction_response(operation, result)
-            if isinstance(result, op.Committed | op.Unmet)
-            else to_response(result)
-        )
+        if isinstance(result, op.Committed | op.Unmet):
+            return transaction_response(operation, result)
+        return to_response(result)
 
     async def _respond(self, request: Request, operation: op.Operation) -> Response:
         return to_response(await self._execute(operation, *_parse_session(request)))
@@ -334,7 +333,7 @@ def _parse_revision(request: Request) -> int | None:
     return None if text is None else parse_bounded_int(text, "If-Revision", 0, MAX_COUNT)
 
 
-def _bytes(text: Any) -> bytes | None:
+def _parse_swap_value(text: Any) -> bytes | None:
     if not isinstance(text, str | None):
         raise HTTPException(422, "`old` and `new` must be strings or null")
     return None if text is None else text.encode()

@@ -46,11 +46,12 @@ class Leadership:
     def observe(self, server: StoreState, sender: NodeId | None) -> None:
         """Update the leader from the server's state. `sender` is the node whose entries it last received."""
         was_leader, self._is_leader = self._is_leader, server.role is Role.LEADER
-        in_contact = sender is not None and server.hears_leader
-        self.leader = (
-            self._me if self._is_leader else (self._name(sender) or str(sender)) if in_contact else None
-        )
-        if self.leader is None:
+        if self._is_leader:
+            self.leader = self._me
+        elif sender is not None and server.hears_leader:
+            self.leader = self._name(sender) or str(sender)
+        else:
+            self.leader = None
             if was_leader:
                 self._log("leads no more", term=server.current_term)
             return

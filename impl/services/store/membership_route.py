@@ -107,8 +107,8 @@ class Membership:
                 if (existing[-1].peers, existing[-1].clients) != (peers, clients):
                     raise HTTPException(409, f"not done: {name} has joined already, at {existing[-1].peers}")
                 return JSONResponse({"member": existing[-1].label})
-            if others := [node for node in current.all if self._roster.name(node) == name]:
-                if [self._roster.names[node] for node in others] != [replaces]:
+            if namesakes := [node for node in current.all if self._roster.name(node) == name]:
+                if [self._roster.names[node] for node in namesakes] != [replaces]:
                     raise HTTPException(409, f"not done: a node named {name} already exists")
             elif replaces is not None:
                 raise HTTPException(409, f"not done: there is no node {replaces} to replace")
@@ -117,7 +117,7 @@ class Membership:
                 lambda current: members(
                     current.voters, current.learners | {new.node}, current.given + 1, [*current.joined, new]
                 ),
-                stopping=frozenset(others),
+                stopping=frozenset(namesakes),
             )
             return JSONResponse({"member": new.label})
 
@@ -223,8 +223,8 @@ class Membership:
     def _snapshot_progress(self, server: StoreState, node: Node) -> dict[str, Any]:
         """Return the progress of the snapshot transfer to a member, or nothing if none has started."""
         sent, total = self._host.metrics.progress(self._roster.names[node])
-        needs = node != self._host.node.me and server.next_index.get(node, 1) <= server.covered
-        return {"snapshot": {"sent": sent, "bytes": total}} if total and needs else {}
+        needs_snapshot = node != self._host.node.me and server.next_index.get(node, 1) <= server.covered
+        return {"snapshot": {"sent": sent, "bytes": total}} if total and needs_snapshot else {}
 
     async def _change(
         self, change: Callable[[Members], Members], stopping: frozenset[Node] = frozenset()

@@ -112,9 +112,8 @@ class Reads:
         oldest = [*([] if self._round is None else self._round.reads[:1]), *self._queued[:1]]
         self._check_scheduled = bool(oldest)
         if oldest:
-            asyncio.get_running_loop().call_later(
-                max(MIN_CHECK_S, oldest[0][0] - cutoff), self._check_timeouts
-            )
+            arrived, _ = oldest[0]
+            asyncio.get_running_loop().call_later(max(MIN_CHECK_S, arrived - cutoff), self._check_timeouts)
 
 
 def _split_at(reads: Waiting, cutoff: float) -> tuple[Waiting, Waiting]:

@@ -86,9 +86,8 @@ class Roster:
         if not self.is_settled:
             return False
         if number := number_in(label):
-            return number <= self.members.given and label not in {
-                member.label for member in self.members.joined
-            }
+            joined = {member.label for member in self.members.joined}
+            return number <= self.members.given and label not in joined
         node = self.node(label)
         return node is not None and node not in self.members.all
 

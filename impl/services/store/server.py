@@ -75,7 +75,7 @@ class StoreNode:
         self.host = host
         self.service = service
         self.roster = roster
-        self._waiting = 0
+        self._write_bytes = 0
         self._reads = Reads(host)
         self._clock = SystemRandom().getrandbits(62)  # a new clock ID at each start
         service.on_applied = LeaseTimer(host, lambda: service.applied.state, self._clock).reschedule
@@ -120,12 +120,12 @@ class StoreNode:
         if not self._has_room(size):
             caller.refuse(done=False)
             return
-        self._waiting += size
+        self._write_bytes += size
         submit(self.host, "", command, caller, partial(self._release, size))
 
     def _release(self, size: int) -> None:
         """Stop counting a finished request towards the pending bytes."""
-        self._waiting -= size
+        self._write_bytes -= size
 
     def read(self, caller: Caller) -> None:
         """Start a linearizable read. The caller receives a state that includes every write acknowledged so far."""
@@ -152,9 +152,8 @@ class StoreNode:
 
     def _has_room(self, length: int) -> bool:
         """True if another request of `length` bytes fits under `MAX_WAITING`."""
-        return (
-            self._waiting + len(self._reads) * OVERHEAD + self.service.waiting.bytes + length <= MAX_WAITING
-        )
+        pending = self._write_bytes + len(self._reads) * OVERHEAD + self.service.waiting.bytes
+        return pending + length <= MAX_WAITING
 
     def leader(self) -> str | None:
         """Return the leader's URL, or None if the leader is unknown or is this node."""

@@ -57,11 +57,9 @@ class StoreUser(User):
 
     def answered(self, time: float, answer: op.Answer | None) -> Event | None:
         """Return the completion event, or None when opening a session."""
-        return (
-            None
-            if isinstance(self.left[0], op.Open)
-            else completion_event(self.name, time, self.left[0], answer)
-        )
+        if isinstance(self.left[0], op.Open):
+            return None
+        return completion_event(self.name, time, self.left[0], answer)
 
 
 class Client(StoreUser):
@@ -240,8 +238,8 @@ class SimulatedStore(ServiceSubject):
         for number in (1, 2):
             SimulatedWatcher(cluster, f"watcher {number}", history).poll()
         run_lease_timer(cluster)
-        operator = tuple(item for item in work if isinstance(item, Change))
-        simulated_changes.schedule(cluster, operator)
+        changes = tuple(item for item in work if isinstance(item, Change))
+        simulated_changes.schedule(cluster, changes)
         return super().begin(cluster, [item for item in work if not isinstance(item, Change)], history)
 
 

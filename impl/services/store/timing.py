@@ -67,7 +67,7 @@ def heartbeats(server: StoreState, sent: int) -> list[Input]:
     `sent` is the index of the last entry that was sent. The result is empty unless this server is the leader,
     has later entries, and has committed that index; entries that arrive in the meantime go out as one batch.
     """
-    should_send = server.role is Role.LEADER and len(server.log) > sent <= server.commit_index
+    should_send = server.role is Role.LEADER and sent < len(server.log) and sent <= server.commit_index
     return [Input("", Timeout(Timer.HEARTBEAT))] if should_send else []
 
 
