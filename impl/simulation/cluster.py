@@ -68,17 +68,17 @@ class Cluster:
         nodes: Sequence[Any],
         delays: Delays,
         faults: Faults,
-        chance: Random,
+        rng: Random,
         journal: Journal,
     ) -> None:
         self.scheduler = Scheduler()
         self.make = make
         self.delays = delays
         self.faults = faults
-        self.rng = chance
+        self.rng = rng
         self.journal = journal
         self._partitions: list[frozenset[Any]] = []
-        self._latest: dict[tuple[Any, Any], float] = {}
+        self._last_arrival: dict[tuple[Any, Any], float] = {}
         self.hosts = {me: Host(self, me) for me in nodes}
 
     def start(self, faults: Sequence[Fault]) -> None:
@@ -121,14 +121,14 @@ class Cluster:
         """Give a message to the network, which may lose, delay or repeat it."""
         if any((sender in cut) != (to in cut) for cut in self._partitions):
             return
-        chance, faults = self.rng.random, self.faults
-        if chance() < faults.lossy:
+        random, faults = self.rng.random, self.faults
+        if random() < faults.lossy:
             return
-        for _ in range(2 if chance() < faults.duplicating else 1):
-            delay = self.rng.uniform(*faults.delay) * (10 if chance() < 0.05 else 1)
+        for _ in range(2 if random() < faults.duplicating else 1):
+            delay = self.rng.uniform(*faults.delay) * (10 if random() < 0.05 else 1)
             if faults.fifo:
-                arrives = max(self.scheduler.now + delay, self._latest.get((sender, to), 0))
-                self._latest[sender, to] = arrives
+                arrives = max(self.scheduler.now + delay, self._last_arrival.get((sender, to), 0))
+                self._last_arrival[sender, to] = arrives
                 delay = arrives - self.scheduler.now
             self.scheduler.after(
                 delay, partial(self.hosts[to].receive, self.hosts[sender].introduction(), input_)
@@ -153,7 +153,7 @@ class Host:
         """Return the time on this machine's clock, in seconds."""
         return self.cluster.scheduler.now * self._rate
 
-    def _by_my_clock(self, seconds: float, action: Callable[[], None]) -> None:
+    def _call_later(self, seconds: float, action: Callable[[], None]) -> None:
         self.cluster.scheduler.after(seconds / self._rate, action)
 
     # -- faults and inputs --
@@ -172,7 +172,7 @@ class Host:
         self._inbox: list[Input] = []
         self._early = []
         self._timers = Timers(
-            self.cluster.delays, self.cluster.rng, self.clock, self._by_my_clock, self.enqueue
+            self.cluster.delays, self.cluster.rng, self.clock, self._call_later, self.enqueue
         )
         self._idle = False
         self._coroutine = run(self.parts.node, self.parts.service, dict(self.records), self)
@@ -220,7 +220,7 @@ class Host:
     def _resume_after(self, seconds: float, coroutine: Any) -> None:
         """Resume the node after a delay, unless it has crashed by then. A paused node resumes when its pause ends."""
 
-        def go_on() -> None:
+        def resume() -> None:
             if coroutine is not self._coroutine or not self.up:
                 return
             remaining = self._paused_until - self.cluster.scheduler.now
@@ -229,7 +229,7 @@ class Host:
             else:
                 self._resume()
 
-        self.cluster.scheduler.after(seconds, go_on)
+        self.cluster.scheduler.after(seconds, resume)
 
     def _resume(self) -> None:
         self.compute(partial(self._coroutine.send, None))
@@ -276,8 +276,8 @@ class Host:
         if not self._inbox:
             self._idle = True
             await pause()
-        batch, self._inbox = self._inbox, []
-        return batch
+        inputs, self._inbox = self._inbox, []
+        return inputs
 
     def perform(self, step: Step) -> None:
         """Apply the effects of a step: set its timers and send its messages."""

@@ -16,13 +16,13 @@ from impl.node import Changes
 class SimulatedGuard:
     """One simulated node's knowledge of the incarnations of all nodes."""
 
-    def __init__(self, me: str, nodes: Collection[str], disk: dict[str, bytes], life: int) -> None:
-        """`life` is the number of disks that the node has had."""
+    def __init__(self, me: str, nodes: Collection[str], disk: dict[str, bytes], disk_count: int) -> None:
+        """`disk_count` is the number of disks that the node has had, and makes its incarnation id unique."""
         self._disk = disk
         self._nodes = nodes
         self._identities = Identities(me, "", disk)
         if self._identities.is_new():
-            self._write(self._identities.begin(f"{me}/{life}"))
+            self._write(self._identities.begin(f"{me}/{disk_count}"))
         self._met: dict[str, Introduction] = {}
         self._introduction = self._identities.introduction(self._nodes)
 

@@ -119,10 +119,10 @@ class ProtocolSubject:
         """Draw the requests. In some runs most of them come early."""
         if not self._commands:
             return ()
-        early = rng.choice((1, 4))
+        skew = rng.choice((1, 4))
         return tuple(
             ClientRequest(
-                seconds * rng.random() ** early,
+                seconds * rng.random() ** skew,
                 rng.randrange(len(self.nodes)),
                 rng.choice(self._commands),
             )

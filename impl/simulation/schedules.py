@@ -65,13 +65,13 @@ class Subject(Protocol):
     def nodes(self) -> Sequence[Any]:
         """The members of the cluster."""
 
-    def pace(self, chance: Random) -> Delays:
+    def pace(self, rng: Random) -> Delays:
         """Draw the timeout ranges for a run."""
 
     def parts(self, me: Any) -> Parts:
         """Build the components of a starting node."""
 
-    def work(self, chance: Random, seconds: float) -> tuple[Any, ...]:
+    def work(self, rng: Random, seconds: float) -> tuple[Any, ...]:
         """Draw the clients' operations. Shrinking may drop any of them."""
 
     def begin(

@@ -52,7 +52,7 @@ class ServiceSubject:
     def _over_the_wire(self, message: Any) -> Any:
         return self._codec.unpack(self._codec.pack(message, self._message), self._message)
 
-    def pace(self, chance: Random) -> Delays:
+    def pace(self, rng: Random) -> Delays:
         """Return the service's own timeout ranges."""
         return self._delays
 

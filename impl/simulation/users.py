@@ -63,7 +63,7 @@ class User(ABC):
 
     @classmethod
     @abstractmethod
-    def drawn(cls, chance: Random) -> Any:
+    def drawn(cls, rng: Random) -> Any:
         """Draw an operation. No two operations write the same value."""
 
     @classmethod
@@ -105,10 +105,10 @@ class User(ABC):
     def send_request(self) -> None:
         """Begin the next operation."""
         if self.left:
-            self._note(self.called(self.cluster.scheduler.now))
-            self._try()
+            self._record(self.called(self.cluster.scheduler.now))
+            self._send_attempt()
 
-    def _try(self) -> None:
+    def _send_attempt(self) -> None:
         attempt = Attempt(self)
         for host in self.hosts():
             instance, command = self.command(host)
@@ -121,7 +121,7 @@ class User(ABC):
 
     def later(self) -> None:
         """Retry the request after a random delay."""
-        self.cluster.scheduler.after(self.cluster.rng.uniform(*RETRY), self._try)
+        self.cluster.scheduler.after(self.cluster.rng.uniform(*RETRY), self._send_attempt)
 
     def give_up(self) -> None:
         """Record an unknown outcome and continue as a new process."""
@@ -130,10 +130,10 @@ class User(ABC):
 
     def end(self, answer: Any) -> None:
         """Record the operation's completion and schedule the next one."""
-        self._note(self.answered(self.cluster.scheduler.now, answer))
+        self._record(self.answered(self.cluster.scheduler.now, answer))
         del self.left[0]
         self.cluster.scheduler.after(self._delay(), self.send_request)
 
-    def _note(self, event: Event | None) -> None:
+    def _record(self, event: Event | None) -> None:
         if event is not None:
             self.history.append(event)

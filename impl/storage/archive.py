@@ -65,7 +65,7 @@ class Archive:
         booted = protocol.boot(me)
         self._form = codec.form(type(booted))
         self._fresh = self._form.to_record(booted)
-        self._kept = [*_stored_fields(type(booted), codec, whole=whole)]
+        self._state_fields = [*_stored_fields(type(booted), codec, whole=whole)]
         self._fields = _stored_fields(self._form.record, codec, whole=whole)
         fields = self._fields
         self._sequences = {
@@ -73,9 +73,9 @@ class Archive:
         }
         self._item_type = cache(lambda name: item_type(fields[name]))
         self._written: dict[Instance, Any] = {}
-        self._first: dict[tuple[Instance, str], int] = {}
+        self._first_positions: dict[tuple[Instance, str], int] = {}
         self._stored: dict[tuple[Instance, str], Stored] = {}  # of the fields that may get patches
-        self._left_over: list[str] = []  # chunks of an unfinished field, deleted by the next write
+        self._unfinished_keys: list[str] = []  # chunks of an unfinished field, deleted by the next write
 
     # -- from records --
 
@@ -103,7 +103,7 @@ class Archive:
                 value = self._codec.unpack(records[key], value_type)
                 fields[name] = fields.get(name, getattr(self._fresh, name)).set(entry_key, value)
                 continue
-            if self._divided(name, getattr(self._fresh, name)):
+            if self._find_splitter(name, getattr(self._fresh, name)):
                 pieces.setdefault(name, {})["/".join(position)] = records[key]
                 continue
             if not position:
@@ -114,21 +114,21 @@ class Archive:
                 patched.setdefault(name, []).append(unpack_plain(records[key]))
                 self._note_patch((instance, name), key, records[key])
                 continue
-            self._first.setdefault((instance, name), int(position[0]))
+            self._first_positions.setdefault((instance, name), int(position[0]))
             items.setdefault(name, []).append(self._codec.unpack(records[key], self._item_type(name)))
         fields.update({name: tuple(stored) for name, stored in items.items()})
         for name, changes in patched.items():
             fields[name] = patches.apply(self._codec, fields[name], self._fields[name], changes)
         for name, stored in pieces.items():
             if UNFINISHED in stored:
-                self._left_over += [f"{PREFIX}{instance}/{name}/{piece}" for piece in stored]
+                self._unfinished_keys += [f"{PREFIX}{instance}/{name}/{piece}" for piece in stored]
                 continue
-            divided = self._divided(name, getattr(self._fresh, name))
-            assert divided is not None
-            fields[name] = divided.join(stored)
+            splitter = self._find_splitter(name, getattr(self._fresh, name))
+            assert splitter is not None
+            fields[name] = splitter.join(stored)
         return fields
 
-    def _divided(self, name: str, value: Any) -> Splitter[Any] | None:
+    def _find_splitter(self, name: str, value: Any) -> Splitter[Any] | None:
         """Return the `Splitter` that stores a field in chunks, or None. Sequences have none: they get one
         record per item.
         """
@@ -141,15 +141,15 @@ class Archive:
         return bool(batch.forgotten) or any(
             getattr(step.before, name) is not getattr(step.after, name)
             for step in batch.steps
-            for name in self._kept
+            for name in self._state_fields
         )
 
     def changes(self, batch: Batch) -> dict[str, bytes | None]:
         """Return the records that changed since the last write, including deletions for forgotten instances."""
-        changes: dict[str, bytes | None] = dict.fromkeys(self._left_over)
-        self._left_over = []
+        changes: dict[str, bytes | None] = dict.fromkeys(self._unfinished_keys)
+        self._unfinished_keys = []
         for instance in batch.forgotten:
-            changes.update(dict.fromkeys(self._keys(instance)))
+            changes.update(dict.fromkeys(self._release_keys(instance)))
             self._written.pop(instance, None)
         for instance, state in latest_states(batch).items():
             after = self._form.to_record(state)
@@ -157,31 +157,31 @@ class Archive:
             for name in self._fields:
                 old, new = getattr(before, name), getattr(after, name)
                 if old is not new:
-                    changes.update(self._field(instance, name, old, new))
+                    changes.update(self._field_changes(instance, name, old, new))
             self._written[instance] = after
         return changes
 
-    def _keys(self, instance: Instance) -> set[str]:
-        """Return the keys of all records that an instance may have."""
+    def _release_keys(self, instance: Instance) -> set[str]:
+        """Stop tracking the fields of an instance. Returns the keys of all records that it may have."""
         written, keys = self._written.get(instance, self._fresh), set()
         for name in self._fields:
             keys |= {f"{PREFIX}{instance}/{name}", *self._drop_patches((instance, name))}
-            keys |= {*self._field(instance, name, getattr(self._fresh, name), getattr(written, name))}
-            self._first.pop((instance, name), None)
+            keys |= {*self._field_changes(instance, name, getattr(self._fresh, name), getattr(written, name))}
+            self._first_positions.pop((instance, name), None)
             self._stored.pop((instance, name), None)
         return keys
 
-    def _field(self, instance: Instance, name: str, old: Any, new: Any) -> Changes:
+    def _field_changes(self, instance: Instance, name: str, old: Any, new: Any) -> Changes:
         key = f"{PREFIX}{instance}/{name}"
         if name in self._sequences and isinstance(old, SEQUENCES) and isinstance(new, SEQUENCES):
-            return self._items((instance, name), key, old, new)
+            return self._sequence_changes((instance, name), key, old, new)
         if isinstance(old, Table) and isinstance(new, Table):
-            return self._entries(name, key, old, new)
-        if divided := self._divided(name, new):
-            return {f"{key}/{piece}": packed for piece, packed in divided.split(new, old).items()}
-        return {} if old == new else self._value((instance, name), key, old, new)
+            return self._table_changes(name, key, old, new)
+        if splitter := self._find_splitter(name, new):
+            return {f"{key}/{piece}": packed for piece, packed in splitter.split(new, old).items()}
+        return {} if old == new else self._value_changes((instance, name), key, old, new)
 
-    def _value(self, field: tuple[Instance, str], key: str, old: Any, new: Any) -> Changes:
+    def _value_changes(self, field: tuple[Instance, str], key: str, old: Any, new: Any) -> Changes:
         """Return a patch for a field, or the whole field if that is small or its patches take as much room."""
         codec, hint = self._codec, self._fields[field[1]]
         if (stored := self._stored.get(field)) and (
@@ -209,7 +209,7 @@ class Archive:
         stored = self._stored.pop(field, None)
         return stored.patch_keys if stored else []
 
-    def _entries(self, name: str, key: str, old: Table[Any, Any], new: Table[Any, Any]) -> Changes:
+    def _table_changes(self, name: str, key: str, old: Table[Any, Any], new: Table[Any, Any]) -> Changes:
         """Return the records for the table entries that were set."""
         key_type, value_type = get_args(plain_type(self._fields[name]))
         changes: dict[str, bytes | None] = {}
@@ -219,12 +219,12 @@ class Archive:
             changes[f"{key}/{self._codec.pack(entry_key, key_type).hex()}"] = packed
         return changes
 
-    def _items(self, field: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
+    def _sequence_changes(self, field: tuple[Instance, str], key: str, old: Items, new: Items) -> Changes:
         """Return the record changes that turn the sequence `old` into `new`.
 
         Items removed from either end are deleted, and appended items are written.
         """
-        first = self._first.get(field, 0)
+        first = self._first_positions.get(field, 0)
         cut = count_removed_prefix(old, new)
         same = common_prefix_length(old[cut:], new)
         removed = [*range(cut), *range(cut + same, len(old))]
@@ -232,7 +232,7 @@ class Archive:
         item_hint = self._item_type(field[1])
         for position, item in enumerate(new[same:], first + cut + same):
             changes[f"{key}/{position:012}"] = self._codec.pack(item, item_hint)
-        self._first[field] = first + cut
+        self._first_positions[field] = first + cut
         return changes
 
 

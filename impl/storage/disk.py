@@ -244,7 +244,7 @@ class SQLiteDisk:
                 self._db.execute("insert into one_record values (?,?,?)", written[0])
             else:
                 self._transact(changes, written)
-            self._count(length)
+            self._count_write(length)
         except (OSError, sqlite3.Error) as error:
             self._failed = True  # the WAL may hold any part of this write
             raise DiskError(self._format_error(error)) from error
@@ -266,7 +266,7 @@ class SQLiteDisk:
             self._db.executemany(INSERT.format("(?,?,?)"), large_rows)
         self._db.execute("commit")
 
-    def _count(self, length: int) -> None:
+    def _count_write(self, length: int) -> None:
         """Count a durable write of `length` bytes, and checkpoint if the WAL is large.
 
         After the first write to a new WAL, the write count file is synced too. If the WAL is later deleted,

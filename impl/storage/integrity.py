@@ -159,10 +159,9 @@ def find_integrity_problem(files: Files, owner: Owner) -> str:
         return _format_lost_writes(f"{files.log} is missing, or its header is damaged")
     if wal.has_valid_header(files.log) and wal.has_lost_writes(files.log, legacy_extent or wal.WalExtent()):
         # Only the count of writes can tell whether the database is complete without the log.
+        has_count = expected_writes is not None and legacy_extent is None
         hint = f"  Before that, move {files.log.name} away, and start again: {files.database.name} may be complete without it."
-        return _format_lost_writes(f"{files.log} is damaged or truncated") + hint * (
-            expected_writes is not None and legacy_extent is None
-        )
+        return _format_lost_writes(f"{files.log} is damaged or truncated") + (hint if has_count else "")
     info = inspect_database(files)
     return _find_lost_writes(files, info, expected_writes) or find_owner_mismatch(
         files.database, info.owner or UNKNOWN_OWNER, owner

@@ -75,11 +75,9 @@ class ProtocolTypes:
     @classmethod
     def of(cls, protocol: NodeProtocol[Any, Any, Any, Any, Any, Any], state: Any) -> ProtocolTypes:
         """Derive the types from a protocol's type arguments."""
-        given = type_arguments(type(protocol), NodeProtocol)
-        events, effects = (
-            _specialise((Start, Receive, Timeout, Request), given),
-            _specialise((Send, SetTimer, CancelTimer, Reply), given),
-        )
+        bindings = type_arguments(type(protocol), NodeProtocol)
+        events = _specialise((Start, Receive, Timeout, Request), bindings)
+        effects = _specialise((Send, SetTimer, CancelTimer, Reply), bindings)
         return cls(state, Union[events], tuple[(Union[effects or (None,)], ...)])  # type: ignore[misc]  # noqa: UP007 - computed types
 
 
@@ -141,7 +139,7 @@ class Journal:
         """`most` is the size limit in bytes, or 0 for none. `keeps` is the number of rotated journals to keep.
         `constants` are those that were set for a spec.
         """
-        self._script = script
+        self._codecs = script
         self._heading = {
             "format": FORMAT,
             "version": VERSION,
@@ -164,7 +162,7 @@ class Journal:
         """Record a start of the node, with the states and records read from disk."""
         self._last = max(self._last, int(records.get(LAST, 0)))
         plain = {
-            name: self._script.codec.plain(state, self._script.kinds.state) for name, state in states.items()
+            name: self._codecs.codec.plain(state, self._codecs.kinds.state) for name, state in states.items()
         }
         self._write([*([] if self._file.tell() else [self._heading]), {"starts": plain}])
 
@@ -180,7 +178,7 @@ class Journal:
             batch.early = ()
             self._last += len(batch.steps)  # the next start knows how many lines are missing
             return {LAST: b"%d" % self._last}
-        codec, kinds = self._script.codec, self._script.kinds
+        codec, kinds = self._codecs.codec, self._codecs.kinds
         first = self._last + 1
         forgets = {"forgets": sorted(batch.forgotten)} if batch.forgotten else {}
         is_written = self._write(
@@ -190,7 +188,7 @@ class Journal:
                 "instance": step.instance,
                 "event": codec.plain(step.event, kinds.event),
                 "effects": codec.plain(step.effects, kinds.effects),
-                "after": self._script.digest(step.after),
+                "after": self._codecs.digest(step.after),
                 **({"early": True} if any(step is early for early in batch.early) else {}),
             }
             for step in batch.steps

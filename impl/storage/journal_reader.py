@@ -31,7 +31,7 @@ from impl.storage.journal import (
 )
 
 PLAIN = Codec({})
-NAME_IT = "Pass the path of a node's journal.jsonl."
+PATH_HINT = "Pass the path of a node's journal.jsonl."
 
 
 @frozen
@@ -53,30 +53,32 @@ def read_heading(path: Path) -> Heading:
     Raises:
         CallError: if the file is not a journal.
     """
-    first = next(_lines(path), None)
+    first = next(_parse_lines(path), None)
     if first is None:
         raise _unreadable_error(
             path, 1, "the journal is empty: the node has never run with `journal = true`", "Leave it out."
         )
     if first.get("format") != FORMAT or first.get("version") not in VERSIONS:
-        raise _unreadable_error(path, 1, f"it is not a journal of version {EARLIER} to {VERSION}", NAME_IT)
+        raise _unreadable_error(path, 1, f"it is not a journal of version {EARLIER} to {VERSION}", PATH_HINT)
     try:
         parsed: Heading = PLAIN.value(first, Heading)
     except Malformed as error:
-        raise _unreadable_error(path, 1, f"invalid journal line: {error}", NAME_IT) from error
+        raise _unreadable_error(path, 1, f"invalid journal line: {error}", PATH_HINT) from error
     if parsed.service not in BUILDERS or not (
         parsed.node in parsed.nodes or JOINED_LABEL.fullmatch(parsed.node)
     ):
-        raise _unreadable_error(path, 1, f"there is no node `{parsed.node}` of a `{parsed.service}`", NAME_IT)
+        raise _unreadable_error(
+            path, 1, f"there is no node `{parsed.node}` of a `{parsed.service}`", PATH_HINT
+        )
     return parsed
 
 
 def same_cluster(headings: Iterable[Heading]) -> bool:
     """True if the journals come from distinct nodes of one cluster."""
     parsed = [*headings]
-    return len({(each.service, each.nodes, each.constants) for each in parsed}) == 1 and len(
-        {each.node for each in parsed}
-    ) == len(parsed)
+    clusters = {(heading.service, heading.nodes, heading.constants) for heading in parsed}
+    nodes = {heading.node for heading in parsed}
+    return len(clusters) == 1 and len(nodes) == len(parsed)
 
 
 def read(path: Path, script: JournalCodec) -> list[JournalEntry]:
@@ -87,20 +89,20 @@ def read(path: Path, script: JournalCodec) -> list[JournalEntry]:
     """
     entries: list[JournalEntry] = []
     last, turn, missing = 0, 0, range(0)
-    for position, line in enumerate(_lines(path), 1):
-        number = _number(path, position, line)
+    for position, line in enumerate(_parse_lines(path), 1):
+        number = _parse_number(path, position, line)
         if number != last + 1:
-            _check_lost(path, position, line, last)
+            _check_gap(path, position, line, last)
             missing = range(last + 1, number)
         last = number
         if position > 1:
             entries.append(entry := _parse_entry(path, position, line, script, missing))
             missing = range(0)
-            turn = _turn(path, position, entry, number, turn) if isinstance(entry, Stepped) else 0
+            turn = _check_turn(path, position, entry, number, turn) if isinstance(entry, Stepped) else 0
     return entries
 
 
-def _turn(path: Path, position: int, step: Stepped, number: int, before: int) -> int:
+def _check_turn(path: Path, position: int, step: Stepped, number: int, before: int) -> int:
     """Validate and return a step's `turn`, the line number at which its batch starts.
 
     It must be the step's own line `number`, or the `turn` of the previous step, `before`.
@@ -111,7 +113,7 @@ def _turn(path: Path, position: int, step: Stepped, number: int, before: int) ->
     raise _altered_error(path, position, why)
 
 
-def _check_lost(path: Path, position: int, line: Mapping[str, Any], last: int) -> None:
+def _check_gap(path: Path, position: int, line: Mapping[str, Any], last: int) -> None:
     """Check that a crash, or a run with journalling off, explains the gap before a line."""
     number = line["line"]
     if number > last and (position == 1 or "starts" in line):
@@ -121,8 +123,8 @@ def _check_lost(path: Path, position: int, line: Mapping[str, Any], last: int) -
     raise _altered_error(path, position, why)
 
 
-def _lines(path: Path) -> Iterator[dict[str, Any]]:
-    content = _content(path)
+def _parse_lines(path: Path) -> Iterator[dict[str, Any]]:
+    content = _read_content(path)
     end = end_of_last_line(content)
     if _is_object(content[end:]):  # an editor stripped the final newline
         end = len(content)
@@ -138,16 +140,16 @@ def _lines(path: Path) -> Iterator[dict[str, Any]]:
         yield parsed
 
 
-def _content(path: Path) -> bytes:
+def _read_content(path: Path) -> bytes:
     """Return a file's contents as the node wrote them: uncompressed and in UTF-8."""
     try:
         content = path.read_bytes()
     except OSError as error:
-        raise _unreadable_error(path, 1, str(error), NAME_IT) from error
+        raise _unreadable_error(path, 1, str(error), PATH_HINT) from error
     if content.startswith(b'{"') or not content.strip(b"\0"):
         return content  # may end in binary garbage from a crash
     # A line may hold a whole snapshot.
-    return read_text(path, "journal/unreadable", NAME_IT, long_lines=True).encode()
+    return read_text(path, "journal/unreadable", PATH_HINT, long_lines=True).encode()
 
 
 def _is_object(line: bytes) -> bool:
@@ -157,7 +159,7 @@ def _is_object(line: bytes) -> bool:
         return False
 
 
-def _number(path: Path, position: int, line: Mapping[str, Any]) -> int:
+def _parse_number(path: Path, position: int, line: Mapping[str, Any]) -> int:
     try:
         return require_type(int, line["line"])
     except (KeyError, TypeError) as error:

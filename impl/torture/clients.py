@@ -23,7 +23,7 @@ class Clients:
         self._lock = threading.Lock()
         self._stop = threading.Event()
         self._processes = count
-        self._failed: list[Exception] = []
+        self._errors: list[Exception] = []
         self._threads = [
             threading.Thread(target=self._work, args=(n, Random(f"{seed} {n}"))) for n in range(count)
         ]
@@ -39,8 +39,8 @@ class Clients:
         for thread in self._threads:
             if thread.is_alive():  # no thread has started if the cluster did not start
                 thread.join()
-        if self._failed:
-            raise self._failed[0]
+        if self._errors:
+            raise self._errors[0]
 
     def count_answers(self) -> int:
         """Count the requests that the cluster has answered, if only to refuse them."""
@@ -50,7 +50,7 @@ class Clients:
         try:
             self._send_requests(process, rng)
         except Exception as error:
-            self._failed.append(error)
+            self._errors.append(error)
 
     def _send_requests(self, process: int, rng: Random) -> None:
         serial = 0
@@ -69,9 +69,9 @@ class Clients:
                         self._answers += completion["type"] != "info"
                 self.note({**completion, "process": process})
                 if completion["type"] == "info":  # it may still take effect, so continue as a new process
-                    process = self._next()
+                    process = self._new_process_id()
 
-    def _next(self) -> int:
+    def _new_process_id(self) -> int:
         with self._lock:
             self._processes += 1
             return self._processes

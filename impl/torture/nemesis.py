@@ -20,7 +20,7 @@ from impl.torture.recovery import NoRecovery
 
 TRIES = 20
 """Maximum number of attempts at a membership change."""
-CHANGES_S = 300.0
+CHANGE_TIMEOUT_S = 300.0
 """Timeout in seconds for a membership change, including catch-up."""
 
 
@@ -28,7 +28,7 @@ class Nemesis:
     """Injects faults into one cluster, and records them."""
 
     def __init__(
-        self, folder: Path, proxies: Proxies, chance: Random, *, members: bool = False, wipe: bool = False
+        self, folder: Path, proxies: Proxies, rng: Random, *, members: bool = False, wipe: bool = False
     ) -> None:
         """With `members`, also add, remove and replace nodes. With `wipe`, half of the faults are lost disks."""
         self.done: list[str] = []
@@ -37,8 +37,8 @@ class Nemesis:
         self._folder = folder
         self._members = members
         self._proxies = proxies
-        self._rng = chance
-        self._left: list[Callable[[str], None]] = []
+        self._rng = rng
+        self._remaining_faults: list[Callable[[str], None]] = []
 
     def strike(self) -> None:
         """Inject one fault, wait, and heal it.
@@ -46,13 +46,20 @@ class Nemesis:
         Every type of fault occurs once before any repeats. Reports name a fault after the method that injects
         it, such as `kills`.
         """
-        if not self._left:
-            self._left = [self.kills, self.pauses, self.cuts_off, self.slows, self.fills_the_disk_of]
+        if not self._remaining_faults:
+            self._remaining_faults = [
+                self.kills,
+                self.pauses,
+                self.cuts_off,
+                self.slows,
+                self.fills_the_disk_of,
+            ]
             if self._members:
-                self._left += [self.replaces, self.adds_and_removes]
-            self._left += [self.wipes] * len(self._left) if self._wipe else []
-            self._rng.shuffle(self._left)
-        fault, victim = self._left.pop(), self._rng.choice([*self._cluster.nodes])
+                self._remaining_faults += [self.replaces, self.adds_and_removes]
+            if self._wipe:
+                self._remaining_faults += [self.wipes] * len(self._remaining_faults)
+            self._rng.shuffle(self._remaining_faults)
+        fault, victim = self._remaining_faults.pop(), self._rng.choice([*self._cluster.nodes])
         self.done.append(f"{fault.__name__.replace('_', ' ')} {victim}")
         fault(victim)
 
@@ -82,20 +89,20 @@ class Nemesis:
 
     def _change(self, command: Callable[..., None]) -> None:
         """Retry a membership change until it succeeds, as an operator would."""
-        deadline = time.monotonic() + CHANGES_S
+        deadline = time.monotonic() + CHANGE_TIMEOUT_S
 
-        def listen(progress: str) -> None:
+        def check_deadline(progress: str) -> None:
             if time.monotonic() > deadline:
-                raise NoRecovery(f"a membership change did not finish within {CHANGES_S:.0f} s")
+                raise NoRecovery(f"a membership change did not finish within {CHANGE_TIMEOUT_S:.0f} s")
 
         for _ in range(TRIES):
             try:
-                command(report=listen)
+                command(report=check_deadline)
                 return
             except (membership.ChangeRejected, Unanswered) as error:
-                why = error
+                last_error = error
                 self._wait(0.1, 0.5)
-        raise why
+        raise last_error
 
     def kills(self, name: str) -> None:
         """Kill a node, and start it again."""
@@ -118,7 +125,7 @@ class Nemesis:
 
     def cuts_off(self, name: str) -> None:
         """Partition a node: drop its incoming traffic, its outgoing traffic, or both."""
-        directions = self._rng.choice([(0,), (1,), (0, 1)])
+        directions = self._rng.choice([(0,), (1,), (0, 1)])  # positions in a link: (sender, receiver)
         for link in self._proxies.links:
             if any(link[direction] == name for direction in directions):
                 self._proxies.cut(link)

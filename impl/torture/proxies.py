@@ -39,7 +39,7 @@ class Proxies:
     def __init__(self, links: Mapping[tuple[str, str], ProxyLink]) -> None:
         self.links = links
         self._loop = asyncio.new_event_loop()
-        self._open: dict[tuple[str, str], set[asyncio.StreamWriter]] = {which: set() for which in links}
+        self._open: dict[tuple[str, str], set[asyncio.StreamWriter]] = {pair: set() for pair in links}
         self._thread = threading.Thread(target=self._loop.run_forever, name="proxies", daemon=True)
 
     def start(self) -> None:
@@ -51,14 +51,14 @@ class Proxies:
     def stop(self) -> None:
         """End all connections, and the thread."""
         for pair in self.links:
-            self._run(self._break(pair))
+            self._run(self._abort_connections(pair))
         self._loop.call_soon_threadsafe(self._loop.stop)
         self._thread.join()
 
     def cut(self, pair: tuple[str, str]) -> None:
         """Cut the traffic, until `heal`."""
         self.links[pair].cut = True
-        self._run(self._break(pair))
+        self._run(self._abort_connections(pair))
 
     def heal(self) -> None:
         """Restore all links and remove all delays."""
@@ -68,7 +68,7 @@ class Proxies:
     def _run(self, coroutine: Any) -> None:
         asyncio.run_coroutine_threadsafe(coroutine, self._loop).result(10)
 
-    async def _break(self, pair: tuple[str, str]) -> None:
+    async def _abort_connections(self, pair: tuple[str, str]) -> None:
         for writer in [*self._open[pair]]:
             writer.transport.abort()
 

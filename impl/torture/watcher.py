@@ -17,7 +17,7 @@ from impl.services.store.watch_client import Forgotten, Watching
 
 LAST = "the last write"
 """A sentinel key, written after the clients stop. A watcher that has seen it has seen all writes."""
-TRIES, JOINS_S = 10, 2.0
+TRIES, JOIN_TIMEOUT_S = 10, 2.0
 """The number of attempts to write the sentinel, and the seconds to wait for the watcher after each."""
 
 
@@ -41,7 +41,7 @@ class Watcher:
                     return
                 with suppress(Unanswered):
                     store.put(LAST, b"")
-                self._thread.join(JOINS_S)
+                self._thread.join(JOIN_TIMEOUT_S)
 
     def _watch(self) -> None:
         after = 0

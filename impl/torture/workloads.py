@@ -256,10 +256,10 @@ def _execute_transaction(store: StoreClient, transaction: op.Transact) -> op.Ans
     return op.Committed(answer["revision"], entries)
 
 
-def _write_result(answer: httpx.Response) -> op.Answer:
-    if answer.status_code == 404:
+def _write_result(response: httpx.Response) -> op.Answer:
+    if response.status_code == 404:
         return op.Missing()
-    return op.Written(answer.json()["revision"])
+    return op.Written(response.json()["revision"])
 
 
 class StoreWorkload(Workload):
