@@ -24,9 +24,8 @@ class LogFile:
         self._file = folder / FILE
         self._max_bytes = most
         self._keeps = keeps
-        self._logs_to_file = (
-            self._is_current()
-        )  # in the foreground a node logs to a terminal, or to its parent
+        # In the foreground, a node logs to a terminal or to its parent.
+        self._logs_to_file = self._is_current()
 
     def _is_current(self) -> bool:
         """True if standard error still points to the log file."""

@@ -36,7 +36,7 @@ class HealthLogger:
     def __init__(self, log: Log) -> None:
         self._log = log
         self._logged_trouble = STARTS
-        self._last_trouble, self._streak = STARTS, 0  # and for how many checks it has lasted
+        self._last_trouble, self._streak = STARTS, 0  # the streak counts consecutive checks
         self._logged_threshold = 0
         self._logged_expiry: tuple[datetime | None, int | None] = None, None  # the date, and the days left
 
@@ -75,10 +75,8 @@ class HealthLogger:
             return
         self._logged_expiry = ends, reached
         if reached is not None:
-            event = "certificate has expired" if reached == 0 else "certificate expires soon"
-            self._log(
-                event, level="warning", at=f"{ends:%Y-%m-%d %H:%M} UTC", renew="quorate cluster certify"
-            )
+            what = "certificate has expired" if reached == 0 else "certificate expires soon"
+            self._log(what, level="warning", at=f"{ends:%Y-%m-%d %H:%M} UTC", renew="quorate cluster certify")
 
 
 class Maintenance:

@@ -164,10 +164,9 @@ class Security:
         """True if a connection error may be temporary. False for a certificate error, which only the operator
         can fix.
         """
-        own_problem = (
-            isinstance(error, Refused) and self.own is not None and self.own.validity_problem("", "")
-        )
-        return not own_problem and not isinstance(error, ssl.SSLCertVerificationError)
+        if isinstance(error, Refused) and self.own is not None and self.own.validity_problem("", ""):
+            return False  # the peer has refused this node's own certificate
+        return not isinstance(error, ssl.SSLCertVerificationError)
 
 
 def owner(certificate: Any) -> str | None:

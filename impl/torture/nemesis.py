@@ -38,7 +38,7 @@ class Nemesis:
         self._members = members
         self._proxies = proxies
         self._rng = rng
-        self._remaining_faults: list[Callable[[str], None]] = []
+        self._upcoming: list[Callable[[str], None]] = []
 
     def strike(self) -> None:
         """Inject one fault, wait, and heal it.
@@ -46,20 +46,14 @@ class Nemesis:
         Every type of fault occurs once before any repeats. Reports name a fault after the method that injects
         it, such as `kills`.
         """
-        if not self._remaining_faults:
-            self._remaining_faults = [
-                self.kills,
-                self.pauses,
-                self.cuts_off,
-                self.slows,
-                self.fills_the_disk_of,
-            ]
+        if not self._upcoming:
+            self._upcoming = [self.kills, self.pauses, self.cuts_off, self.slows, self.fills_the_disk_of]
             if self._members:
-                self._remaining_faults += [self.replaces, self.adds_and_removes]
+                self._upcoming += [self.replaces, self.adds_and_removes]
             if self._wipe:
-                self._remaining_faults += [self.wipes] * len(self._remaining_faults)
-            self._rng.shuffle(self._remaining_faults)
-        fault, victim = self._remaining_faults.pop(), self._rng.choice([*self._cluster.nodes])
+                self._upcoming += [self.wipes] * len(self._upcoming)
+            self._rng.shuffle(self._upcoming)
+        fault, victim = self._upcoming.pop(), self._rng.choice([*self._cluster.nodes])
         self.done.append(f"{fault.__name__.replace('_', ' ')} {victim}")
         fault(victim)
 

@@ -43,9 +43,7 @@ def format_type(types: Types, hint: Any) -> str:
     if len(options := members(plain_type(hint))) > 1:
         return "|".join(format_type(types, option) for option in options)
     if is_any_record(cls):
-        fields = (
-            f"{name}={format_type(types, field)}" for name, field in _client_fields(types, hint).items()
-        )
+        fields = (f"{name}={format_type(types, field)}" for name, field in _user_fields(types, hint).items())
         return f"{cls.__name__}({', '.join(fields)})"
     if cls is int and high is not None:
         return f"{low}..{high}"
@@ -108,7 +106,7 @@ def _name_of(node: ast.expr) -> str:
     return ast.unparse(node.func if isinstance(node, ast.Call) else node)
 
 
-def _client_fields(types: Types, record: Any) -> dict[str, Any]:
+def _user_fields(types: Types, record: Any) -> dict[str, Any]:
     """Return the fields that a client supplies: all but a command's own id. The id of an earlier request has no bounds."""
     is_command = plain_type(record) in map(plain_type, members(plain_type(types.command)))
     return {
@@ -120,7 +118,7 @@ def _client_fields(types: Types, record: Any) -> dict[str, Any]:
 
 def _convert_record(types: Types, node: ast.expr, hint: Any) -> Any:
     """A command's own id is read as 0, whether or not the text has one."""
-    fields = _client_fields(types, hint)
+    fields = _user_fields(types, hint)
     ids = dict.fromkeys(types.fields(hint).keys() - fields.keys(), 0)
     positional, keywords = (node.args, node.keywords) if isinstance(node, ast.Call) else ([], [])
     keywords = [each for each in keywords if each.arg not in ids]

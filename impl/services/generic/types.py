@@ -45,10 +45,8 @@ class Types:
     def __init__(self, protocol: Any, nodes: Names, conversions: Mapping[Any, Conversion[Any]]) -> None:
         self.protocol = protocol
         self.nodes = nodes
-        arguments = type_arguments(type(protocol), NodeProtocol)
-        self.state, self.message, self.timer, self.command, self.reply = (
-            arguments[p] for p in (S, M, T, C, R)
-        )
+        bound = type_arguments(type(protocol), NodeProtocol)
+        self.state, self.message, self.timer, self.command, self.reply = (bound[p] for p in (S, M, T, C, R))
         self._constants = constants_of(protocol)
         self._conversions = conversions
         self._extensions = RecordSubstitutions(type(protocol))

@@ -174,9 +174,7 @@ class Store:
           504:
         """
         old, new = await read_fields(request, old=object, new=object)
-        return await self._respond(
-            request, op.Swap(path_name(request), _parse_swap_value(old), _parse_swap_value(new))
-        )
+        return await self._respond(request, op.Swap(path_name(request), _parse_text(old), _parse_text(new)))
 
     async def count(self, request: Request) -> Response:
         """
@@ -333,7 +331,7 @@ def _parse_revision(request: Request) -> int | None:
     return None if text is None else parse_bounded_int(text, "If-Revision", 0, MAX_COUNT)
 
 
-def _parse_swap_value(text: Any) -> bytes | None:
+def _parse_text(text: Any) -> bytes | None:
     if not isinstance(text, str | None):
         raise HTTPException(422, "`old` and `new` must be strings or null")
     return None if text is None else text.encode()
