@@ -31,22 +31,6 @@ from checker.lang.types import Fault
 from checker.lang.world import Asking, Firing, Starting
 from checker.lang.wrappers import as_written
 
-__all__ = [
-    "describe_exception",
-    "no_initial_state",
-    "nondeterministic",
-    "not_a_collection",
-    "not_a_truth_value",
-    "outside_parameter",
-    "outside_type",
-    "place_of",
-    "predicate_raised",
-    "raised",
-    "undecided",
-    "unhashable",
-    "wrong_type",
-]
-
 
 def _context_notes(
     declaration: Declaration, state: State, arguments: Arguments, action: Action
@@ -77,12 +61,8 @@ def _format_exception(error: Exception) -> str:
 
 def describe_exception(error: Exception) -> str:
     """Format an exception, followed by the line of the spec that raised it."""
-    at = place_of(error)
-    return (
-        _format_exception(error)
-        if at is None
-        else f"{_format_exception(error)} ({Path(at.file).name}, line {at.line})"
-    )
+    text, at = _format_exception(error), place_of(error)
+    return text if at is None else f"{text} ({Path(at.file).name}, line {at.line})"
 
 
 def place_of(error: Exception) -> Location | None:
@@ -96,7 +76,7 @@ def raised(
     """Return the error for an exception in an action or in the domain of one of its parameters."""
     if isinstance(error, InternalError | MemoryError | MisuseError):
         raise error
-    at = source.at_raise(error, is_spec_file)
+    at = place_of(error)
     if at is None and isinstance(declaration.model, NodeProtocol):
         return _bad_step(declaration, action, error, state, arguments)
     subject = f"the action `{action.name}`"
@@ -245,7 +225,7 @@ def predicate_raised(
             f"`{prop.name}` of `{declaration.name}` raised {_format_exception(error)}",
             why="A predicate is True or False in every reachable state.",
             instead=advice(error) or "Guard the expression: `x is None or ...`.",
-            at=source.at_raise(error, is_spec_file) or source.at_function(prop.function),
+            at=place_of(error) or source.at_function(prop.function),
             notes=(f"It happened in the state {show(ProcessView(declaration).visible(states[-1]))}.",),
         ),
     )
