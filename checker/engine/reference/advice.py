@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import re
+from traceback import walk_tb
 from types import FrameType
 from typing import Any
 
@@ -149,10 +150,8 @@ def _is_sort(value: Any) -> bool:
 
 
 def _innermost_frame(error: Exception) -> FrameType | None:
-    traceback = error.__traceback__
-    while traceback is not None and traceback.tb_next is not None:
-        traceback = traceback.tb_next
-    return None if traceback is None else traceback.tb_frame
+    frames = [frame for frame, _ in walk_tb(error.__traceback__)]
+    return frames[-1] if frames else None
 
 
 def _look_up_name(error: Exception, name: str) -> Any:

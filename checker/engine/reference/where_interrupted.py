@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from pathlib import Path
-from types import FrameType, TracebackType
+from traceback import walk_tb
+from types import FrameType
 from typing import Any
 
 from attrs import frozen
@@ -44,7 +44,7 @@ class InterruptedCall:
 def find_interrupted_call(error: BaseException) -> InterruptedCall | None:
     """Return the spec call in which an exception was raised; None if it was raised outside the spec."""
     at = source.at_raise(error, is_spec_file)
-    calls = [frame for frame in _frames(error.__traceback__) if is_spec_file(frame.f_code.co_filename)]
+    calls = [frame for frame, _ in walk_tb(error.__traceback__) if is_spec_file(frame.f_code.co_filename)]
     return (
         InterruptedCall(_format_function_name(calls[0]), at, _format_locals(calls[0]))
         if calls and at is not None
@@ -84,12 +84,6 @@ def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
 def _format_function_name(frame: FrameType) -> str:
     name = frame.f_code.co_name
     return {"<lambda>": "a lambda", "<module>": "the module"}.get(name, f"`{name}`")
-
-
-def _frames(traceback: TracebackType | None) -> Iterable[FrameType]:
-    while traceback is not None:
-        yield traceback.tb_frame
-        traceback = traceback.tb_next
 
 
 def _format_locals(frame: FrameType) -> str:
