@@ -164,24 +164,17 @@ class ReferenceSystem:
             yield index, arguments, successor
 
     def _repeat(self, index: int, state: State, arguments: Arguments, first: State) -> None:
-        """Rerun an action and check that it returns the same successor."""
+        """Rerun an action and check that it returns the same successor, with exactly the declared types."""
         action = self.declaration.actions[index]
         self.repeated += 1
         if action.function(self.model, state, *arguments) != first:
             raise faults.nondeterministic(self.declaration, action, state, arguments)
         if type(first) is self.declaration.state.cls:
-            self._type_check(action, state, arguments, first)
-
-    def _type_check(self, action: Action, state: State, arguments: Arguments, first: State) -> None:
-        """Check the exact types in a successor, even if it compares equal to a valid state.
-
-        True == 1, so a state with True in place of 1 would otherwise pass as already visited.
-        """
-        fault = self.declaration.state.fault(first)
-        if fault is not None and fault.bound is None:
-            index = self.declaration.actions.index(action)
-            relative = evolve(fault, path=fault.path.lstrip("."))
-            raise self.not_in_type(relative, first, state, index, arguments)
+            # True == 1, so a state with True in place of 1 would otherwise pass as already visited.
+            fault = self.declaration.state.fault(first)
+            if fault is not None and fault.bound is None:
+                relative = evolve(fault, path=fault.path.lstrip("."))
+                raise self.not_in_type(relative, first, state, index, arguments)
 
     def apply(self, index: int, state: State, arguments: Arguments) -> State | None:
         """Return the successor for one action and its arguments; None if the action is not enabled."""
