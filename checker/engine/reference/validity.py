@@ -32,7 +32,7 @@ def checker_of(kind: FiniteType) -> Check:
     match kind:
         case RecordType():
             return _with_cache(_record(kind))
-        case SetType():
+        case SetType() | SeqType():
             return _with_cache(kind.fault)
         case MapType():
             return _map(kind)
@@ -40,8 +40,6 @@ def checker_of(kind: FiniteType) -> Check:
             return _bag(kind)
         case UnionType():
             return _union(kind)
-        case SeqType():
-            return _with_cache(kind.fault)
         case _:
             return kind.fault
 
