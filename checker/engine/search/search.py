@@ -13,8 +13,7 @@ its result does not depend on the order within a level.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from functools import partial
 
 from attrs import frozen
@@ -236,9 +235,8 @@ class ExhaustiveSearch:
             self._stuttering.add(index, self._depths[index], size, loops)
             return
         self._deadlock = False
-        with self._recording_violation(DEADLOCK, self._depths[index]):
-            path = self._behaviours.to(index, partial(is_deadlock, self.system))
-        self._record_violation(DEADLOCK, path)
+        build_trace = partial(self._behaviours.to, index, partial(is_deadlock, self.system))
+        self._record_violation(DEADLOCK, self._depths[index], build_trace)
 
     def _visit(self, state: State, parent: int, action: int, arguments: Arguments) -> Place:
         """Check the types, the boundary and the properties of a new state, and store it.
@@ -301,9 +299,8 @@ class ExhaustiveSearch:
         steps = [(step, (before, state), refutes_step) for step in self._steps if not step.is_refinement]
         for predicate, states, shows in (*checks, *steps):
             if predicate.name not in self._violations and not holds_out_of_bounds(predicate, fault, *states):
-                with self._recording_violation(predicate.name, depth):
-                    path = self._path_to(state, parent, action, arguments, shows(predicate))
-                self._record_violation(predicate.name, path)
+                build_trace = partial(self._path_to, state, parent, action, arguments, shows(predicate))
+                self._record_violation(predicate.name, depth, build_trace)
 
     def _drop_violated(self) -> None:
         """Stop evaluating the properties that are already violated.
@@ -324,9 +321,8 @@ class ExhaustiveSearch:
         for predicate in list(self._always):
             if not predicate.holds(state):
                 self._always.remove(predicate)
-                with self._recording_violation(predicate.name, self._depth_after(parent)):
-                    path = self._path_to(state, parent, action, arguments, refutes(predicate))
-                self._record_violation(predicate.name, path)
+                build_trace = partial(self._path_to, state, parent, action, arguments, refutes(predicate))
+                self._record_violation(predicate.name, self._depth_after(parent), build_trace)
         for predicate in list(self._sometimes):
             if predicate.holds(state):
                 self._sometimes.remove(predicate)
@@ -336,9 +332,9 @@ class ExhaustiveSearch:
         for predicate in list(self._steps):
             if not predicate.holds(self.states[index], successor):
                 self._steps.remove(predicate)
-                with self._recording_violation(predicate.name, self._depth_after(index)):
-                    path = self._path_to(successor, index, action, arguments, refutes_step(predicate))
-                self._record_violation(predicate.name, path)
+                shows = refutes_step(predicate)
+                build_trace = partial(self._path_to, successor, index, action, arguments, shows)
+                self._record_violation(predicate.name, self._depth_after(index), build_trace)
 
     def _record_witness(
         self, predicate: Predicate, state: State, parent: int, action: int, arguments: Arguments
@@ -356,18 +352,15 @@ class ExhaustiveSearch:
             raise
         self._reached[name] = Violation(name, path)
 
-    @contextmanager
-    def _recording_violation(self, name: str, depth: int) -> Iterator[None]:
-        """Rebuild a counterexample inside the block. If the budget runs out, record the violation without a trace."""
+    def _record_violation(self, name: str, depth: int, build_trace: Callable[[], tuple[Move, ...]]) -> None:
+        """Record a violation with its counterexample, or without it if the budget runs out while that is rebuilt."""
         try:
             with self.meter.grace_period():
-                yield
+                trace = build_trace()
         except OutOfBudget as error:
             self._violations[name] = Violation(name, (), error.reason, depth)
             raise
-
-    def _record_violation(self, name: str, behaviour: tuple[Move, ...]) -> None:
-        self._violations[name] = Violation(name, behaviour)
+        self._violations[name] = Violation(name, trace)
         if self.keep_going:
             return
         if self.order == "bfs":
