@@ -32,15 +32,8 @@ class BoundRecorder:
         self._system = system
         self._met: dict[str, BoundReached] = {}
 
-    def beyond_type(self, fault: Fault, action: int, arguments: Arguments, depth: int) -> None:
-        """Record a step that exceeds a type bound. Its successor is not explored."""
-        self._record(fault, action, arguments, depth)
-
-    def beyond_boundary(self, action: int, arguments: Arguments, depth: int) -> None:
-        """Record a state outside the declared boundary."""
-        self._record(None, action, arguments, depth)
-
-    def _record(self, fault: Fault | None, action: int, arguments: Arguments, depth: int) -> None:
+    def record(self, fault: Fault | None, action: int, arguments: Arguments, depth: int) -> None:
+        """Record a step that exceeds the type bound of `fault`, or with None leaves the declared boundary."""
         bound = BOUNDARY if fault is None else bound_text(fault)
         previous = self._met.get(bound)
         if previous is None:

@@ -248,7 +248,7 @@ class ExhaustiveSearch:
             self._out_of_bounds(fault, state, parent, action, arguments)
             return Place.OUTSIDE_TYPES
         if not self.system.inside(state):
-            self._bounds.beyond_boundary(action, arguments, self._depth_after(parent))
+            self._bounds.record(None, action, arguments, self._depth_after(parent))
             self._check_state(state, parent, action, arguments)
             return Place.BEYOND_BOUNDARY
         form, size = self._orbit(state)
@@ -294,7 +294,7 @@ class ExhaustiveSearch:
         if fault.bound is None or parent < 0:
             raise self.system.not_in_type(fault, state, before, action, arguments)
         depth = self._depth_after(parent)
-        self._bounds.beyond_type(fault, action, arguments, depth)
+        self._bounds.record(fault, action, arguments, depth)
         checks = [(predicate, (state,), refutes) for predicate in self._always]
         steps = [(step, (before, state), refutes_step) for step in self._steps if not step.is_refinement]
         for predicate, states, shows in (*checks, *steps):

@@ -121,7 +121,7 @@ class Simulation:
         try:
             self._check(path)
             if not self.system.inside(start):
-                self._bounds.beyond_boundary(-1, (), 1)
+                self._bounds.record(None, -1, (), 1)
                 return
             while len(path) < self.depth and self.violation is None and self._step(path):
                 pass
@@ -154,7 +154,7 @@ class Simulation:
         self._check_step(path)
         self._check(path)
         if not self.system.inside(successor):
-            self._bounds.beyond_boundary(action, arguments, len(path))
+            self._bounds.record(None, action, arguments, len(path))
             return False
         return True
 
@@ -174,7 +174,7 @@ class Simulation:
         fault = self._fault(move, before)
         if fault is None:
             return True
-        self._bounds.beyond_type(fault, action, arguments, len(path) + 1)
+        self._bounds.record(fault, action, arguments, len(path) + 1)
         checks = [(predicate, (state,)) for predicate in self.checks.always]
         steps = [(step, (before, state)) for step in self.checks.steps if not step.is_refinement]
         for predicate, states in (*checks, *steps):
