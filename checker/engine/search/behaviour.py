@@ -11,6 +11,7 @@ from __future__ import annotations
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from itertools import pairwise
 from typing import Any
 
 from checker.engine.search.system import Arguments, Predicate, State, Symmetry, System
@@ -75,14 +76,16 @@ class TraceBuilder:
             ancestors.append(self._parents[ancestors[-1]])
         forms = [self._states[position] for position in reversed(ancestors)]
         moves = [Move(self._initial(forms[0]))]
-        for position, form in enumerate(forms[1:]):
+        for previous, form in pairwise(forms):
             before = moves[-1].state
-            step = next(
-                (t for t in self._system.successors(before) if self._canonical_form(t[2]) == form), None
-            )
-            if step is None:
-                raise self._missing_step_error(forms[position], before)
-            moves.append(Move(step[2], step[0], step[1]))
+            for action, arguments, after in self._system.successors(before):
+                if self._canonical_form(after) == form:
+                    moves.append(Move(after, action, arguments))
+                    break
+            else:
+                if self._symmetry is not None:
+                    raise self._symmetry.lost(previous, before)
+                raise irreproducible_step_error(before)
         return moves
 
     def _initial(self, form: State) -> State:
@@ -98,11 +101,6 @@ class TraceBuilder:
         if self._system.fault(state, None) is not None:
             return None
         return self._symmetry.orbit(state).form
-
-    def _missing_step_error(self, form: State, state: State) -> Exception:
-        if self._symmetry is not None:
-            return self._symmetry.lost(form, state)
-        return irreproducible_step_error(state)
 
 
 def irreproducible_step_error(state: State) -> SpecError:
