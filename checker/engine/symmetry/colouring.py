@@ -59,17 +59,8 @@ SignerFactory = Callable[[FiniteType], Signer]
 
 def _plain() -> Signer:
     """Build the signature function for a type without identities, which simply hashes the value."""
-    cache: dict[Any, Signature] = {}
-
-    def sign(value: Any, colours: Colours) -> Signature:
-        signature = cache.get(value)
-        if signature is None:
-            if len(cache) >= CACHE_SIZE:
-                cache.clear()
-            signature = cache[value] = (_stable_hash(value), {})
-        return signature
-
-    return sign
+    hash_of = lru_cache(CACHE_SIZE)(_stable_hash)
+    return lambda value, colours: (hash_of(value), {})
 
 
 def _stable_hash(value: Any) -> int:

@@ -6,7 +6,8 @@ value. Most fields are unchanged from one state to the next, so little is recomp
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import cache, lru_cache
 from typing import Any
 
 from attrs import frozen
@@ -23,7 +24,7 @@ from checker.lang.values import order
 State = Any
 
 CACHE_SIZE = 200_000
-"""Maximum number of entries in each cache. A cache is cleared when it is full."""
+"""Maximum number of entries in each cache."""
 
 
 @frozen
@@ -41,12 +42,14 @@ class Orbits:
     def __init__(self, group: Group, state: RecordType) -> None:
         self.group = group
         self._order = group.order
+        self.images = lru_cache(CACHE_SIZE)(group.images)
+        self.transposition = cache(group.transposition)
         self._fields = [
-            _Field(name, kind, group) for name, kind in state.fields if occurrences(kind, group.sorts)
+            _Field(name, kind, group, self.images)
+            for name, kind in state.fields
+            if occurrences(kind, group.sorts)
         ]
         self._joint = [field for field in self._fields if field.joint]
-        self._images: dict[Permutation, Images] = {}
-        self._transpositions: dict[tuple[int, int], Permutation] = {}
 
     def orbit(self, state: State) -> Orbit:
         """Return the orbit of a state."""
@@ -55,23 +58,13 @@ class Orbits:
 
     def moved(self, state: State, permutation: Permutation) -> State:
         """Apply a permutation to a state."""
-        images = self.images(permutation)
         changes = {}
         for field in self._fields:
             before = getattr(state, field.name)
-            after = field.moved(before, permutation, images)
+            after = field.moved(before, permutation)
             if after is not before:
                 changes[field.name] = after
         return evolve(state, **changes) if changes else state
-
-    def images(self, permutation: Permutation) -> Images:
-        """Return a permutation as a cached mapping from each identity to its image."""
-        cached = self._images.get(permutation)
-        if cached is None:
-            if len(self._images) >= CACHE_SIZE:
-                self._images.clear()
-            cached = self._images[permutation] = self.group.images(permutation)
-        return cached
 
     def signatures(self, state: State, colours: Colouring) -> Sequence[Any]:
         """Return each identity's signature in a state, with one entry per field.
@@ -86,10 +79,9 @@ class Orbits:
 
     def fixed_by(self, state: State, permutation: Permutation) -> bool:
         """True if a permutation leaves a state unchanged."""
-        images = self.images(permutation)
         for field in self._fields:
             value = getattr(state, field.name)
-            if field.moved(value, permutation, images) != value:
+            if field.moved(value, permutation) != value:
                 return False
         return True
 
@@ -98,50 +90,31 @@ class Orbits:
         """True if identities can occur together, so that colour refinement needs more than one pass."""
         return bool(self._joint)
 
-    def transposition(self, first: int, second: int) -> Permutation:
-        """Return the permutation that swaps two identities."""
-        cached = self._transpositions.get((first, second))
-        if cached is None:
-            cached = self._transpositions[first, second] = self.group.transposition(first, second)
-        return cached
-
 
 class _Field:
     """A state field that holds identities, with caches for its signatures and permuted values."""
 
-    def __init__(self, name: str, kind: FiniteType, group: Group) -> None:
+    def __init__(
+        self, name: str, kind: FiniteType, group: Group, images_of: Callable[[Permutation], Images]
+    ) -> None:
         self.name = name
         self.joint = is_joint(kind, group.sorts)
-        self._identities = range(len(group.members))
-        self._look = make_signer(
-            kind, group.sorts, {member: index for index, member in enumerate(group.members)}
-        )
-        self._move = make_permuter(kind, group.sorts)
-        self._signatures: dict[tuple[Any, Colouring], tuple[int, ...]] = {}
-        self._moved: dict[tuple[Any, Permutation], Any] = {}
+        indices = {member: index for index, member in enumerate(group.members)}
+        sign, permute = make_signer(kind, group.sorts, indices), make_permuter(kind, group.sorts)
 
-    def signatures(self, value: Any, colours: Colouring) -> tuple[int, ...]:
-        """Return, for each identity, a hash of the contexts in which it occurs in the value."""
-        cached = self._signatures.get((value, colours))
-        if cached is None:
-            if len(self._signatures) >= CACHE_SIZE:
-                self._signatures.clear()
-            _, marks = self._look(value, colours)
-            cached = tuple([marks.get(identity, 0) for identity in self._identities])
-            self._signatures[value, colours] = cached
-        return cached
+        @lru_cache(CACHE_SIZE)
+        def signatures(value: Any, colours: Colouring) -> tuple[int, ...]:
+            """Return, for each identity, a hash of the contexts in which it occurs in the value."""
+            _, marks = sign(value, colours)
+            return tuple([marks.get(identity, 0) for identity in range(len(colours))])
 
-    def moved(self, value: Any, permutation: Permutation, images: Images) -> Any:
-        """Apply a permutation to a value. Returns the same object if nothing changes."""
-        cached = self._moved.get((value, permutation), self)
-        if cached is self:
-            if len(self._moved) >= CACHE_SIZE:
-                self._moved.clear()
-            cached = self._move(value, images)
-            if cached == value:
-                cached = value
-            self._moved[value, permutation] = cached
-        return cached
+        @lru_cache(CACHE_SIZE)
+        def moved(value: Any, permutation: Permutation) -> Any:
+            """Apply a permutation to a value. Returns the same object if nothing changes."""
+            image = permute(value, images_of(permutation))
+            return value if image == value else image
+
+        self.signatures, self.moved = signatures, moved
 
 
 class _Structure:
