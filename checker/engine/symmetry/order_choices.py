@@ -367,18 +367,12 @@ def _is_ordered_by_name(collection: FiniteType) -> bool:
 def _appends_item(loop: ast.For) -> bool:
     """True if a loop adds its variable to one list in a field, as `s.queue.append(node)` does."""
     items = _names(loop.target)
-
-    def mentions_item(*nodes: ast.AST) -> bool:
-        return any(
-            isinstance(part, ast.Name) and part.id in items for node in nodes for part in ast.walk(node)
-        )
-
     for node in ast.walk(loop):
         match node:
             case ast.Call(
                 ast.Attribute(ast.Attribute(ast.Name()) as field, "append" | "insert" | "extend"), args
             ):
-                if mentions_item(*args) and not mentions_item(field):
+                if any(items & _names(argument) for argument in args) and not items & _names(field):
                     return True
     return False
 
@@ -391,7 +385,7 @@ def _unguarded_statements(body: Iterable[ast.stmt], item: str) -> Iterator[ast.s
     """Yield the statements of a loop body that are not guarded by a condition on the loop variable."""
     for node in body:
         yield node
-        if isinstance(node, ast.If) and not any(_is_name(child, item) for child in ast.walk(node.test)):  # type: ignore[arg-type]
+        if isinstance(node, ast.If) and item not in _names(node.test):
             yield from _unguarded_statements([*node.body, *node.orelse], item)
 
 
