@@ -20,7 +20,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from random import Random
 
 from checker.engine.search.system import Predicate, State, System
-from checker.engine.symmetry.group import Group, Permutation, group_of, inverse
+from checker.engine.symmetry.group import Permutation, group_of, inverse
 from checker.engine.symmetry.named_members import find_named_sorts
 from checker.engine.symmetry.orbits import Orbit, Orbits
 from checker.engine.symmetry.validation import SymmetryValidator
@@ -43,20 +43,15 @@ class Reduction:
     def __init__(self, orbits: Orbits, law: SymmetryValidator) -> None:
         self.samples = 0
         self._orbits = orbits
-        self._group = orbits.group
+        self.group = orbits.group
         self._law = law
         self._random = Random(0)
         self._expanded = 0
 
     @property
-    def group(self) -> Group:
-        """The symmetry group."""
-        return self._orbits.group
-
-    @property
     def sorts(self) -> tuple[tuple[str, int], ...]:
         """The name and size of each symmetric sort."""
-        return tuple((str(sort), sort.size) for sort in self._orbits.group.sorts)
+        return tuple((str(sort), sort.size) for sort in self.group.sorts)
 
     def orbit(self, state: State) -> Orbit:
         """Return the orbit of a state, which must be within its types."""
@@ -79,9 +74,9 @@ class Reduction:
     def _sample_permutations(self) -> Iterator[Permutation]:
         """Yield the permutations to validate the current state against."""
         if self._expanded <= THOROUGH_STATES:
-            transpositions = list(self._group.transpositions())
+            transpositions = list(self.group.transpositions())
             yield from self._random.sample(transpositions, min(TRANSPOSITIONS_PER_STATE, len(transpositions)))
-        yield self._group.random(self._random)
+        yield self.group.random(self._random)
 
     def lost(self, form: State, state: State) -> Exception:
         """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""
