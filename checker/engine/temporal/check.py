@@ -216,9 +216,7 @@ class _PropertyChecker:
         """Return the outcome for a lasso that violates `claims[0]`. The remaining claims have not been checked yet."""
         claim = claims[0]
         evaluation = Evaluation(lasso, self.liveness.letters)
-        if evaluation.of(claim.formula)[0] or not all(
-            evaluation.is_fair(constraint) for constraint in claim.constraints
-        ):
+        if evaluation.of(claim.formula)[0] or not all(map(lasso.is_fair, claim.constraints)):
             raise InternalError(
                 f"a lasso that was found for `{claim.name}` does not refute it: {lasso.moves!r}"
             )

@@ -48,15 +48,6 @@ class Evaluation:
             cached = self._known[id(formula)] = formula, _HANDLERS[type(formula)](self, formula)
         return cached[1]
 
-    def is_fair(self, constraint: Constraint) -> bool:
-        """True if the lasso satisfies a fairness constraint."""
-        bit = 1 << constraint.mark
-        loop = self.lasso.round
-        enabled = [bool(self.lasso.enabled[position] & bit) for position in loop]
-        if any(self.lasso.taken(position) & bit for position in loop):
-            return True
-        return not (all(enabled) if constraint.strength == "weak" else any(enabled))
-
     # -- building blocks for the handlers --
 
     def bits(self, words: Callable[[int], int], bit: int) -> Truth:
@@ -101,7 +92,7 @@ def _implies(premise: Truth, conclusion: Truth) -> Truth:
 
 
 def _fair(e: Evaluation, formula: Fair[Any]) -> Truth:
-    return (e.is_fair(Constraint(formula.strength, e.letters.mark(formula.steps))),) * e.lasso.positions
+    return (e.lasso.is_fair(Constraint(formula.strength, e.letters.mark(formula.steps))),) * e.lasso.positions
 
 
 def _leads_to(e: Evaluation, formula: LeadsTo[Any]) -> Truth:

@@ -177,16 +177,7 @@ def _find_single_assumptions(
     for candidate in offered:
         if candidate.action in sufficient or time.monotonic() > deadline:
             continue  # out of time, or fairness of the whole action is already enough
-        if any(_forbids(lasso, strength, mark) for mark in candidate.marks) and helps(
-            candidate.constraints(strength)
-        ):
+        constraints = candidate.constraints(strength)
+        if not all(map(lasso.is_fair, constraints)) and helps(constraints):
             sufficient.add(candidate.action)
             yield candidate.title
-
-
-def _forbids(lasso: Lasso, strength: Strength, mark: int) -> bool:
-    """True if this fairness constraint would make the lasso unfair."""
-    enabled = [bool(lasso.enabled[position] >> mark & 1) for position in lasso.round]
-    if any(lasso.taken(position) >> mark & 1 for position in lasso.round):
-        return False
-    return all(enabled) if strength == "weak" else any(enabled)

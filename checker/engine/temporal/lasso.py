@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from attrs import frozen
 
 from checker.engine.search.system import State
-from checker.engine.temporal.graph import Path, Source
+from checker.engine.temporal.graph import Constraint, Path, Source
 from checker.engine.temporal.steps import steps_from
 from checker.lang.errors import InternalError
 from checker.result.exploration import Move
@@ -53,6 +53,14 @@ class Lasso:
     def taken(self, position: int) -> int:
         """Return the label of the step from a position, as a bit set; 0 if the behaviour stutters there."""
         return 0 if self.stops and position == self.loop else self.marks[position]
+
+    def is_fair(self, constraint: Constraint) -> bool:
+        """True if the loop satisfies a fairness constraint."""
+        bit = 1 << constraint.mark
+        if any(self.taken(position) & bit for position in self.round):
+            return True
+        enabled = [self.enabled[position] & bit for position in self.round]
+        return not (all(enabled) if constraint.strength == "weak" else any(enabled))
 
 
 def replay_lasso(source: Source, path: Path, forms: Sequence[State]) -> Lasso:

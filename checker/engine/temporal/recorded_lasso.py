@@ -68,5 +68,5 @@ def _unfair(claim: Claim, evaluation: Evaluation) -> list[str]:
     return [
         f"it breaks {assumption.title}"
         for assumption in claim.assumptions
-        if not evaluation.is_fair(assumption.constraint)
+        if not evaluation.lasso.is_fair(assumption.constraint)
     ]
