@@ -120,9 +120,7 @@ def until(meanwhile: Normal, goal: Normal) -> Normal:
 
 def release(releasing: Normal, goal: Normal) -> Normal:
     """Build a Release, simplifying constant operands and `p R (p R q)`."""
-    if goal in (TRUE, FALSE):
-        return goal
-    if releasing == TRUE:
+    if goal in (TRUE, FALSE) or releasing == TRUE:
         return goal
     if isinstance(goal, Release) and goal.releasing == releasing:
         return goal
@@ -146,14 +144,9 @@ def _junction(parts: tuple[Formula[Any], ...], letters: Letters, negated: bool, 
     return join(*(normal(part, letters, negated=negated) for part in parts))
 
 
-def _eventually(operand: Formula[Any], letters: Letters, negated: bool) -> Normal:
+def _modality(operand: Formula[Any], letters: Letters, negated: bool, is_always: bool) -> Normal:
     inner = normal(operand, letters, negated=negated)
-    return release(FALSE, inner) if negated else until(TRUE, inner)
-
-
-def _always(operand: Formula[Any], letters: Letters, negated: bool) -> Normal:
-    inner = normal(operand, letters, negated=negated)
-    return until(TRUE, inner) if negated else release(FALSE, inner)
+    return release(FALSE, inner) if is_always != negated else until(TRUE, inner)
 
 
 def _until(formula: Until[Any], letters: Letters, negated: bool) -> Normal:
@@ -184,8 +177,8 @@ _HANDLERS: dict[type[Any], Callable[[Any, Letters, bool], Normal]] = {
     Disjunction: lambda f, letters, no: _junction(f.parts, letters, no, False),
     Implication: lambda f, letters, no: _junction((Negation(f.premise), f.conclusion), letters, no, False),
     NextState: lambda f, letters, no: Next(normal(f.operand, letters, negated=no)),
-    Always: lambda f, letters, no: _always(f.operand, letters, no),
-    Eventually: lambda f, letters, no: _eventually(f.operand, letters, no),
+    Always: lambda f, letters, no: _modality(f.operand, letters, no, is_always=True),
+    Eventually: lambda f, letters, no: _modality(f.operand, letters, no, is_always=False),
     Until: _until,
     LeadsTo: lambda f, letters, no: normal(
         Always(Implication(f.cause, Eventually(f.effect))), letters, negated=no
