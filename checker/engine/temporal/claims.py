@@ -11,7 +11,7 @@ Each atom and mark records the first property or assumption that needs it, for u
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from contextlib import contextmanager
 from itertools import product
 from types import FunctionType
 from typing import Any
@@ -128,7 +128,8 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
                     assumptions.append(evolve(_assumed(fair, letters), is_part=True))
                 continue
             fair = _name_process(declaration, part) if is_generated else part
-            assumptions.append(_with_location(method.function, partial(_assumed, fair, letters)))
+            with _located_at(method.function):
+                assumptions.append(_assumed(fair, letters))
     return tuple(dict.fromkeys(assumptions))
 
 
@@ -180,18 +181,11 @@ def claims_of(
         names = [parameter.name for parameter in prop.parameters]
         instance = ", ".join(f"{n} = {show(v)}" for n, v in zip(names, values, strict=True))
         formula = _call_formula_method(prop.function, (declaration.model, *values))
-        all_claims += _with_location(
-            prop.function,
-            lambda f=formula, i=instance: claims(prop.name, i, f, letters, fairness),
-        )
+        with _located_at(prop.function):
+            all_claims += [
+                _claim(prop.name, instance, part, letters, fairness) for part in _split_conjuncts(formula)
+            ]
     return all_claims
-
-
-def claims(
-    name: str, instance: str, formula: Formula[Any], letters: Letters, fairness: Sequence[Assumption]
-) -> list[Claim]:
-    """Split a formula into its conjuncts, as claims that are checked separately."""
-    return [_claim(name, instance, part, letters, fairness) for part in _split_conjuncts(formula)]
 
 
 def assumed_in(formula: Formula[Any]) -> Iterator[Formula[Any]]:
@@ -276,8 +270,7 @@ def _negation_conjuncts(
 
 def _call_formula_method(function: Any, arguments: tuple[Any, ...]) -> Formula[Any]:
     """Call a spec method and return its formula in canonical order."""
-
-    def make() -> Formula[Any]:
+    with _located_at(function):
         try:
             formula = function(*arguments)
         except SpecError:
@@ -297,12 +290,11 @@ def _call_formula_method(function: Any, arguments: tuple[Any, ...]) -> Formula[A
             )
         return ordered(formula)
 
-    return _with_location(function, make)  # type: ignore[no-any-return]
 
-
-def _with_location(function: Any, make: Any) -> Any:
-    """Call `make`, locating any SpecError at the given spec method."""
+@contextmanager
+def _located_at(function: Any) -> Iterator[None]:
+    """Locate any SpecError of the block at a method of the spec."""
     try:
-        return make()
+        yield
     except SpecError as error:
         raise located(error, function) from error
