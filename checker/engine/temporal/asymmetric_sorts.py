@@ -30,12 +30,12 @@ def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
     return causes
 
 
-def sorts_of_mark(mark: Mark, declaration: Declaration | None = None) -> Iterator[type[Sort]]:
+def sorts_of_mark(mark: Mark, declaration: Declaration) -> Iterator[type[Sort]]:
     """Yield the sorts whose symmetry a step class breaks by referring to a specific member.
 
     `declaration` is the model that the steps belong to.
     """
-    naming = MemberUseFinder() if declaration is None else MemberUseFinder.of(declaration)
+    naming = MemberUseFinder.of(declaration)
     _inspect_mark(naming, mark)
     yield from naming.found
 
