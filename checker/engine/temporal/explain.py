@@ -204,18 +204,13 @@ def why_fair(assumptions: tuple[Assumption, ...], lasso: Lasso) -> tuple[KeptAss
 def _explain_assumption(assumption: Assumption, lasso: Lasso) -> KeptAssumption:
     bit = 1 << assumption.constraint.mark
     steps = tuple(position + 1 for position in lasso.round if lasso.taken(position) & bit)
-    if steps and (not assumption.is_part or any(lasso.enabled[at] & bit for at in lasso.round)):
-        return _satisfied_assumption(
-            assumption, f"taken at step{'s' * (len(steps) > 1)} {_format_numbers(steps)}", steps
-        )
     disabled = [position for position in lasso.round if not lasso.enabled[position] & bit]
-    if len(disabled) == len(lasso.round):
-        where = "where the behaviour stops" if lasso.stops else "in the whole loop"
-        return _satisfied_assumption(assumption, f"not enabled {where}")
-    return _satisfied_assumption(
-        assumption, f"not enabled in state {disabled[0]}, so not continuously enabled"
-    )
-
-
-def _satisfied_assumption(assumption: Assumption, how: str, steps: tuple[int, ...] = ()) -> KeptAssumption:
-    return KeptAssumption(assumption.title, how, steps, assumption.kind)
+    is_never_enabled = len(disabled) == len(lasso.round)
+    if steps and not (assumption.is_part and is_never_enabled):
+        how = f"taken at step{'s' * (len(steps) > 1)} {_format_numbers(steps)}"
+        return KeptAssumption(assumption.title, how, steps, assumption.kind)
+    if is_never_enabled:
+        how = "not enabled where the behaviour stops" if lasso.stops else "not enabled in the whole loop"
+    else:
+        how = f"not enabled in state {disabled[0]}, so not continuously enabled"
+    return KeptAssumption(assumption.title, how, (), assumption.kind)
