@@ -15,6 +15,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.engine.reference.system import ReferenceSystem
+from checker.engine.reference.witnesses import ALWAYS_TWICE, SAMPLE_MASK
 from checker.engine.search.system import Arguments, Predicate, State
 from checker.engine.temporal.refinement import errors
 from checker.frontend.declared import Declaration, Refinement
@@ -26,12 +27,6 @@ MAX_IMAGES = 100_000
 
 MAX_SUCCESSORS = 500_000
 """Maximum total number of cached abstract successors. A full cache is cleared."""
-
-ALWAYS_TWICE = 500
-"""Number of calls of the mapping that are run twice to detect nondeterminism, before sampling starts."""
-
-SAMPLE_MASK = 15
-"""After `ALWAYS_TWICE` calls, one call in `SAMPLE_MASK + 1` is repeated."""
 
 
 class Mapping:
