@@ -57,12 +57,7 @@ def refining(
     violations: list[Violation] = []
     try:
         for mapping in mappings:
-            system = ReferenceSystem(declaration, poll=poll)
-            state = find_bad_initial_state(
-                mapping,
-                system.initial(),
-                lambda state, of=system: of.fault(state, None),  # type: ignore[misc]
-            )
+            state = find_bad_initial_state(mapping, ReferenceSystem(declaration, poll=poll))
             if state is not None:
                 violations.append(Violation(mapping.name, (Move(state),)))
     except OutOfBudget as error:

@@ -153,16 +153,14 @@ def mappings_of(declaration: Declaration, abstracts: dict[str, Declaration]) -> 
     )
 
 
-def find_bad_initial_state(
-    mapping: Mapping, initial: Iterator[State], fault: Callable[[State], Any]
-) -> State | None:
+def find_bad_initial_state(mapping: Mapping, system: ReferenceSystem) -> State | None:
     """Return the first initial state that does not map to an abstract initial state, or None.
 
     Ill-typed states are skipped, because the search reports them.
     """
     seen: set[State] = set()
-    for state in initial:
-        if fault(state) is not None or state in seen:
+    for state in system.initial():
+        if system.fault(state, None) is not None or state in seen:
             continue
         if len(seen) < MAX_IMAGES:
             seen.add(state)
