@@ -127,8 +127,7 @@ def initially(program: Program, refinement: str) -> Predicate:
     begins = [function for function in program.functions if function.name.startswith(f"{prefix}begins_")]
     here = Local(HERE, type=begins[0].parameters[0].type)
     image = Call(prefix, (Local(BEFORE, type=program.state),), type=here.type)
-    one_of = [Call(function.name, (here,), type=BOOL) for function in begins]
-    condition: Expr = one_of[0] if len(one_of) == 1 else Or(tuple(one_of), type=BOOL)
+    condition = _any(Call(function.name, (here,), type=BOOL) for function in begins)
     return Predicate(refinement, "always", (BEFORE,), Let(HERE, image, condition, type=BOOL))
 
 
@@ -153,7 +152,7 @@ class _RefinementCompiler:
         image_function = evolve(mapping, name=self._prefix, body=self._renamed(mapping.body, "of_"))
         helpers = tuple(evolve(function, name=f"{self._prefix}of_{function.name}", body=self._renamed(function.body, "of_"))
                      for function in called)  # fmt: skip
-        moves = tuple(Steps(abstract, f"{self._prefix}moves_").moves())
+        moves = tuple(Steps(abstract, f"{self._prefix}moves_").functions(leads_away=True))
         parts = (
             *helpers,
             image_function,

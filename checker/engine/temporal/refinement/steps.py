@@ -58,22 +58,16 @@ class Steps:
         self._facts = Analysis(program)
         self._inside = BoundsTest("item__")
 
-    def functions(self) -> Iterator[Function]:
-        """Yield, for each action, a function that tests whether it leads from one state to another."""
-        for action in self._program.actions:
-            assert action.state is not None
-            name = f"{self._prefix}{action.name}"
-            yield self._function(name, action, (Variable(action.state, self._program.state),))
+    def functions(self, *, leads_away: bool = False) -> Iterator[Function]:
+        """Yield, for each action, a function that tests whether it leads from one state to another.
 
-    def moves(self) -> Iterator[Function]:
-        """Yield, for each action, a function that tests whether it can change a state. Callers pass that
-        state twice.
+        With `leads_away`, it tests whether the action can change a state, which callers pass twice.
         """
         for action in self._program.actions:
             assert action.state is not None
             name = f"{self._prefix}{action.name}"
             before = (Variable(action.state, self._program.state),)
-            yield self._function(name, action, before, leads_away=True)
+            yield self._function(name, action, before, leads_away=leads_away)
 
     def initial_tests(self) -> Iterator[Function]:
         """Yield, for each @initial method, a function that tests whether it can produce a given state."""
@@ -157,8 +151,8 @@ class Steps:
                 if first is NO:
                     return NO if second is NO else both([Not(test, type=BOOL), second])
                 return both([test, first]) if second is NO else If(test, first, second, type=BOOL)
-            case Let(value=value):
-                return evolve(body, body=self._reaches(body.body, goal, away), value=value, type=BOOL)
+            case Let():
+                return evolve(body, body=self._reaches(body.body, goal, away), type=BOOL)
             case Coerce(value=value) if isinstance(value.type, RecordType):
                 same = self._equal(value, goal)
                 return Not(same, type=BOOL) if away else same
