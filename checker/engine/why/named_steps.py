@@ -97,8 +97,6 @@ def explain_refused(
             return Disabled(
                 (f"`{parameter.name}` ranges over {domain}, which does not contain this value here",)
             )
-    if not candidates:
-        return Disabled(("its parameters do not range over these values here",))
     disabled = diagnose_disabled(system.declaration, action, state, candidates[0])
     if len(candidates) == 1:
         return disabled
