@@ -170,9 +170,7 @@ class Mover:
             offers = list(self._list_offers(start))
             yield from (self._settle_effect(start, effect) for effect in self._list_effects(start))
             for offer in offers:
-                yield from (
-                    self.settle(self._follow(start, offer, row)) for row in self._rows(start, offer.event)
-                )
+                yield from map(self.settle, self._accept(start, offer))
             for offer in offers:
                 yield from map(self.settle, self._list_races(start, offer, seen))
         if is_stuck:
@@ -186,9 +184,7 @@ class Mover:
                 self.forced.add(wait.at)
                 start, part = Move(wait.member, local, view, spent), Part(_TEMPLATES[wait.kind], at=wait.at)
                 offer = Offer(Event(EventKind.WAKE, wait.member, index), part, is_disruptive=True)
-                yield from (
-                    self.settle(self._follow(start, offer, row)) for row in self._rows(start, offer.event)
-                )
+                yield from map(self.settle, self._accept(start, offer))
                 yield from map(self.settle, self._list_races(start, offer, set()))
 
     # -- calls --
@@ -313,6 +309,10 @@ class Mover:
         heap = move.local.heap
         return heap.machine.list_rows(heap, event, move.view)
 
+    def _accept(self, move: Move, offer: Offer) -> Iterator[Move]:
+        """Yield a move extended by each outcome of an event."""
+        return (self._follow(move, offer, row) for row in self._rows(move, offer.event))
+
     def _follow(self, move: Move, offer: Offer, row: Row, *, is_silent: bool = False) -> Move:
         local, view = move.local, apply_writes(move.view, row.writes)
         calls = tuple(
@@ -395,7 +395,7 @@ class Mover:
     def _join_race(self, move: Move, wakes: bool, seen: set[tuple[Local, Spent]]) -> Iterator[Move]:
         for offer in self._list_offers(move):
             if offer.is_disruptive or (wakes and offer.event.kind is EventKind.WAKE):
-                yield from (self._follow(move, offer, row) for row in self._rows(move, offer.event))
+                yield from self._accept(move, offer)
                 yield from self._list_races(move, offer, seen)
 
     # -- merging --
