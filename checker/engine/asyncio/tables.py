@@ -96,6 +96,7 @@ class Tables:
         processes = dict.fromkeys(each.process for each in instances)
         faults = [f"{name}_fault" for name in processes if any(budget.limit for budget in budgets)]
         self.action_names = [*(action.name for action in actions), *processes, *faults]
+        self._first_fault = len(actions) + len(processes)  # an index into `action_names`
         self.edges: set[tuple[Local, Local]] = set()
         """The steps of each machine by itself. Without a cycle among them, only actions can repeat forever."""
         self.action_writes: set[tuple[int, Value, Value]] = set()
@@ -237,9 +238,8 @@ class Tables:
         """True if the processes have returned, and nothing that remains of them can take a step."""
         if not self.have_returned(state):
             return False
-        first_fault = len(self.actions) + len({each.process for each in self.instances})
         return not any(
-            action < first_fault and (after is not local or view != state[0])
+            action < self._first_fault and (after is not local or view != state[0])
             for local in state[2:]
             for action, _, after, view, _, _ in self._list_entries(local, state)
         )
@@ -287,10 +287,9 @@ class Tables:
 
     def _is_stuck(self, state: Configuration, transitions: Sequence[Transition]) -> bool:
         """True if a process has work left, and nothing but a fault can change the state."""
-        first, faults = len(self.actions), len(self.actions) + len({each.process for each in self.instances})
         return not any(
             self._is_change(state, after)
-            and (not self.actions[action].fault if action < first else action < faults)
+            and (not self.actions[action].fault if action < len(self.actions) else action < self._first_fault)
             for action, _, after in transitions
         ) and not self.have_returned(state)
 
