@@ -9,7 +9,7 @@ from __future__ import annotations
 import datetime
 import decimal
 from collections import Counter, OrderedDict, defaultdict, deque
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Container, Iterable
 from contextlib import suppress
 from enum import IntEnum
 from types import (
@@ -313,26 +313,25 @@ def to_display(snapshot: Snapshot) -> Any:
     if type(snapshot) is not tuple:
         return snapshot
     form, cls, contents = snapshot
-    convert: Callable[[Any], Any] = to_display
     match form:
         case Form.ATOM:
             return contents
         case Form.LIST:
-            return FrozenList(map(convert, contents[0]))
+            return FrozenList(map(to_display, contents[0]))
         case Form.TUPLE:
-            items = tuple(map(convert, contents))
+            items = tuple(map(to_display, contents))
             return (
                 build(record_class(cls), dict(zip(cls._fields, items, strict=True)))
                 if is_named_tuple(cls)
                 else items
             )
         case Form.SET:
-            return frozenset(map(convert, contents))
+            return frozenset(map(to_display, contents))
         case Form.DICT:
-            return Map({convert(key): convert(item) for key, item in contents[0]})
+            return Map({to_display(key): to_display(item) for key, item in contents[0]})
         case Form.FUNCTION:
             return Placeholder("<function>")
-    fields = {name: convert(item) for name, item in contents}
+    fields = {name: to_display(item) for name, item in contents}
     if issubclass(cls, BaseException):
         return Placeholder(f"{cls.__name__}({', '.join(map(repr, fields['args']))})")
     if cls is not SimpleNamespace and not attrs.has(cls) and fields.keys() == set(field_names(cls)):
