@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from itertools import chain
 from typing import Any
@@ -113,19 +113,15 @@ def build_commands(data: Mapping[Text, Any], ttls: Mapping[Text, int]) -> tuple[
                 commands.append(("SADD", key, *sorted(value, key=to_bytes)))
             case dict() if isinstance(next(iter(value.values())), float):
                 commands.append(
-                    ("ZADD", key, *_flatten((repr(score), name) for name, score in value.items()))
+                    ("ZADD", key, *chain.from_iterable((repr(score), name) for name, score in value.items()))
                 )
             case dict():
-                commands.append(("HSET", key, *_flatten(value.items())))
+                commands.append(("HSET", key, *chain.from_iterable(value.items())))
             case _:
                 commands.append(("SET", key, value))
         if key in ttls:
             commands.append(("PEXPIREAT", key, str(EXPIRY_BASE_MS + ttls[key])))
     return tuple(commands)
-
-
-def _flatten(pairs: Iterable[tuple[Text, Text]]) -> Iterator[Text]:
-    return chain.from_iterable(pairs)
 
 
 def _build_stream(key: Text, stream: Stream) -> Iterator[Command]:
@@ -134,7 +130,7 @@ def _build_stream(key: Text, stream: Stream) -> Iterator[Command]:
     yield "XGROUP", "CREATE", key, "", "0", "MKSTREAM"  # the only way to create a stream without an id
     yield "XGROUP", "DESTROY", key, ""
     for entry in sorted({*stream.entries, *deleted}, key=lambda entry: [*map(int, entry.split("-"))]):
-        yield "XADD", key, entry, *_flatten(stream.entries.get(entry, [("", "")]))
+        yield "XADD", key, entry, *chain.from_iterable(stream.entries.get(entry, [("", "")]))
     set_counters = "XSETID", key, stream.last_id, "ENTRIESADDED", str(stream.entries_added)
     yield set_counters  # Redis 8 caps a group's ENTRIESREAD at this count
     for name, group in stream.groups.items():
