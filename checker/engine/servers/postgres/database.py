@@ -146,7 +146,7 @@ class Database:
     def __init__(self, server: Server, name: str) -> None:
         self.server, self.name = server, name
         self._assigned: dict[Client, Backend] = {}
-        self._free: list[tuple[Client, Backend]] = []
+        self._free: list[tuple[Options, Backend]] = []
         self._suspended: set[Client] = set()
         self._admin: Backend | None = None
         self._loaded: int | None = None
@@ -188,9 +188,7 @@ class Database:
         """Return the backend of a session. One that is not busy can have any with its settings."""
         self._enter()
         if client not in self._assigned:
-            index = next(
-                (n for n, (other, _) in enumerate(self._free) if other.options == client.options), None
-            )
+            index = next((n for n, (options, _) in enumerate(self._free) if options == client.options), None)
             self._assigned[client] = backend = (
                 Backend(self.server.folder, self.name, client.options)
                 if index is None
@@ -208,7 +206,7 @@ class Database:
                 self._continue(backend, is_cancelled=True)
                 backend.await_reply()
             backend.ask("ROLLBACK", "DISCARD ALL")
-            self._free.append((client, backend))
+            self._free.append((client.options, backend))
 
     def _continue(self, backend: Backend, *, is_cancelled: bool) -> None:
         with suppress(ProcessLookupError):
