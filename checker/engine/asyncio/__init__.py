@@ -5,12 +5,11 @@
 A machine is one process, or all of them if they share Python objects. Its heap is a function of the events that it has
 received, so a row of its table is computed by rerunning it, and equal heaps are merged.
 
-`declare` falls back to `checker/engine/asyncio` for any obstacle to lowering, and `run_check` for one that appears in
+`declare` falls back to this package for any obstacle to lowering, and `run_check` for one that appears in
 the search or rules out the native engine. The result has a `tabulation`, whose steps the reference search looks up.
 It does not use `engine.tables`: there, a node's step cannot read shared state.
 
-- `loop`, `run`, `step`, `context`: one execution of a machine, which is one process or all of them: events, choices,
-  clocks and failures.
+- `loop`, `run`, `step`, `context`: one execution of a machine: events, choices, clocks and failures.
 - `heap`, `live_variables`, `readings`: the key of a machine's objects, without dead locals and unused clock readings.
   An object that cannot be read is merged with nothing.
 - `snapshots`, `shared_state`: the shared state without types, and which fields a step reads.

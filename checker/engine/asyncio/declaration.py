@@ -69,12 +69,14 @@ class Tabulation:
         successor = next(
             ((name, each) for name, each in keywords.items() if isinstance(each, Configuration)), ()
         )
-        given = tuple((name, each.snapshot) for name, each in keywords.items() if isinstance(each, Argument))
-        if (key := (function, given, successor[:1])) not in self._readers:
+        snapshots = tuple(
+            (name, each.snapshot) for name, each in keywords.items() if isinstance(each, Argument)
+        )
+        if (key := (function, snapshots, successor[:1])) not in self._readers:
 
             @wraps(function)
             def call(_: Any, s: Any, *after: Any) -> Any:
-                values = {name: thaw(snapshot, Iteration()) for name, snapshot in given}
+                values = {name: thaw(snapshot, Iteration()) for name, snapshot in snapshots}
                 return function(s, **values, **dict(zip(successor[:1], after, strict=True)))
 
             make = self.tables.make_step_predicate if successor else self.tables.make_predicate
@@ -123,15 +125,15 @@ class Tabulation:
         """Return the arguments of the step that a saved one stands for. Another version of the code may call with other
         values, so one step with the same calls will do.
         """
-        candidates = [own for index, own, _ in self.successors(state) if index == action]
+        candidates = [candidate for index, candidate, _ in self.successors(state) if index == action]
         if tuple(arguments) in candidates:
             return candidates[candidates.index(tuple(arguments))]
         similar = [
-            own
-            for own in candidates
-            if own[:-1] == tuple(arguments[:-1])
-            and isinstance(own[-1], Label)
-            and own[-1].resembles(str(arguments[-1]))
+            candidate
+            for candidate in candidates
+            if candidate[:-1] == tuple(arguments[:-1])
+            and isinstance(candidate[-1], Label)
+            and candidate[-1].resembles(str(arguments[-1]))
         ]
         return similar[0] if len(similar) == 1 else tuple(arguments)
 
@@ -176,9 +178,8 @@ def tabulate(
     process = next(function for function, role in marked.values() if role.kind == "process")
 
     def built_in(name: str, kind: Any, doc: str, test: Callable[[Configuration], bool]) -> Property:
-        function = wraps(process, ("__module__",), ())(
-            lambda _, state: test(state)
-        )  # reports link to the process
+        # It wraps a process, so that reports link to that.
+        function = wraps(process, ("__module__",), ())(lambda _, state: test(state))
         return Property(name, kind, function, doc)
 
     doc = "No process ends with an uncaught exception or a false assertion."
@@ -226,13 +227,13 @@ def can_count_as_end(tables: Tables, state: Configuration) -> bool:
 
 
 def _list_instances(model: Any, marked: Marked) -> list[Instance]:
-    pairs = []
+    copies = []
     for name, (function, role) in marked.items():
         if role.kind == "process":
             parameter, hint = read_identity(type(model), name, function)
             identities = [(me,) for me in sorted(model.every(hint), key=order)] if parameter else [()]
-            pairs += [(name, identity, role) for identity in identities]
-    counts = Counter(identity for _, identity, _ in pairs)
+            copies += [(name, identity, role) for identity in identities]
+    counts = Counter(identity for _, identity, _ in copies)
 
     def title(name: str, identity: tuple[Any, ...]) -> str:
         is_clear = bool(identity) and isinstance(identity[0], Sort) and counts[identity] == 1
@@ -240,7 +241,7 @@ def _list_instances(model: Any, marked: Marked) -> list[Instance]:
 
     return [
         Instance(name, me, title(name, me), role.restart, role.daemon, _find_driver(marked[name][0]))
-        for name, me, role in pairs
+        for name, me, role in copies
     ]
 
 

@@ -43,9 +43,9 @@ class Outcome(NamedTuple):
 
 
 class Atomic:
-    """A function of the real state, which `written` is the user's code for. A `reader` must not choose or change anything.
+    """A memoised function of the real state. Errors point at `written`, the user's function behind it.
 
-    An `external` one talks to a real server, and so runs outside the sandbox.
+    A `reader` must not choose or change anything. An `external` one talks to a real server, outside the sandbox.
     """
 
     def __init__(
@@ -65,20 +65,18 @@ class Atomic:
         """Return the distinct outcomes in a view. There are none if the function is blocked."""
         if (outcomes := self._memo.get(view)) is not None:
             return outcomes
-        context, found = self._context, dict[Any, Outcome]()
+        context, distinct = self._context, dict[Any, Outcome]()
         reads = {context.layout.heap} if context.facts.sharing and not self._is_external else set()
         for script in list_scripts():
             step = make_step(context, view, script)
             step.may_choose = not self._is_reader
             outcome = contextvars.Context().run(self._attempt, step, view)
             reads |= step.state.reads
-            if (
-                outcome is not None
-                and found.setdefault(outcome._replace(notes=()), outcome) is outcome
-                and step.order_site
-            ):
-                context.warn_of_order(step.order_site)
-        return self._memo.put(view, frozenset(reads), tuple(found.values()))
+            if outcome is not None and (key := outcome._replace(notes=())) not in distinct:
+                distinct[key] = outcome
+                if step.order_site:
+                    context.warn_of_order(step.order_site)
+        return self._memo.put(view, frozenset(reads), tuple(distinct.values()))
 
     def _attempt(self, step: ProcessStep, view: View) -> Outcome | None:
         scheduler.set(step)
@@ -98,10 +96,8 @@ class Atomic:
             raise
         except Exception as error:
             instead = "Fix the expression, or test for this case first."
-            code, at = (
-                "property/raises" if self._is_reader else "action/raises",
-                source.at_raise(error, is_spec_file),
-            )
+            code = "property/raises" if self._is_reader else "action/raises"
+            at = source.at_raise(error, is_spec_file)
             raise self._error(code, f"raises {type(error).__name__}: {error}", instead, at) from error
         layout = self._context.layout
         changed = [

@@ -131,7 +131,9 @@ class Obligations:
         """True if a step meets a condition, or a stuttering step before it can."""
         old, new = (self._tables.local_of(each, rank[0]) for each in (state, after))
         met = self.list_met(old, state[0], state[1], self._is_stuck(state))
-        is_own = all(one is other or one is old for one, other in zip(state[2:], after[2:], strict=True))
+        is_own = all(
+            local is moved or local is old for local, moved in zip(state[2:], after[2:], strict=True)
+        )
         targets = [(old, state[0], state[1]), *[(new, after[0], after[1])] * is_own]
         return any(rank in met.get(target, ()) for target in targets)
 

@@ -56,19 +56,15 @@ def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> t
                 each for each in mark.targets if each not in known and not str(each).startswith(external)
             ]
             if unknown or type(getattr(model, name)) is not int:
-                errors.add(
-                    SpecError(
-                        "process/fault",
-                        f"`{name}` is aimed at `{unknown[0]}`, which is no process, service or method of a service"
-                        if unknown
-                        else f"`{name}` is a budget of faults, but not an int",
-                        why="No fault would ever be injected.",
-                        instead=suggestion(str(unknown[0]), known)
-                        if unknown
-                        else "Give the number of faults.",
-                        at=source.at_field(cls, name),
-                    )
+                what, instead = (
+                    f"`{name}` is a budget of faults, but not an int",
+                    "Give the number of faults.",
                 )
+                if unknown:
+                    what = f"`{name}` is aimed at `{unknown[0]}`, which is no process, service or method of a service"
+                    instead = suggestion(str(unknown[0]), known)
+                why, at = "No fault would ever be injected.", source.at_field(cls, name)
+                errors.add(SpecError("process/fault", what, why=why, instead=instead, at=at))
             aimed = frozenset(mark.targets)
             budgets.append(
                 FaultBudget(name, mark, getattr(model, name), aimed & {*processes}, aimed - {*processes})

@@ -48,14 +48,9 @@ Parts = Callable[[Any], Iterable[Any]]
 _ATOMS = frozenset({int, str, bytes, float, bool, type(None)})
 
 _CONSTANTS = (
-    *(Enum, Sort, types.ModuleType, types.CodeType, logging.Logger, re.Pattern),
-    *(
-        types.MethodDescriptorType,
-        types.WrapperDescriptorType,
-        types.MemberDescriptorType,
-        types.EllipsisType,
-    ),
-    *(types.GetSetDescriptorType, types.NotImplementedType, asyncio.AbstractEventLoop),
+    *(Enum, Sort, types.ModuleType, types.CodeType, logging.Logger, re.Pattern, asyncio.AbstractEventLoop),
+    *(types.MethodDescriptorType, types.WrapperDescriptorType, types.MemberDescriptorType),
+    *(types.GetSetDescriptorType, types.EllipsisType, types.NotImplementedType),
 )
 """Objects that are compared by identity, because they outlive a run."""
 
@@ -67,15 +62,8 @@ _WRAPPERS = frozenset(
     {
         *("FutureIter", "TaskStepMethWrapper", "coroutine_wrapper", "anext_awaitable", "Token"),
         *("async_generator_asend", "async_generator_athrow", "_lru_cache_wrapper", "_lru_list_elem"),
-        *(
-            "dict_keys",
-            "dict_values",
-            "dict_items",
-            "odict_keys",
-            "odict_values",
-            "odict_items",
-            "mappingproxy",
-        ),
+        *("dict_keys", "dict_values", "dict_items", "mappingproxy"),
+        *("odict_keys", "odict_values", "odict_items"),
         *("property", "staticmethod", "classmethod", "super", "ProxyType", "CallableProxyType"),
     }
 )
@@ -157,9 +145,8 @@ class Serialiser:
         if id(value) in self._statics or _is_constant(value):
             self._constants[id(value)] = value
             return (-id(value),)
-        if (
-            type(value) is _SET_ITERATOR
-        ):  # only the hashes of numbers and identities are the same in every run
+        # Only the hashes of numbers and identities are the same in every run.
+        if type(value) is _SET_ITERATOR:
             sources = (members_of(source) for source in gc.get_referents(value))
             self.iterates_set |= any(
                 len(members := [*each]) > 1 and not all(isinstance(m, int | Sort) for m in members)
@@ -177,10 +164,10 @@ def _is_constant(value: Any) -> bool:
         return "<locals>" not in value.__code__.co_qualname
     if issubclass(cls, type):
         # Each mock has a class of its own, which is named after its base.
-        is_mocks = value.__module__ == "unittest.mock" and any(
-            x.__name__ == value.__name__ for x in value.__bases__
+        is_mock_class = value.__module__ == "unittest.mock" and any(
+            base.__name__ == value.__name__ for base in value.__bases__
         )
-        return not (is_mocks or "<locals>" in value.__qualname__) or issubclass(value, Enum | Sort)
+        return not (is_mock_class or "<locals>" in value.__qualname__) or issubclass(value, Enum | Sort)
     return issubclass(cls, _CONSTANTS) or cls.__module__ == "typing"
 
 
@@ -276,7 +263,6 @@ def _name_of(variable: contextvars.ContextVar[Any]) -> str:
 
 def _sort(members: list[Any]) -> list[Any]:
     """Order the members of a set in a way that does not depend on addresses, as far as that is cheap."""
-
     if all(type(member) in _ATOMS for member in members):
         return members  # their order depends only on how the set was filled, and code can observe it
 
@@ -362,9 +348,8 @@ def _is_weakly_held(value: Any) -> bool:
 
 
 def _has_finaliser(value: Any) -> bool:
-    return hasattr(type(value), "__del__") and not issubclass(
-        type(value), asyncio.Future | types.CoroutineType
-    )
+    cls = type(value)
+    return hasattr(cls, "__del__") and not issubclass(cls, asyncio.Future | types.CoroutineType)
 
 
 def _has_users_finaliser(value: Any) -> bool:

@@ -48,17 +48,17 @@ def _solve(code: CodeType) -> dict[int, frozenset[str]]:
     """Return the locals that are live before each instruction. Any instruction but a plain store counts as a read."""
     bytecode = dis.Bytecode(code)
     instructions, entries = list(bytecode), vars(bytecode)["exception_entries"]
-    live: dict[int, frozenset[str]] = {each.offset: frozenset() for each in instructions}
+    live: dict[int, frozenset[str]] = {instruction.offset: frozenset() for instruction in instructions}
     rules = []
-    for each, following in zip(instructions, [*instructions[1:], None], strict=True):
-        names = each.argval if type(each.argval) is tuple else (each.argval,)
-        mentioned = frozenset(names if each.opcode in dis.haslocal else ())
-        is_store = each.opname in ("STORE_FAST", "STORE_FAST_STORE_FAST")
-        successors = [each.argval] if each.opcode in _JUMPS else []
-        if following is not None and not each.opname.startswith(_NO_FALL_THROUGH):
+    for instruction, following in zip(instructions, [*instructions[1:], None], strict=True):
+        names = instruction.argval if type(instruction.argval) is tuple else (instruction.argval,)
+        mentioned = frozenset(names if instruction.opcode in dis.haslocal else ())
+        is_store = instruction.opname in ("STORE_FAST", "STORE_FAST_STORE_FAST")
+        successors = [instruction.argval] if instruction.opcode in _JUMPS else []
+        if following is not None and not instruction.opname.startswith(_NO_FALL_THROUGH):
             successors.append(following.offset)
-        handlers = [entry.target for entry in entries if entry.start <= each.offset < entry.end]
-        rules.append((each.offset, mentioned, is_store, successors, handlers))
+        handlers = [entry.target for entry in entries if entry.start <= instruction.offset < entry.end]
+        rules.append((instruction.offset, mentioned, is_store, successors, handlers))
     has_changed = True
     while has_changed:
         has_changed = False

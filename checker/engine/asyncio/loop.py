@@ -234,20 +234,17 @@ class Loop(asyncio.AbstractEventLoop):
         handle = asyncio.TimerHandle(when, callback, arguments, self, context)
         timer = Callback(handle, callback, arguments, context)
         delay = when - UPTIME - self._now()
-        self.waits.append(
-            Wait(
-                kind,
-                context[member],
-                self.locate_caller(),
-                None,
-                timer,
-                when - UPTIME,
-                "",
-                delay,
-                asyncio.current_task(self),
-                is_early=kind is not WaitKind.THREAD,
-            )
+        wait = Wait(
+            kind,
+            context[member],
+            self.locate_caller(),
+            timer=timer,
+            subject=when - UPTIME,
+            delay=delay,
+            task=asyncio.current_task(self),
+            is_early=kind is not WaitKind.THREAD,
         )
+        self.waits.append(wait)
         return handle
 
     def time(self) -> float:

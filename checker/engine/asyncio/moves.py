@@ -37,6 +37,7 @@ from checker.lang.types import Fault, Guess
 
 Spent = tuple[int, ...]
 Pending = tuple[Call, Reply | None]
+"""A call in flight, with its reply once it has taken effect."""
 
 _DISRUPTIVE = (WaitKind.TIMER, WaitKind.DEADLINE, WaitKind.THREAD)
 """These run code of their own. Any other event only wakes a task."""
@@ -368,10 +369,8 @@ class Mover:
         in a later iteration too, that is the same as waking it afterwards.
         """
         event = offer.event
-        is_until = event.wait >= 0 and move.local.heap.waits[event.wait].kind in (
-            WaitKind.UNTIL,
-            WaitKind.START,
-        )
+        woken = move.local.heap.waits[event.wait].kind if event.wait >= 0 else None
+        is_until = woken in (WaitKind.UNTIL, WaitKind.START)
         limits: dict[int, bool] = {}
         for row in self._rows(move, event):
             for limit, waits in row.progress.boundaries:
@@ -403,9 +402,8 @@ class Mover:
     def settle(self, move: Move) -> Move:
         """Let a process go on while it has only one thing to do, and no other process could tell."""
         for _ in range(MAX_ITERATIONS):
-            if (offer := self._find_only_offer(move)) is None or len(
-                rows := self._rows(move, offer.event)
-            ) != 1:
+            offer = self._find_only_offer(move)
+            if offer is None or len(rows := self._rows(move, offer.event)) != 1:
                 break
             (row,) = rows
             is_raced = any(

@@ -141,14 +141,12 @@ class ObservedRun(Run):
         elif entry.arguments and isinstance(future := entry.arguments[0], asyncio.Future):
             if future.cancelled() and self.records and self.records[-1].kind == "cancel":
                 return
-            error = (
-                "CancelledError"
-                if future.cancelled()
-                else future._exception and type(future._exception).__name__
-            )
-            text = "wakes {other}" + (
-                f" with {error}" if error and not isinstance(future, asyncio.Task) else ""
-            )
+            text = "wakes {other}"
+            if not isinstance(future, asyncio.Task):
+                if future.cancelled():
+                    text += " with CancelledError"
+                elif future._exception:
+                    text += f" with {type(future._exception).__name__}"
             self._add("wake", text, self._read_running(frame), other=actor)
 
     def _invoke(self, entry: Callback) -> None:
@@ -311,10 +309,7 @@ def _read_traceback(traceback: Any) -> Stack:
 
 def _describe_error(error: BaseException) -> str:
     """Use only the arguments that are texts, because `__str__` is the program's code."""
-    texts = (
-        ()
-        if isinstance(error, asyncio.CancelledError)
-        else (each for each in error.args if type(each) is str)
-    )
+    arguments = () if isinstance(error, asyncio.CancelledError) else error.args
+    texts = (each for each in arguments if type(each) is str)
     message = ", ".join(texts).partition("\n")[0][:MAX_MESSAGE]
     return type(error).__name__ + (f" ({message})" if message else "")

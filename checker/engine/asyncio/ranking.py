@@ -63,14 +63,12 @@ def _list_comparisons(code: CodeType, line: int) -> tuple[tuple[ast.expr, ast.ex
     is_internal = owner_of(code.co_filename) in (Owner.PYTHON, Owner.QUORATE)
     function = None if is_internal else source.code_node(code)
     pairs: dict[ast.expr, ast.expr] = {}
-    for loop in ast.walk(function) if function else ():
-        if not isinstance(loop, ast.While | ast.For | ast.AsyncFor) or not loop.lineno <= line <= (
-            loop.end_lineno or 0
-        ):
+    nodes = ast.walk(function) if function else ()
+    for loop in (node for node in nodes if isinstance(node, ast.While | ast.For | ast.AsyncFor)):
+        if not loop.lineno <= line <= (loop.end_lineno or 0):
             continue
-        if isinstance(loop, ast.While) or any(
-            isinstance(node, ast.Break | ast.Return) for node in ast.walk(loop)
-        ):
+        has_exit = any(isinstance(node, ast.Break | ast.Return) for node in ast.walk(loop))
+        if has_exit or isinstance(loop, ast.While):
             for node in ast.walk(loop):
                 match node:
                     case ast.Compare(left, _, rest):

@@ -189,7 +189,7 @@ class Machine:
         if (rows := memo.get(view)) is not None:
             return rows
         reads: set[int] = set()
-        found: dict[Any, Row] = {}
+        distinct: dict[Any, Row] = {}
         for script in list_scripts():
             row, order_site = self._compute(heap, event, view, script, reads)
             if (number := next(self._computed)) <= ALWAYS_TWICE or not number % SAMPLE:
@@ -198,11 +198,11 @@ class Machine:
                     raise self._nondeterministic(heap, event)
             if self.context.facts.reads_clock and not self.context.facts.shares_clock:
                 self._require_private_time(heap, event, view, script, row)
-            if row is not None and not _is_only_jitter(row, found.values()):
-                if order_site is not None and all(row.result != other.result for other in found.values()):
+            if row is not None and not _is_only_jitter(row, distinct.values()):
+                if order_site is not None and all(row.result != other.result for other in distinct.values()):
                     self.context.warn_of_order(order_site)
-                found.setdefault(row.key, row)
-        return memo.put(view, frozenset(reads), tuple(found.values()))
+                distinct.setdefault(row.key, row)
+        return memo.put(view, frozenset(reads), tuple(distinct.values()))
 
     def _require_private_time(
         self, heap: Heap, event: Event, view: View, script: Script, row: Row | None
@@ -215,11 +215,8 @@ class Machine:
                 writes, _ = run.final_writes or run.commit()
                 new = [wait for wait in run.loop.waits if wait not in known and wait.kind is WaitKind.CALL]
                 shown = writes, [*(wait.subject for wait in new), *run.abandoned]
-            requests = (
-                []
-                if row is None
-                else [each for each in (*row.waits, *row.abandoned) if type(each) is Request]
-            )
+            waits = () if row is None else (*row.waits, *row.abandoned)
+            requests = [each for each in waits if type(each) is Request]
             is_private = row is not None and (row.heap.has_failed or shown == (row.writes, requests))
         except Blocked:
             is_private = row is None
@@ -276,7 +273,7 @@ class Machine:
             ]
             abandoned = tuple(run.abandoned)
             delays = tuple(w.delay for w in run.loop.waits if w not in before and w.kind is WaitKind.SLEEP)
-            kept = tuple(waits) * (not after.has_failed)
+            kept = () if after.has_failed else tuple(waits)
             row = Row(
                 after,
                 kept,
@@ -314,13 +311,9 @@ class Machine:
                 (origin.parent if context.facts.sharing else None, mover, failure), failed
             )
         if serialiser.opaque is not None:
-            key = (
-                key,
-                origin.parent,
-                origin.event,
-                origin.choices,
-                tuple(origin.view[index] for index in sorted(run.state.reads)),
-            )
+            # A heap that cannot be read is identified by the step that has led to it.
+            inputs = tuple(origin.view[index] for index in sorted(run.state.reads))
+            key = key, origin.parent, origin.event, origin.choices, inputs
         if (heap := self._heaps.get(key)) is not None:
             return heap
         context.has_object_sets |= serialiser.has_object_set

@@ -160,9 +160,8 @@ class Run(ProcessStep):
             stack.enter_context(warnings.catch_warnings(action="ignore"))  # closing drops coroutines
             stack.callback(sys.setprofile, sys.getprofile())
             stack.callback(self._close)
-            stack.callback(
-                sys.setprofile, self.context.statics.observe
-            )  # closing runs handlers that no step has
+            # Closing runs handlers that no step has run.
+            stack.callback(sys.setprofile, self.context.statics.observe)
             asyncio._set_running_loop(self.loop)
             sys.set_asyncgen_hooks(self._adopt_generator, self._finalise_generator)
             for name, seed in copy.deepcopy(dict(self._seeds)).items():
@@ -340,10 +339,8 @@ class Run(ProcessStep):
             return id(value)
         self.context.replaced.setdefault("id", "fresh")
         if id(value) not in self._identities:
-            self._identities[id(value)] = (
-                value,
-                int.from_bytes(blake2b(self._next_seed(), digest_size=6).digest()),
-            )
+            number = int.from_bytes(blake2b(self._next_seed(), digest_size=6).digest())
+            self._identities[id(value)] = value, number
         return self._identities[id(value)][1]
 
     def _next_seed(self) -> bytes:
@@ -571,16 +568,14 @@ def _list_failed_gathers(callback: Any) -> list[Any]:
 
 def describe_stack(frames: Sequence[FrameType]) -> tuple[Location, str] | None:
     """Return the user's line at which a task waits, and the plain values among its live locals."""
-    for owners in ((Owner.USER,), (Owner.LIBRARY,)):
-        frame = next((each for each in reversed(frames) if owner_of(each.f_code.co_filename) in owners), None)
+    for owner in (Owner.USER, Owner.LIBRARY):
+        frame = next((each for each in reversed(frames) if owner_of(each.f_code.co_filename) is owner), None)
         if frame is not None and (at := locate(frame)) is not None:
             values, shown = frame.f_locals, []
             for name in list_live_locals(frame.f_code, frame.f_lasti):
                 value = values.get(name)
-                is_plain = type(value) in (int, float, bool, str, bytes, list, tuple) or isinstance(
-                    value, Enum
-                )
-                if is_plain and name in values:
+                is_builtin = type(value) in (int, float, bool, str, bytes, list, tuple)
+                if is_builtin or isinstance(value, Enum):
                     with suppress(Exception):
                         shown.append((name, to_display(Freezer(lenient=True).freeze(value))))
             while len(format_locals(shown)) > MAX_SHOWN_LOCALS:

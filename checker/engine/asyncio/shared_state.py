@@ -13,7 +13,7 @@ from functools import cached_property, partial
 from operator import itemgetter
 from typing import Any, Generic, NamedTuple, TypeVar
 
-from checker.engine.asyncio.snapshots import Freezer, Path, Snapshot, Unstorable, thaw, to_display
+from checker.engine.asyncio.snapshots import Form, Freezer, Path, Snapshot, Unstorable, thaw, to_display
 from checker.lang import source
 from checker.lang.bounds import Crashes, Timeouts
 from checker.lang.errors import SpecError
@@ -134,13 +134,10 @@ def _is_wiring(kind: FiniteType) -> bool:
 def _find_excess(declared: FiniteType, snapshot: Snapshot) -> Fault | None:
     """Return a bound that the spec has written and that a value exceeds, or a scalar type that it does not have."""
     classes = [_class_of_scalar(kind) for kind in options_of(declared)]
-    cls = (
-        type(snapshot)
-        if type(snapshot) is not tuple
-        else type(snapshot[2])
-        if not snapshot[0]
-        else snapshot[1]
-    )
+    cls: Any = type(snapshot)
+    if cls is tuple:
+        form, stored_class, contents = snapshot
+        cls = type(contents) if form == Form.ATOM else stored_class
     if classes and all(classes) and cls not in classes and not (int in classes and cls in (bool, float)):
         return Fault("", cls, describe(declared))
     for kind in options_of(declared):
@@ -176,11 +173,11 @@ def _class_of_scalar(kind: FiniteType) -> type[Any] | None:
 def fill_keys(kind: FiniteType, value: Any) -> Any:
     """Return a new state in which each `each(...)` has become a dict with all the keys of its type."""
     if isinstance(kind, MapType) and class_of(value) is dict:
-        given = dict(dict.items(value))
+        items = dict(dict.items(value))
         if isinstance(value, Each):
             keys = (thaw_typed(kind.key, key) for key in kind.key.members())
-            given = {key: copy.deepcopy(value.value) for key in keys} | given
-        return {key: fill_keys(kind.value, item) for key, item in given.items()}
+            items = {key: copy.deepcopy(value.value) for key in keys} | items
+        return {key: fill_keys(kind.value, item) for key, item in items.items()}
     if isinstance(kind, SeqType) and type(value) is list:
         return [fill_keys(kind.item, item) for item in value]
     if (
@@ -328,21 +325,19 @@ class RealState:
         return tuple(writes), frozenset(replaced), shared
 
     def _require_same_services(self, index: int) -> None:
-        for path, value in self.places[index].values() if index not in self.reads else ():
-            services = [item for inner, item in self.places[index].values() if inner[:-1] == path]
-            if (
-                len(path) == 1
-                and type(value) is dict
-                and list(map(id, value.values())) != list(map(id, services))
-            ):
-                raise SpecError(
-                    "state/replaced",
-                    f"a process adds, removes or replaces a service in `s.{path[0]}`",
-                    why="Other processes may be calling it.",
-                    instead="Reset the fields of the service instead.",
-                    at=source.at_field(self.layout.cls, path[0]),
-                )
-            break
+        if index in self.reads or not self.places[index]:
+            return
+        places = list(self.places[index].values())
+        path, value = places[0]  # the field itself comes before its parts
+        services = [id(item) for inner, item in places if inner[:-1] == path]
+        if len(path) == 1 and type(value) is dict and list(map(id, value.values())) != services:
+            raise SpecError(
+                "state/replaced",
+                f"a process adds, removes or replaces a service in `s.{path[0]}`",
+                why="Other processes may be calling it.",
+                instead="Reset the fields of the service instead.",
+                at=source.at_field(self.layout.cls, path[0]),
+            )
 
     @contextmanager
     def observing_services(self) -> Iterator[None]:

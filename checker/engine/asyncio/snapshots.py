@@ -206,8 +206,9 @@ def thaw(snapshot: Snapshot, iteration: Iteration, old: Any = None) -> Any:
     if form is Form.FUNCTION:
         if len(contents) == 1:
             return contents[0]
-        defaults, cells = thaw(contents[2], iteration)
-        return FunctionType(contents[0], contents[1].value, None, defaults, tuple(map(CellType, cells)))
+        code, namespace, captured = contents
+        defaults, cells = thaw(captured, iteration)
+        return FunctionType(code, namespace.value, None, defaults, tuple(map(CellType, cells)))
     before = dict(enumerate(old or ()))
     parts = contents if form is Form.TUPLE else contents[0]
     items = [thaw(item, iteration, before.get(index)) for index, item in enumerate(parts)]
@@ -229,9 +230,8 @@ def _distinguish(value: Any) -> tuple[Any, Snapshot]:
 def _thaw_object(cls: type[Any], fields: Any, iteration: Iteration, old: Any) -> Any:
     before = {} if old is None else attributes_of(old)
     value = old
-    if issubclass(
-        cls, BaseException
-    ):  # a built-in class derives attributes such as `errno` from the arguments
+    if issubclass(cls, BaseException):
+        # A built-in class derives attributes such as `errno` from the arguments.
         arguments = thaw(dict(fields)["args"], iteration)
         value = native_base(cls).__new__(cls, *arguments)
         with suppress(TypeError):
@@ -274,13 +274,9 @@ def has_immutable_part(snapshot: Snapshot) -> bool:
     form, cls, contents = snapshot
     if form is Form.TUPLE or _is_frozen(cls):
         return True
-    parts = (
-        contents
-        if form is Form.SET
-        else contents[0]
-        if form is Form.LIST
-        else dict(contents[0] if form is Form.DICT else contents).values()
-    )
+    parts = contents[0] if form in (Form.LIST, Form.DICT) else contents
+    if form in (Form.DICT, Form.OBJECT):
+        parts = dict(parts).values()
     return any(map(has_immutable_part, parts))
 
 

@@ -51,9 +51,9 @@ def replay_story(tables: Tables, behaviour: Sequence[tuple[Configuration, Sequen
             names = _name_tasks(run, is_alone=len(tables.instances) == 1)
             stacks = {each.lane: each.read_stack() for each in run.list_unfinished()}
         lanes = Counter(each.member for each in names)
-        for told, own in zip(story.steps, records, strict=True):
+        for step_events, own in zip(story.steps, records, strict=True):
             for each in _drop_implied(own):
-                told += _tell(each, names, is_solo=lanes[each.actor.member] == 1)
+                step_events += _format_record(each, names, is_solo=lanes[each.actor.member] == 1)
         for actor, stack in stacks.items():
             story.stacks.append(TaskStack(names[actor], tuple(each.describe() for each in stack)))
     return story
@@ -105,9 +105,9 @@ def _drop_implied(records: Sequence[Record]) -> Iterator[Record]:
         if record.kind == "call":
             later = (records[each] for each in range(index + 1, len(records)))
             own = (each for each in later if each.actor.lane is record.actor.lane and not each.is_detail)
-            told = (each for each in own if each.other is None or each.other.lane is not record.actor.lane)
+            visible = (each for each in own if each.other is None or each.other.lane is not record.actor.lane)
             after = next(
-                (each.stack for each in told if each.kind not in ("line", "reraise") and each.stack), ()
+                (each.stack for each in visible if each.kind not in ("line", "reraise") and each.stack), ()
             )
             callers = record.stack[:-1]
             inner = (
@@ -118,8 +118,8 @@ def _drop_implied(records: Sequence[Record]) -> Iterator[Record]:
         yield record
 
 
-def _tell(record: Record, names: dict[Actor, str], *, is_solo: bool) -> Iterator[TaskEvent]:
-    """Word a record. Of a process with one task, a step's own row already tells what happens in the user's code."""
+def _format_record(record: Record, names: dict[Actor, str], *, is_solo: bool) -> Iterator[TaskEvent]:
+    """Yield the event for a record, if any. For a process with one task, the step's label covers the user's code."""
     lane, other = record.actor.lane, record.other and record.other.lane
     kind, stack = record.kind, focus(record.stack)
     if other is lane and not (kind == "cancel" and record.text):
@@ -151,9 +151,9 @@ def _tell(record: Record, names: dict[Actor, str], *, is_solo: bool) -> Iterator
     elif kind == "line":
         text = f"runs `{stack[-1].code}`" if stack else ""
     elif stack:
-        text += format_calls(stack, 1 if kind in ("create", "wake") else 2) + f" at `{stack[-1].code}`" * (
-            kind in ("wait", "end", "fail")
-        )
+        text += format_calls(stack, 1 if kind in ("create", "wake") else 2)
+        if kind in ("wait", "end", "fail"):
+            text += f" at `{stack[-1].code}`"
     is_in_package = any(each.package for each in stack)
     if not is_solo or kind in ("catch", "signal") or (is_in_package and kind in ("wait", "reraise", "end")):
         yield TaskEvent(names[lane], kind, text, stack[-1].place if stack else "", name, is_detail)

@@ -43,7 +43,7 @@ _Entry = tuple[int, Arguments, Local, View, Spent, frozenset[Path]]
 class Configuration(tuple[Any, ...]):
     """A state of the search: the values of the fields and the clock, the faults so far, and a `Local` for each machine.
 
-    Its attributes are the fields of the user's state, as reports show them.
+    Its attributes are the fields of the user's state, as reports show them. So its own parts have only indices.
     """
 
     __slots__ = ()
@@ -133,11 +133,8 @@ class Tables:
             def create(values: list[Any] = values) -> Any:
                 draft = [fill_keys(layout.kind, layout.cls())] if action.draft else []
                 result = action.function(model, *draft, *values)
-                return (
-                    draft[0]
-                    if result is None and draft and not source.returns_value(action.function)
-                    else result
-                )
+                is_in_place = result is None and draft and not source.returns_value(action.function)
+                return draft[0] if is_in_place else result
 
             with step.confined():
                 self.context.watch_model()

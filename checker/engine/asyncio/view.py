@@ -55,9 +55,8 @@ class TabulatedView(ProcessView):
 
     def list_failures(self, state: Any, action: str | None) -> list[str]:
         """Say which instances have failed, and why."""
-        failures = (
-            (each, (own := self.status_of(each, state)).failure or own.unretrieved) for each in self.instances
-        )
+        statuses = ((each, self.status_of(each, state)) for each in self.instances)
+        failures = ((each, status.failure or status.unretrieved) for each, status in statuses)
         return [f"{each.name} has failed: {failure}" for each, failure in failures if failure]
 
     def whereabouts(self, state: Any, instances: Sequence[Instance] = ()) -> list[str]:

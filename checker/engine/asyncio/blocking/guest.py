@@ -113,8 +113,9 @@ class Guest:
     def _audit(self, event: str, arguments: Any) -> None:
         if event in ("open", "exec"):
             path = getattr(arguments[0], "co_filename", arguments[0])
-            if isinstance(path, str | os.PathLike) and not str(path).endswith((">", ".pyc")):
-                self._files += [str(path)] * (owner_of(str(path)) is Owner.USER)
+            is_file = isinstance(path, str | os.PathLike) and not str(path).endswith((">", ".pyc"))
+            if is_file and owner_of(str(path)) is Owner.USER:
+                self._files.append(str(path))
 
     def _fail(self, error: BaseException) -> None:
         failures = self.descriptors.list_new_failures()
@@ -125,10 +126,10 @@ class Guest:
             message = str(error).strip().partition("\n")[0]
         if isinstance(error, SpecError):
             self.abort(error)
-        named = [failure for number, failure in FAILURES.items() if os.strerror(number) in str(error)]
-        for what, why, instead in named or failures:  # libpq's message can be empty
+        mentioned = [failure for number, failure in FAILURES.items() if os.strerror(number) in str(error)]
+        for what, why, instead in mentioned or failures:  # libpq's message can be empty
             self.abort(SpecError("process/outside", f"this {what}", why=why, instead=instead, at=at))
-        self.ask(Kind.FAIL, (f"uncaught {type(error).__name__}" + f": {message}" * bool(message), at))
+        self.ask(Kind.FAIL, (f"uncaught {type(error).__name__}" + (f": {message}" if message else ""), at))
 
     # -- requests --
 
@@ -158,7 +159,7 @@ class Guest:
         tasks = sorted(asyncio.all_tasks(self.loop) if self.loop else (), key=lambda task: task.get_name())
         suspended = (task for task in tasks if task is not asyncio.current_task(self.loop))
         stacks = ([(frame, frame.f_lineno) for frame in list_frames(task.get_coro())] for task in suspended)
-        return [running[start:], *(stack for stack in stacks if _list_own(stack))]
+        return [running[start:], *(stack for stack in stacks if _drop_plumbing(stack))]
 
     def refuse(self, what: str, why: str, instead: str, code: str = "process/service") -> NoReturn:
         """End the check with an error at the program's line."""
@@ -199,10 +200,10 @@ class Guest:
 
     def preload(self, key: tuple[str, ...], load: Callable[[], object]) -> None:
         """Find the modules beside a spec, as while it was loaded."""
-        if (frame := find_user_frame(sys._getframe())) and (
-            folder := os.path.dirname(frame.f_code.co_filename)
-        ):
-            sys.path += [folder] * (folder not in sys.path)
+        frame = find_user_frame(sys._getframe())
+        folder = os.path.dirname(frame.f_code.co_filename) if frame else ""
+        if folder and folder not in sys.path:
+            sys.path.append(folder)
 
     def identify(self, value: object) -> int:
         """Return the address."""
@@ -224,13 +225,13 @@ def is_plumbing(frame: FrameType, packages: tuple[str, ...] = PLUMBING) -> bool:
     return not is_program(frame) or f"{frame.f_globals.get('__name__')}.".startswith(packages)
 
 
-def _list_own(stack: Sequence[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:
+def _drop_plumbing(stack: Sequence[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:
     return [(frame, line) for frame, line in stack if not is_plumbing(frame)]
 
 
 def _locate(stack: Sequence[tuple[FrameType, int]]) -> Location | None:
     return next(
-        (Location(frame.f_code.co_filename, line) for frame, line in reversed(_list_own(stack))), None
+        (Location(frame.f_code.co_filename, line) for frame, line in reversed(_drop_plumbing(stack))), None
     )
 
 

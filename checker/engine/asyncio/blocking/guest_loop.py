@@ -53,9 +53,8 @@ class _Loop(asyncio.SelectorEventLoop):
 
 def install(find_guest: Callable[[], Any]) -> None:
     """Make this the class of every new loop."""
-    with warnings.catch_warnings(
-        action="ignore"
-    ):  # policies are deprecated from Python 3.14 on, but still work
+    # Policies are deprecated from Python 3.14 on, but still work.
+    with warnings.catch_warnings(action="ignore"):
 
         class Policy(asyncio.DefaultEventLoopPolicy):
             def new_event_loop(self) -> asyncio.AbstractEventLoop:

@@ -172,10 +172,10 @@ async def _send(run: Run, call: RemoteCall) -> Any:
         return True, DeadlineError()
 
 
-def _move(run: Run, own: Member, find: Any) -> None:
+def _move(run: Run, own: Member, find_next: Any) -> None:
     try:
         with paused():
-            own.point = find()
+            own.point = find_next()
     except BaseException as error:  # it must not pass for an exception of the process
         run.abort(error)
 
@@ -189,10 +189,8 @@ def _test(run: Run, own: Member) -> bool:
     _reply(run, own, None)
     if (kind := _serve(run, own)) is not Kind.TEST:
         what = f"ends with an {own.point.message.subject[0]}" if kind is Kind.FAIL else "calls a service"
-        what, instead = (
-            f"the condition of `until` {what}",
-            "Let it only read fields, also those of a service.",
-        )
+        what = f"the condition of `until` {what}"
+        instead = "Let it only read fields, also those of a service."
         run.abort(SpecError("process/until", what, instead=instead, at=own.point.message.at))
     return bool(own.point.message.subject)
 
@@ -207,17 +205,14 @@ def _serve(run: Run, own: Member) -> Kind:
             run.abort(subject)
         elif kind is Kind.READ:
             if names[subject] in run.context.layout.live:
-                what, why = (
-                    f"a blocking process uses `s.{names[subject]}`",
-                    "It shares no objects with the others.",
-                )
-                run.abort(
-                    SpecError("process/service", what, why=why, instead="Use a `Service`, or plain data.")
-                )
+                what = f"a blocking process uses `s.{names[subject]}`"
+                why, instead = "It shares no objects with the others.", "Use a `Service`, or plain data."
+                run.abort(SpecError("process/service", what, why=why, instead=instead))
             state.read(subject)
             _reply(run, own, freeze(object.__getattribute__(state.root, names[subject])))
         elif kind is Kind.HOST:
-            _reply(run, own, getattr(_Host(run), subject[0])(*subject[1]))
+            method, arguments = subject
+            _reply(run, own, getattr(_Host(run), method)(*arguments))
         elif kind is Kind.QUERY:
             _move(run, own, partial(_answer_query, run.context.programs, own.point))
         else:
@@ -233,10 +228,10 @@ def _serve(run: Run, own: Member) -> Kind:
 
 
 def _answer_query(programs: Programs, point: Point) -> Point:
+    if point.children:  # a query has the same result every time
+        return next(iter(point.children.values()))
     cls, function, arguments = point.message.subject
-    return next(iter(point.children.values()), None) or programs.advance(
-        point, getattr(cls, function)(*arguments)
-    )
+    return programs.advance(point, getattr(cls, function)(*arguments))
 
 
 class _Host:
