@@ -7,9 +7,7 @@ from typing import Any
 import attrs
 
 from checker.frontend.checks.fault_constants import check_fault_constants
-from checker.frontend.declared import (
-    Declaration,
-)
+from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import REQUESTED, is_lowering_obstacle
 from checker.frontend.reader import (

@@ -1,6 +1,6 @@
 """Checks the safety of a `Cluster` on an unbounded network, with the table engine. docs/clusters.md has the design.
 
-conditions, hidden_state         what the spec must satisfy
+conditions                       what the spec must satisfy
 handlers, transitions            the rows of the tables, from the spec's handlers
 shared, history                  the state outside the nodes, and what a step does to it
 initial, fields                  the first messages; code that reads the network

@@ -141,10 +141,8 @@ class _Search:
 
     def run(self) -> Exploration:
         stopped, is_complete, meter, counters = None, False, self._meter, self._engine.counters
-        detail, meter.detail = (
-            meter.detail,
-            lambda: self._phase or f"unbounded network, pass {counters.passes}",
-        )
+        detail = meter.detail
+        meter.detail = lambda: self._phase or f"unbounded network, pass {counters.passes}"
         try:
             self._explore()
             is_complete = self._failure is None
@@ -156,14 +154,9 @@ class _Search:
             pass
         finally:
             meter.detail = detail
-        violations, reached = (
-            tuple(
-                met
-                for index, met in sorted(self._met.items())
-                if (self._goals[index].kind == "sometimes") == wanted
-            )
-            for wanted in (False, True)
-        )
+        met = sorted(self._met.items())
+        violations = tuple(trace for index, trace in met if self._goals[index].kind != "sometimes")
+        reached = tuple(trace for index, trace in met if self._goals[index].kind == "sometimes")
         if self._failure is not None and not violations:  # a violation is often the cause of the failure
             raise self._failure
         return Exploration(

@@ -298,11 +298,8 @@ class SharedStates:
 
     def audit(self, poll: Callable[[], None]) -> None:
         """Repeat each call of `remember` and `record` under every permutation. Raises Asymmetric if a result differs."""
-        images, recompute, permute = (
-            self._nodes.list_images,
-            cache(self._compute_effect),
-            cache(self.permute_effect),
-        )
+        images = self._nodes.list_images
+        recompute, permute = cache(self._compute_effect), cache(self.permute_effect)
         for (before, after), change in self._changes.items():
             poll()
             for p, edge in enumerate(zip(images(before), images(after), strict=True)):

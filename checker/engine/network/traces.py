@@ -19,14 +19,16 @@ from attrs import Factory, define
 from checker.engine.network.transitions import Cause
 from checker.engine.search.behaviour import list_runs
 from checker.engine.search.system import OutOfBudget
-from checker.engine.tables.system import Outcome, Place, State, Transitions
+from checker.engine.tables.system import Outcome, Place, State, Transitions, decode_event, receiver_of
 
 MAX_ATTEMPTS = 2_000
 """Maximum number of shorter traces to try."""
 
 MAX_ALTERNATIVES = 6
+"""Maximum number of traces that are followed side by side."""
 
 WALK_LENGTH = 40
+"""Maximum number of steps in a random walk."""
 
 
 class Described(Transitions, Protocol):
@@ -110,11 +112,9 @@ class Scheduler:
     def follow(self, steps: Sequence[tuple[int, Outcome]]) -> Trace | None:
         """Return the points of a candidate up to the first that is a goal; None if there is none."""
         start = self._start
-        return (
-            (start,)
-            if self._is_goal(start.state, start.state, Place.INSIDE)
-            else self._continue((start,), steps)
-        )
+        if self._is_goal(start.state, start.state, Place.INSIDE):
+            return (start,)
+        return self._continue((start,), steps)
 
     def _continue(self, prefix: Trace, steps: Sequence[tuple[int, Outcome]]) -> Trace | None:
         """Follow a few alternatives at a time, and skip the steps that are not possible."""
@@ -132,7 +132,10 @@ class Scheduler:
         return None
 
     def _list_events(self, locals_: Sequence[int], sent: frozenset[int], node: int) -> list[int]:
-        return [*self._tables.list_events(locals_[node]), *sorted([m for m in sent if m & 15 == node])]
+        return [
+            *self._tables.list_events(locals_[node]),
+            *sorted([m for m in sent if receiver_of(m) == node]),
+        ]
 
     def _list_sending_steps(
         self, locals_: Sequence[int], sent: frozenset[int], node: int
@@ -140,7 +143,7 @@ class Scheduler:
         local = locals_[node]
         for event in self._list_events(locals_, sent, node):
             for outcome in self._tables.step(local, event):
-                if outcome[0] == local and not outcome[1]:
+                if outcome[:2] == (local, 0):  # the same local state, and no effect
                     yield event, outcome
 
     def _send_all(self, locals_: Sequence[int], sent: frozenset[int]) -> frozenset[int]:
@@ -149,12 +152,12 @@ class Scheduler:
             steps = self._list_sending_steps(locals_, sent, pending.pop())
             new = {message for _, outcome in steps for message in outcome[2:]} - sent
             sent |= new
-            pending |= {message & 15 for message in new}
+            pending |= {receiver_of(message) for message in new}
         return sent
 
     def _list_successors(self, point: Point, event: int, wanted: Outcome) -> list[Point]:
         """Take a step again, or else those with similar events: without an election, messages have lower terms."""
-        locals_, node, points = point.state.locals, event & 15, []
+        locals_, node, points = point.state.locals, receiver_of(event), []
         events = self._list_events(locals_, point.sent, node)
         is_possible = event in events and wanted in self._tables.step(locals_[node], event)
         for other in [event] if is_possible else [e for e in events if self._shape(e) == self._shape(event)]:
@@ -178,10 +181,12 @@ class Scheduler:
         while len(steps) < WALK_LENGTH:
             self._poll()
             events = [*in_flight, *(event for local in state.locals for event in tables.list_events(local))]
-            choices = [(e, outcome) for e in events for outcome in tables.step(state.locals[e & 15], e)]
+            choices = [
+                (e, outcome) for e in events for outcome in tables.step(state.locals[receiver_of(e)], e)
+            ]
             random.shuffle(choices)
             for event, outcome in choices:
-                place, after = self._advance(state, event & 15, outcome)
+                place, after = self._advance(state, receiver_of(event), outcome)
                 if place is not Place.DISABLED and self._is_goal(state, after, place):
                     return self.follow([*steps, (event, outcome)])
                 if place is Place.INSIDE:
@@ -247,8 +252,10 @@ class Scheduler:
         """Move each restart up to its crash, because a model may drop the messages to a node that is down."""
         for index in range(1, len(trace)):
             if index < len(trace) and self._tables.find_cause(trace[index].event) is Cause.RESTART:
-                node = trace[index].event & 15
-                after = 1 + max((i for i in range(1, index) if trace[i].event & 15 == node), default=0)
+                node = receiver_of(trace[index].event)
+                after = 1 + max(
+                    (i for i in range(1, index) if receiver_of(trace[i].event) == node), default=0
+                )
                 trace = self._move_step(trace, index, after) or trace
         return trace
 
@@ -265,9 +272,10 @@ class Scheduler:
         for time, (before, point) in enumerate(pairwise(trace)):
             event, copy = point.event, None
             if self._is_message(event):
+                node = receiver_of(event)
                 local, inbox = (
-                    before.state.locals[event & 15],
-                    sorted(m for m in before.sent if m & 15 == event & 15),
+                    before.state.locals[node],
+                    sorted(m for m in before.sent if receiver_of(m) == node),
                 )
                 equivalent = [event, *(m for m in inbox if point.outcome in self._tables.step(local, m))]
                 copies = (supply.take(m, time, reuse, set()) for reuse in (False, True) for m in equivalent)
@@ -308,11 +316,12 @@ class _Supply:
             if copy.time <= time and (reuse or not copy.deliveries):
                 copy.deliveries += 1
                 return copy
+        _, sender, _ = decode_event(message)
         for earlier in range(time, -1, -1):
             if message not in self._trace[earlier].sent or (message, earlier) in tried:
                 break
             tried.add((message, earlier))
-            for event, outcome in self._list_sending_steps(self._trace[earlier], message >> 4 & 15):
+            for event, outcome in self._list_sending_steps(self._trace[earlier], sender):
                 if message not in outcome[2:]:
                     continue
                 cause = self.take(event, earlier, reuse, tried) if self._is_message(event) else None

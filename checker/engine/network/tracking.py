@@ -108,12 +108,8 @@ class Tracker:
         locals_: Numbering[Local],
         shared: SharedStates,
     ) -> None:
-        self._handlers, self._nodes, self._locals, self._shared = (
-            handlers,
-            nodes.values,
-            locals_.values,
-            shared,
-        )
+        self._handlers, self._shared = handlers, shared
+        self._nodes, self._locals = nodes.values, locals_.values
         self._world = declaration.state.cls
         self.identities = sorted(handlers.identity_type.members(), key=order)
         self._slots = Map({me: slot for slot, me in enumerate(self.identities)})

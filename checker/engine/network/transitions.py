@@ -96,10 +96,8 @@ class ClusterTransitions:
         self._slots = {me: slot for slot, me in enumerate(self.identities)}
         self._commands = self._list_commands()
         self._actions = frozenset(system.action_names)
-        self._node_fault, self._packet_fault = (
-            checker_of(handlers.node_type),
-            checker_of(handlers.packet_type),
-        )
+        self._node_fault = checker_of(handlers.node_type)
+        self._packet_fault = checker_of(handlers.packet_type)
         self._build_numberings(any_crashes)
         self.tracker = Tracker(system.declaration, handlers, self._nodes, self._locals, self.shared)
         self._results: defaultdict[int, dict[int, Result | None]] = defaultdict(dict)  # by event and node
@@ -286,7 +284,7 @@ class ClusterTransitions:
             )
         except (Unsupported, Exception):
             result = None
-        if result is None or any(read & 15 != slot for read in reads):
+        if result is None or any(read & 15 != slot for read in reads):  # see `encode_read`
             raise Unsupported("`may_fire` reads more of the world than `w.nodes[node]`")
         return result
 

@@ -1,11 +1,8 @@
 """The table engine: searches a system of nodes whose steps are computed by running real code, once for each row.
 
-`system` defines the tables that a client supplies, and `engine` runs the searches. They are written in C, which
-knows no protocol and is built once.
-
-A client of `checker/engine/tables` implements `Transitions` and `Properties` (`system.py`), in which every value is a
-number. The searches run in C, and call back through `engine.py` once for each missing row. An exception in a callback
-ends the search and reaches its caller.
+A client implements `Transitions` and `Properties` (`system.py`), in which every value is a number. The searches are
+written in C, which knows no protocol and is built once. They call back through `engine.py` once for each missing row.
+An exception in a callback ends the search and reaches its caller.
 
 - `containers.c`, `rows.c`, `properties.c`: shared by all searches: the memoised rows, and a decision tree for each
   property.

@@ -210,9 +210,8 @@ class Engine:
             self._host.callback = _Callback(answers.send)
             status = _Status(search(ctypes.byref(self._host), *arguments))
         if status is _Status.STOPPED:
-            raise (
-                errors.pop() if errors else KeyboardInterrupt
-            )  # a second signal can strike outside the `try`
+            # Without an error, a second signal has struck outside the `try`.
+            raise errors.pop() if errors else KeyboardInterrupt
         if status is _Status.OUT_OF_MEMORY:
             raise MemoryError
         return status is _Status.FINISHED

@@ -140,6 +140,11 @@ def decode_event(event: int) -> tuple[int, int, int]:
     return (event >> 8) - 1, event >> 4 & 15, event & 15
 
 
+def receiver_of(event: int) -> int:
+    """Return the node at which an event happens."""
+    return event & 15
+
+
 def encode_read(slot: int, side: int, field: int) -> int:
     """Describe a read of a node's field, or with `slot == nodes` a shared one. Side 0 is the state before a step."""
     return field << 5 | side << 4 | slot
