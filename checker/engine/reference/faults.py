@@ -42,10 +42,8 @@ def _context_notes(
         return (
             f"It happened in the state {show(view.visible(state))}, in which {'; '.join(view.whereabouts(state, [instance]))}.",
         )
-    notes = [f"It happened in {step}"]
-    if state is not None:
-        notes.append(f"in the state {show(view.visible(state))}.")
-    return (" ".join(notes),)
+    where = "" if state is None else f" in the state {show(view.visible(state))}."
+    return (f"It happened in {step}{where}",)
 
 
 def _in_state(state: State, error: SpecError) -> SpecError:
@@ -86,10 +84,8 @@ def raised(
         subject, why = f"`{method}` in a node", "A running node would drop the step."
         instead = "Test for the case first, or fix the expression shown here."
     if (step := ProcessView(declaration).steps.get(action.name)) is not None:
-        subject, why = (
-            f"the process `{step.process.name}`",
-            "No `raise` statement causes it, and nothing catches it.",
-        )
+        subject = f"the process `{step.process.name}`"
+        why = "No `raise` statement causes it, and nothing catches it."
         instead = "Test for the case first, or fix the expression shown here."
     return _in_state(
         state,

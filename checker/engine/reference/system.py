@@ -66,7 +66,7 @@ class ReferenceSystem:
         self._final = [self._wrap_predicate(prop) for prop in declaration.final]
         self._fields = [(name, checker_of(kind)) for name, kind in declaration.state.fields]
         if declaration.adapter is not None and declaration.adapter.memo.shows_pure is None:
-            declaration.adapter.memo.shows_pure = _ask_compiler(declaration)
+            declaration.adapter.memo.shows_pure = _make_purity_test(declaration)
 
     @property
     def calls(self) -> int:
@@ -198,9 +198,8 @@ class ReferenceSystem:
                 continue
             error = fault_of(value)
             if error is not None:
-                if (
-                    error.guess is not Guess.NONE or not self.declaration.plain
-                ):  # freezing saw the other guesses
+                # With plain types, freezing has seen the other guesses.
+                if error.guess is not Guess.NONE or not self.declaration.plain:
                     self.declaration.widen(state)
                 return error.under(name)
         return None
@@ -279,7 +278,7 @@ class ReferenceSystem:
         return faults.unhashable(self.declaration, culprit, state, before, arguments)
 
 
-def _ask_compiler(declaration: Declaration) -> Callable[[Callable[..., Any]], bool]:
+def _make_purity_test(declaration: Declaration) -> Callable[[Callable[..., Any]], bool]:
     """Return `Facts.shows_pure`, without loading the compiler until it is asked. Small models never need it."""
 
     @cache

@@ -45,6 +45,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 LOOK_EVERY_S = 0.1
+"""The interval at which the timer thread tests whether the search still checks its budget."""
 
 CALL_S = 1.0
 """Maximum duration of one call of a spec function after the time limit."""
@@ -96,15 +97,13 @@ class Overdue(OutOfBudget):
 
         That function is found in the traceback, so read this only after the exception has been caught.
         """
-        place = find_interrupted_call(self)
-        if place is None:
+        call = find_interrupted_call(self)
+        if call is None:
             return self.why or Diagnostic(StopReason.ENDLESS_LOOP, "a function of the spec never returns")
-        self.watchdog.stuck = self.watchdog.stuck or place
+        self.watchdog.stuck = self.watchdog.stuck or call
         if self.why is None:
-            return Diagnostic(
-                StopReason.ENDLESS_LOOP, f"{place.name} never returns ({place.where})", place.at
-            )
-        return Diagnostic(self.why.code, f"{self.why} {place}", place.at)
+            return Diagnostic(StopReason.ENDLESS_LOOP, f"{call.name} never returns ({call.where})", call.at)
+        return Diagnostic(self.why.code, f"{self.why} {call}", call.at)
 
     def __str__(self) -> str:
         return str(self.reason)
@@ -279,14 +278,14 @@ class Watchdog:
         if call is not self._call:
             self._track(call)
         age = -inf if call is None else time.monotonic() - self._call_since
-        attempt = self._detector
-        if call is not None and attempt is not None:
-            if attempt.is_active:
+        detector = self._detector
+        if call is not None and detector is not None:
+            if detector.is_active:
                 return
-            attempt.stop()
+            detector.stop()
             self._detector = None
-            if attempt.loop is not None:
-                self._endless = self._endless or never_returns(call, attempt.loop)
+            if detector.loop is not None:
+                self._endless = self._endless or never_returns(call, detector.loop)
                 self._suspicious_s /= 2
                 raise self._overdue(None)
         # A call may also be Quorate's own wait for the C compiler. Tracing that would slow down what follows it.
@@ -295,7 +294,7 @@ class Watchdog:
         )
         if call is not None and is_spec and _is_speculative.get() and age >= SPECULATIVE_S:
             raise Abandoned(call.f_code.co_name)
-        may_trace = is_spec and attempt is None and not _is_speculative.get()
+        may_trace = is_spec and detector is None and not _is_speculative.get()
         if may_trace and age >= self._suspicious_s and not is_being_traced():
             self._suspicious_s *= 2
             self._detector = LoopDetector()

@@ -45,11 +45,9 @@ def find_interrupted_call(error: BaseException) -> InterruptedCall | None:
     """Return the spec call in which an exception was raised; None if it was raised outside the spec."""
     at = source.at_raise(error, is_spec_file)
     calls = [frame for frame, _ in walk_tb(error.__traceback__) if is_spec_file(frame.f_code.co_filename)]
-    return (
-        InterruptedCall(_format_function_name(calls[0]), at, _format_locals(calls[0]))
-        if calls and at is not None
-        else None
-    )
+    if not calls or at is None:
+        return None
+    return InterruptedCall(_format_function_name(calls[0]), at, _format_locals(calls[0]))
 
 
 def unfinished(why: str, call: InterruptedCall | None) -> SpecError:
@@ -65,19 +63,14 @@ def unfinished(why: str, call: InterruptedCall | None) -> SpecError:
 
 def never_returns(call: FrameType, loop: EndlessLoop) -> SpecError:
     """Return the error for a call that is in an infinite loop."""
-    name, arguments = _format_function_name(call), _format_locals(call)
-    variables = _format_locals(loop.frame)
+    name, variables = _format_function_name(call), _format_locals(loop.frame) or _format_locals(call)
     return SpecError(
         "spec/never-returns",
         f"{name} never returns: it keeps reaching this line with the same values",
         why="Spec functions must terminate in every state.",
         instead="Update the loop's condition in its body, or write a `for` over a range.",
         at=loop.at,
-        notes=[
-            f"Every iteration has {variables or arguments}."
-            if variables or arguments
-            else "It has no variables."
-        ],
+        notes=[f"Every iteration has {variables}." if variables else "It has no variables."],
     )
 
 

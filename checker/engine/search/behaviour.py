@@ -65,9 +65,9 @@ class TraceBuilder:
         if self._symmetry is None or before == self._states[index]:
             return (*moves, Move(state, action, arguments))
         form = self._canonical_form(state)
-        for step in self._system.successors(before):
-            if self._canonical_form(step[2]) == form and shows(before, step[2]):
-                return (*moves, Move(step[2], step[0], step[1]))
+        for real_action, real_arguments, after in self._system.successors(before):
+            if self._canonical_form(after) == form and shows(before, after):
+                return (*moves, Move(after, real_action, real_arguments))
         raise self._symmetry.lost(self._states[index], before)
 
     def _follow(self, index: int) -> list[Move]:

@@ -37,12 +37,7 @@ from checker.engine.search.system import (
 )
 from checker.lang.types import Fault
 from checker.result.diagnostics import Diagnostic
-from checker.result.exploration import (
-    ActionCount,
-    Exploration,
-    Move,
-    Violation,
-)
+from checker.result.exploration import ActionCount, Exploration, Move, Violation
 
 DEADLOCK = "deadlock_freedom"
 
@@ -95,7 +90,7 @@ class ExhaustiveSearch:
         self._waiting: list[int] = []
         self._violations: dict[str, Violation] = {}
         self._reached: dict[str, Violation] = {}
-        self._behaviours = TraceBuilder(system, symmetry, self.states, self._parents)
+        self._traces = TraceBuilder(system, symmetry, self.states, self._parents)
         self._bounds = BoundRecorder(system)
         self._always = list(checks.always)
         self._steps = list(checks.steps)
@@ -235,7 +230,7 @@ class ExhaustiveSearch:
             self._stuttering.add(index, self._depths[index], size, loops)
             return
         self._deadlock = False
-        build_trace = partial(self._behaviours.to, index, partial(is_deadlock, self.system))
+        build_trace = partial(self._traces.to, index, partial(is_deadlock, self.system))
         self._record_violation(DEADLOCK, self._depths[index], build_trace)
 
     def _visit(self, state: State, parent: int, action: int, arguments: Arguments) -> Place:
@@ -375,7 +370,7 @@ class ExhaustiveSearch:
     ) -> tuple[Move, ...]:
         if parent < 0:
             return (Move(state),)
-        return self._behaviours.beyond(parent, action, arguments, state, shows)
+        return self._traces.beyond(parent, action, arguments, state, shows)
 
     def _complete_depth(self) -> int:
         """Return the depth up to which all states were found, which is the depth of the first unexpanded state."""
@@ -403,4 +398,4 @@ class ExhaustiveSearch:
         )
 
     def _to_stuttering(self) -> tuple[Move, ...]:
-        return self._behaviours.to(self._stuttering.first, partial(only_stutters, self.system))
+        return self._traces.to(self._stuttering.first, partial(only_stutters, self.system))

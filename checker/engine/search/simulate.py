@@ -24,12 +24,7 @@ from checker.engine.search.system import (
 )
 from checker.lang.types import Fault
 from checker.result.diagnostics import Diagnostic
-from checker.result.exploration import (
-    ActionCount,
-    Exploration,
-    Move,
-    Violation,
-)
+from checker.result.exploration import ActionCount, Exploration, Move, Violation
 
 WEIGHTS = (1, 2, 4, 8, 16, 32, 64)
 """The weights that a walk of a swarm may give to an action."""

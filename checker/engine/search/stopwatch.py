@@ -27,11 +27,11 @@ def stopwatch() -> Iterator[dict[Phase, float]]:
 @contextmanager
 def timed(phase: Phase) -> Iterator[None]:
     """Charge the block to a phase, including any phases inside it."""
-    seconds, began = _seconds.get(), time.monotonic()
+    seconds, start = _seconds.get(), time.monotonic()
     token = _seconds.set(None)
     try:
         yield
     finally:
         _seconds.reset(token)
         if seconds is not None:
-            seconds[phase] += time.monotonic() - began
+            seconds[phase] += time.monotonic() - start
