@@ -113,11 +113,8 @@ class Tables:
 
     def read(self) -> Contents:
         """Return what is committed."""
-        parts, start, end = (
-            tuple(self._admin.ask("EXECUTE dump")),
-            len(self.names),
-            len(self.names) + len(self.words),
-        )
+        parts = tuple(self._admin.ask("EXECUTE dump"))
+        start, end = len(self.names), len(self.names) + len(self.words)
         return Contents(parts[:start], parts[start:end], parts[end:])
 
     def read_marks(self) -> set[str]:
@@ -144,17 +141,15 @@ class Tables:
         for name in changed:
             self._waste[name] += len(literals[name]) + ROW_HEADER * literals[name].count("(")
         worn = {name for name in changed if self._waste[name] >= HALF_PAGE}
-        worn |= {other for name in worn for other in networkx.descendants(self._references, name)} & {
-            *self.names
-        }
+        cascaded = {other for name in worn for other in networkx.descendants(self._references, name)}
+        worn |= cascaded.intersection(self.names)
         sql = [f"TRUNCATE {', '.join(f'ONLY {name}' for name in worn)} CASCADE"] * bool(worn)
         sql += [f"DELETE FROM ONLY {name}" for name in changed - worn]
         for name in changed | worn:
             columns = self._columns[name]
             rows = f"SELECT {columns} FROM unnest({literals[name]}::{self._types[name]}[])"
-            sql += [f"INSERT INTO {name} ({columns}) OVERRIDING SYSTEM VALUE {rows}"] * (
-                literals[name] != "'{}'"
-            )
+            if literals[name] != "'{}'":
+                sql.append(f"INSERT INTO {name} ({columns}) OVERRIDING SYSTEM VALUE {rows}")
         for name in worn:
             self._waste[name] = len(literals[name]) + ROW_HEADER * literals[name].count("(")
         sql += [

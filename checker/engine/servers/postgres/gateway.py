@@ -100,9 +100,8 @@ class Gateway:
             )
 
     def _serve(self, port: int) -> bool:
-        for listener in select.select(
-            [each for each, own in self._listeners.items() if own == port], [], [], 0
-        )[0]:
+        listeners = [each for each, own in self._listeners.items() if own == port]
+        for listener in select.select(listeners, [], [], 0)[0]:
             with self._guest.descriptors.allowed():
                 self._connections.append(_Connection(listener.accept()[0], port, next(self._numbers)))
             return True
@@ -134,9 +133,9 @@ class Gateway:
             connection.session, greeting = self._open_session(self._guest, connection.number, options)
             return greeting
         packets = split(connection.buffer)
-        if (
-            end := next((index for index, packet in enumerate(packets, 1) if packet.kind in b"QSH"), None)
-        ) is None:
+        # A request ends with a query, a Sync or a Flush.
+        end = next((index for index, packet in enumerate(packets, 1) if packet.kind in b"QSH"), None)
+        if end is None:
             return None
         connection.buffer = connection.buffer[sum(5 + len(packet.body) for packet in packets[:end]) :]
         return connection.session.exchange(packets[:end])
@@ -169,9 +168,8 @@ def redirect_drivers(find_gateway: Callable[[], Gateway]) -> dict[int, Any]:
     """In the template of the guests: make every installed driver connect to a gateway. Return replacements by id."""
     for name in [name for name in os.environ if name.startswith("PG") and name not in ("PGOPTIONS", "PGTZ")]:
         del os.environ[name]
-    os.environ.update(
-        PGUSER="postgres", PGPASSWORD="unused", PGSSLMODE="disable"
-    )  # or asyncpg looks for files
+    # Without these, asyncpg looks for files.
+    os.environ.update(PGUSER="postgres", PGPASSWORD="unused", PGSSLMODE="disable")
 
     @contextmanager
     def redirected(settings: Mapping[str, Any], port: int) -> Iterator[dict[str, Any]]:
@@ -229,10 +227,8 @@ def _redirect_psycopg(module: Any, redirected: Any) -> dict[int, Any]:
         with redirected(parse(conninfo) | settings, ASYNCHRONOUS) as own:
             return await asynchronous(cls, **own)
 
-    module.Connection.connect, module.AsyncConnection.connect = (
-        classmethod(connect),
-        classmethod(connect_later),
-    )
+    module.Connection.connect = classmethod(connect)
+    module.AsyncConnection.connect = classmethod(connect_later)
     return {id(alias): module.Connection.connect}
 
 
@@ -259,12 +255,9 @@ def _redirect_sockets(find_gateway: Callable[[], Gateway]) -> None:
     def connect_socket(self: socket.socket, address: Any) -> None:
         if is_redirected("opens a socket"):
             _note_server(*(address[:2] if isinstance(address, tuple) else (None, address.rpartition(".")[2])))
-            address = (
-                f"{find_gateway().folder}/.s.PGSQL.{ASYNCHRONOUS if self.gettimeout() == 0 else BLOCKING}"
-            )
-            self.settimeout(
-                0 if self.gettimeout() == 0 else None
-            )  # the guest may wait for minutes of real time
+            is_asynchronous = self.gettimeout() == 0
+            address = f"{find_gateway().folder}/.s.PGSQL.{ASYNCHRONOUS if is_asynchronous else BLOCKING}"
+            self.settimeout(0 if is_asynchronous else None)  # the guest may wait for minutes of real time
         with paused():
             connect(self, address)
 

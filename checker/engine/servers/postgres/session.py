@@ -121,7 +121,8 @@ class Protocol:
                 parse(name, is_own=False)
                 unit.append((Packet(kind, portal + b"\0" + name * (parsed != name) + b"\0" + rest), True))
             elif kind in b"DC" and body[:1] == b"S":
-                parse(body[1:-1], is_own=False) if kind == b"D" else None
+                if kind == b"D":
+                    parse(body[1:-1], is_own=False)
                 unit.append((Packet(kind, b"S\0"), True))
             elif kind not in b"QSH":
                 unit.append((Packet(kind, body), True))

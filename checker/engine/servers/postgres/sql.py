@@ -81,9 +81,8 @@ def virtualise(sql: str) -> str:
     for index, token in enumerate(tokens):
         text, word = sql[token.start : token.end + 1], token.text.lower()
         end, previous = token.end + 1, tokens[index - 1].text.lower() if index else "set"
-        is_update = token.token_type is TokenType.UPDATE or (
-            is_update and text != ";"
-        )  # its SET names a column
+        # The SET of an UPDATE names a column.
+        is_update = token.token_type is TokenType.UPDATE or (is_update and text != ";")
         if token.token_type is TokenType.HEREDOC_STRING and token.text:
             text = text.replace(token.text, virtualise(token.text))
         elif word in _REPLACED and text.lower() == word:
@@ -183,9 +182,8 @@ class Statement:
     @cached_property
     def may_be_constant(self) -> bool:
         """True if it names no table but the catalogue's, and nothing that shows other sessions."""
-        words = self.words - {
-            "pg_advisory_unlock_all"
-        }  # pools send it, and a session that is not busy has no lock
+        # Pools send this function, and a session that is not busy has no lock.
+        words = self.words - {"pg_advisory_unlock_all"}
         if any(
             word.startswith(("pg_lock", "pg_stat", "pg_blocking")) or "advisory" in word for word in words
         ):

@@ -51,9 +51,8 @@ def open_database(setup: Any, service: type[Any], context: Context) -> tuple[int
             elif (end := run_alone(setup, service, context)).kind is Kind.REFUSE:
                 raise end.subject
             elif end.kind is Kind.FAIL:
-                raise SpecError(
-                    "postgres/setup", f"`setup` fails with an {end.subject[0]}", at=end.subject[1]
-                )
+                failure, at = end.subject
+                raise SpecError("postgres/setup", f"`setup` fails with an {failure}", at=at)
             _setups[setup] = len(_databases)
             _databases.append(Database(server, _target[1]))
         database = _databases[_setups[setup]]
@@ -175,9 +174,8 @@ def _open_session(service: Any, guest: Any, number: int, options: Options) -> tu
         with guest.descriptors.allowed():
             backend = Backend(_target[0], _target[1], options)
         return SetupSession(backend, SETUP_S), backend.greeting
-    index = object.__getattribute__(
-        service, "database"
-    )  # it never changes, so the step does not depend on it
+    # It never changes, so the step need not depend on it.
+    index = object.__getattribute__(service, "database")
     session = Session(guest, service, index, Client(f"{guest.name} {number}", options))
     return session, guest.query(type(service), "greet", index, options)
 

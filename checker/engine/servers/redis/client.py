@@ -279,7 +279,9 @@ class Session:
             return command
         last_ids = await self._endpoint.service.find_last_ids(command[start : start + count])
         pairs = zip(command[start + count :], last_ids, strict=True)
-        return *command[: start + count], *(last if given == "$" else given for given, last in pairs)
+        return *command[: start + count], *(
+            last if requested == "$" else requested for requested, last in pairs
+        )
 
     def _decode(self, reply: Reply, raw: bool) -> Any:
         match reply:

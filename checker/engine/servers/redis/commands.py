@@ -160,9 +160,8 @@ class Translator:
         if not 0 < milliseconds < 2**63 - EXPIRY_BASE_MS:
             return None
         milliseconds -= self._now_ms() if option.endswith("AT") else 0
-        return (
-            str(EXPIRY_BASE_MS + milliseconds) if milliseconds > 0 else "1"
-        )  # 1 is past on the real clock too
+        # The time 1 is past on the real clock too.
+        return str(EXPIRY_BASE_MS + milliseconds) if milliseconds > 0 else "1"
 
     def _translate_options(self, command: Command, start: int) -> Command:
         positions = [i for i in range(start, len(command) - 1) if to_keyword(command[i]) in _UNITS_MS]

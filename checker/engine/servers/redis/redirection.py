@@ -66,11 +66,8 @@ class _Link(Session):
             guest.note_server("Redis", path or host, None if path else connection.port)
         guest.note_target("Redis database", str(connection.db or 0))
         self._endpoint, self._connection = Endpoint(_Calls(service)), connection
-        self.encoder, self.protocol, self._parser = (
-            connection.encoder,
-            connection.protocol,
-            connection._parser,
-        )
+        self.encoder, self.protocol = connection.encoder, connection.protocol
+        self._parser = connection._parser
         connection.health_check_interval = 0
         defaults = (_DEFAULT_RETRY, PARAMETERS["retry"].default)
         if any(retry is not None and connection.retry._backoff == retry._backoff for retry in defaults):
