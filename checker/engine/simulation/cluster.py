@@ -207,15 +207,11 @@ class Instance:
         for index, (parameter, value) in enumerate(zip(action.parameters, arguments, strict=True)):
             if parameter.function and as_written(parameter.function) is Cluster.deliverable:
                 is_allowed = value.to not in world.down and value in list_heads(world, value.sender, value.to)
+            elif parameter.over_type:
+                is_allowed = True
             else:
-                domain = (
-                    ()
-                    if parameter.over_type
-                    else self._find_domain(action, parameter, world, arguments[:index])
-                )
-                is_allowed = parameter.over_type or all(
-                    x in domain for x in (value if parameter.subsets else [value])
-                )
+                domain = self._find_domain(action, parameter, world, arguments[:index])
+                is_allowed = all(member in domain for member in (value if parameter.subsets else [value]))
             if not is_allowed:
                 return False
         return True
@@ -281,9 +277,8 @@ class ClusterNodes:
         self.is_ordered, self.is_lossy = model.fifo, LOSE in instance.known
         self.is_duplicating = COPY in instance.known
         self.is_thorough = self.may_leave = self._has_left = False
-        self.delays: dict[
-            int, int
-        ] = {}  # for each length of the trace, how late a message was that changed a node
+        self.delays: dict[int, int] = {}
+        """For each length of the trace, how late the message was that changed a node in its last step."""
         self._seen = self._sent = 0
 
     def take(self, action: str, *arguments: Any) -> bool:
@@ -371,9 +366,8 @@ class ClusterNodes:
         sent = [packet for _, packet in list_sends(step)]
         if not self.instance.is_own(step.action):
             return sent
-        return *sent, *(
-            Counter(list_in_flight(step.world)) - Counter([*sent, *list_in_flight(before.world)])
-        ).elements()
+        expected = Counter([*sent, *list_in_flight(before.world)])
+        return *sent, *(Counter(list_in_flight(step.world)) - expected).elements()
 
     def is_up(self, node: int) -> bool:
         """See `Nodes`."""
@@ -437,9 +431,8 @@ class ClusterNodes:
         """Try an action with a few random arguments."""
         for _ in range(4):
             arguments = None
-            with suppress(
-                Exception
-            ):  # a domain may call a handler that raises, which the plain step will show
+            # A domain may call a handler that raises, which the plain step will show.
+            with suppress(Exception):
                 arguments = self.instance.draw_arguments(action, self.world, random)
             if arguments is not None and self.take(action.name, *arguments):
                 return True

@@ -197,9 +197,8 @@ class Ending(ABC):
         return loop
 
     def _list_loops(self, rounds: Sequence[Round]) -> Iterator[Loop]:
-        for index, each in enumerate(
-            rounds[:12] if self.schedule.share == 1 and not self.schedule.patience else ()
-        ):
+        is_fair = self.schedule.share == 1 and not self.schedule.patience
+        for index, each in enumerate(rounds[:12] if is_fair else ()):
             yield from (
                 Loop(first.length, each, True) for first in rounds[:index] if first.state == each.state
             )

@@ -100,10 +100,8 @@ def is_quorum(nodes: ClusterNodes, goal: Goal, group: Sequence[int]) -> bool:
     if callable(goal.connected):
         connected = frozenset(nodes.names[node] for node in group)
         return bool(group and nodes.evaluate(goal.connected, nodes.world, connected, returns=bool))
-    least = {"majority": nodes.size // 2 + 1, "all": nodes.size}.get(str(goal.connected)) or int(
-        goal.connected
-    )
-    return len(group) >= least
+    sizes = {"majority": nodes.size // 2 + 1, "all": nodes.size}
+    return len(group) >= (sizes.get(str(goal.connected)) or int(goal.connected))
 
 
 def count_usable_requests(nodes: ClusterNodes) -> int:
@@ -171,7 +169,7 @@ class _Ending(Ending):
         types = sorted(set(offered), key=lambda cls: cls.__name__)
         choice.shuffle(types)
         types = types[:1] if goal.requests and goal.kind == "answers" else types
-        mark = (
+        baseline = (
             cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple)
             if goal.kind == "grows" and goal.function
             else None
@@ -184,10 +182,10 @@ class _Ending(Ending):
                 return self._find_unmet()
             if goal.kind == "grows":
                 assert goal.function is not None
-                is_met, reason = (
-                    cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple) > mark,
-                    f"the number stays {mark}",
+                is_met = (
+                    cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple) > baseline
                 )
+                reason = f"the number stays {baseline}"
             elif requests:
                 is_met = self._is_answered(cluster.trace[start:])
                 reason = f"a new `{type(requests[0]).__name__}` {where} gets no reply"
@@ -196,13 +194,14 @@ class _Ending(Ending):
             return None if is_met else Unmet(self._name, reason)
 
         def submit() -> None:
-            # The first type that is accepted stays, or an answered read would excuse a write.
-            first = _list_requests(cluster.trace[start:])[: goal.kind == "answers"]
-            groups = [[cls] for cls in map(type, first)] or [[cls] for cls in types]
-            any(
-                self._submit(targets, each, find_unmet)
-                for each in (groups if goal.kind == "answers" else [types])
-            )
+            groups = [types]
+            if goal.kind == "answers":
+                # The first type that is accepted stays, or an answered read would excuse a write.
+                accepted = [type(request) for request in _list_requests(cluster.trace[start:])]
+                groups = [[cls] for cls in accepted[:1] or types]
+            for group in groups:
+                if self._submit(targets, group, find_unmet):
+                    break
 
         try:
             self.pursue(find_unmet, submit)
@@ -259,9 +258,8 @@ class _Ending(Ending):
         requests, where = list[Any](), self._goal.function
         for step in steps:
             requests += _list_requests([step])
-            for reply in (
-                each.value for _, effects in step.effects for each in effects if isinstance(each, Reply)
-            ):
+            outputs = (each for _, effects in step.effects for each in effects)
+            for reply in (each.value for each in outputs if isinstance(each, Reply)):
                 is_new = any(
                     identify_request(reply) == identify_request(command)
                     or None in map(find_id_field, (type(reply), type(command)))

@@ -95,6 +95,11 @@ class Message(NamedTuple):
     type: Hashable
     content: Any
 
+    @property
+    def link(self) -> tuple[int, int]:
+        """The sender and the receiver."""
+        return self.sender, self.to
+
 
 class Nodes(Protocol):
     """A system in its current state. An event that is no longer possible does nothing, and an exception ends the run.
@@ -209,10 +214,10 @@ class Run:
                 for other in sorted(self._group - {node}) if self._chance("noise") else ():
                     if timer in nodes.list_timers(other):
                         nodes.fire(other, timer)
-            self._strike(node)
+            self._inject_faults(node)
         self._settle()
 
-    def _strike(self, node: int) -> None:
+    def _inject_faults(self, node: int) -> None:
         if self._chance("crash"):
             self._nodes.crash(node, self._random)
             if not self._nodes.is_up(node) and self._random.random() < 0.7:
@@ -233,15 +238,17 @@ class Run:
                 else:
                     self._hold(message)
                 if self._chance("answer"):
-                    self._release([x for x in self._held if (x.to, x.sender) == message[1:3]][-2:], 1)
+                    answers = [each for each in self._held if each.link == (message.to, message.sender)]
+                    self._release(answers[-2:], 1)
                 continue
             is_copied = self._chance("hold") or self._chance(
                 "copy" if message.to == self._driver else "spare"
             )
             self._deliver(message, keep=self._nodes.is_duplicating and is_copied)
             if self._chance("echo"):  # the receiver may be waiting for just this type
-                self._release([each for each in self._held if each[2:4] == message[2:4]], 1)
-            self._strike(message.to)
+                echoes = [each for each in self._held if (each.to, each.type) == (message.to, message.type)]
+                self._release(echoes, 1)
+            self._inject_faults(message.to)
 
     def _collect(self) -> None:
         sent, majority = [*self._nodes.take_sent()], self._nodes.size // 2
@@ -293,7 +300,7 @@ class Run:
         earlier = {
             each.serial: each
             for each in (*self._held, *self._due)
-            if each[1:3] == message[1:3] and each.serial < message.serial
+            if each.link == message.link and each.serial < message.serial
         }
         for messages in (self._held, self._due) if earlier else ():
             messages[:] = [each for each in messages if each.serial not in earlier]

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import suppress
 from functools import partial
 from itertools import pairwise
-from typing import Any
+from typing import Any, NamedTuple
 
 from checker.engine.search.behaviour import list_runs, without_numbers
 from checker.engine.simulation.cluster import (
@@ -59,9 +58,9 @@ def repeat(instance: Instance, prefix: Trace, steps: Trace) -> list[Taken]:
 
 def _deliver(nodes: ClusterNodes, action: str, packet: Any) -> None:
     """Without an election, a message has a lower term. On a lossy FIFO link, those before it are lost."""
-    waiting = nodes.list_link(packet.sender, packet.to)[
-        : 1 if nodes.is_ordered and not nodes.is_lossy else None
-    ]
+    waiting = nodes.list_link(packet.sender, packet.to)
+    if nodes.is_ordered and not nodes.is_lossy:
+        waiting = waiting[:1]
     if packet not in waiting:
         shape = without_numbers(packet)
         packet = next((each for each in reversed(waiting) if without_numbers(each) == shape), None)
@@ -108,29 +107,38 @@ def drop_duplicates(duplicating: Instance, real: Instance, violation: Violated) 
     return trace and reproduce(real, violation.name, (), shorten(duplicating, trace, attempt))
 
 
+class _Sent(NamedTuple):
+    """A message, with the number of its step and its position among the effects of its sender."""
+
+    step: int
+    position: int
+    packet: Any
+
+
 def mark_losses(instance: Instance, trace: Trace) -> Trace:
     """Return steps in which each message that never arrives is lost when it is sent, if the network is lossy."""
     if LOSE not in instance.known:
         return trace
-    unmatched: list[tuple[int, int, Any]] = []
-    passed: list[tuple[int, int, Any]] = []
+    unmatched: list[_Sent] = []
+    overtaken: list[_Sent] = []
     for number, step in enumerate(trace):
         if step.action in (DELIVER, COPY):
             (packet,) = step.arguments
-            link = [each for each in unmatched if (each[2].sender, each[2].to) == (packet.sender, packet.to)]
-            with suppress(StopIteration):
-                sent = next(
-                    each for each in (link if instance.model.fifo else link[::-1]) if each[2] == packet
-                )
+            link = [
+                each
+                for each in unmatched
+                if (each.packet.sender, each.packet.to) == (packet.sender, packet.to)
+            ]
+            if copies := [each for each in link if each.packet == packet]:
+                sent = copies[0 if instance.model.fifo else -1]
                 earlier = link[: link.index(sent)] if instance.model.fifo else []
-                passed += earlier
+                overtaken += earlier
                 unmatched = [each for each in unmatched if each is not sent and each not in earlier]
-        unmatched += [(number, *sent) for sent in list_sends(step)]
+        unmatched += [_Sent(number, *send) for send in list_sends(step)]
     steps = list(trace)
     for number, step in enumerate(trace):
-        lost = frozenset(
-            Outgoing(x.sender, index, x.to) for at, index, x in (*unmatched, *passed) if at == number
-        )
+        missing = (each for each in (*unmatched, *overtaken) if each.step == number)
+        lost = frozenset(Outgoing(each.packet.sender, each.position, each.packet.to) for each in missing)
         if lost and step.action in _EVENTS:
             steps[number] = Taken(LOSE, (_EVENTS[step.action](*step.arguments), lost), step.world)
         elif (
