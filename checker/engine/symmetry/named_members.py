@@ -61,16 +61,14 @@ HEAP_TYPE_FLAG = 1 << 9
 
 @frozen
 class MemberUse:
-    """Describes the code that names a member of a sort. `at` is empty if the member came from a closure or an
-    argument.
-    """
+    """Code that names a member of a sort. `at` is empty if the member came from a closure or an argument."""
 
-    who: str
+    culprit: str
     how: str
     at: str
 
     def __str__(self) -> str:
-        return f"{self.who} {self.how}{self.at}"
+        return f"{self.culprit} {self.how}{self.at}"
 
 
 def find_named_sorts(
@@ -81,20 +79,20 @@ def find_named_sorts(
     Returns the first such use for each sort. The code inspected is the initial states, the actions, the given
     predicates and, for a refinement, the abstract model.
     """
-    return _analyse(declaration, lambda naming: _walk_search(naming, declaration, predicates)).found
+    return _analyse(declaration, lambda finder: _walk_search(finder, declaration, predicates)).uses
 
 
-def _walk_search(naming: MemberUseFinder, declaration: Declaration, predicates: Sequence[Predicate]) -> None:
-    _walk_model(naming, declaration, {predicate.name for predicate in predicates})
+def _walk_search(finder: MemberUseFinder, declaration: Declaration, predicates: Sequence[Predicate]) -> None:
+    _walk_model(finder, declaration, {predicate.name for predicate in predicates})
     for predicate in predicates:
         abstract = getattr(getattr(predicate.holds, "__self__", None), "abstract", None)
         if isinstance(abstract, Declaration):
-            naming.add_model(abstract)
-            _walk_model(naming, abstract, set())
+            finder.add_model(abstract)
+            _walk_model(finder, abstract, set())
             shared = {(own.name, own.value) for own in declaration.constants}
             for constant in abstract.constants:
                 if (constant.name, constant.value) not in shared:
-                    naming.look(constant.value, f"the constant `{constant.name}` of `{abstract.name}`")
+                    finder.inspect(constant.value, f"the constant `{constant.name}` of `{abstract.name}`")
 
 
 def order_dependent_choices(declaration: Declaration) -> tuple[str, ...]:
@@ -105,19 +103,19 @@ def order_dependent_choices(declaration: Declaration) -> tuple[str, ...]:
     """
     if not _may_choose(declaration):
         return ()
-    return tuple(_analyse(declaration, lambda naming: _walk_actions(naming, declaration)).choices)
+    return tuple(_analyse(declaration, lambda finder: _walk_actions(finder, declaration)).choices)
 
 
 @once_per_class
 def _may_choose(declaration: Declaration) -> bool:
-    naming = MemberUseFinder.of(declaration)
-    _walk_actions(naming, declaration)
-    return bool(naming.choices)
+    finder = MemberUseFinder.of(declaration)
+    _walk_actions(finder, declaration)
+    return bool(finder.choices)
 
 
-def _walk_actions(naming: MemberUseFinder, declaration: Declaration) -> None:
+def _walk_actions(finder: MemberUseFinder, declaration: Declaration) -> None:
     for step in declaration.actions:
-        naming.look(step.function, _title(declaration, step.name))
+        finder.inspect(step.function, _title(declaration, step.name))
     for cls in type(declaration.model).__mro__:
         # The first lines of a process may run only in the initial state.
         for name, helper in vars(cls).items():
@@ -126,7 +124,7 @@ def _walk_actions(naming: MemberUseFinder, declaration: Declaration) -> None:
                 and isinstance(helper, FunctionType)
                 and source.is_generated(helper.__code__.co_filename)
             ):
-                naming.look(helper, "a process")
+                finder.inspect(helper, "a process")
 
 
 def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) -> MemberUseFinder:
@@ -143,7 +141,7 @@ def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) 
         return first
     uncompiled = (_LoweredUseFinder if lowering_of(declaration.model) else MemberUseFinder).of(declaration)
     for function in (*types.refused, *(mapping.function for mapping in declaration.refinements)):
-        uncompiled.look(function, "")
+        uncompiled.inspect(function, "")
     second = MemberUseFinder.of(declaration)
     second.known = {
         function: KnownValues(function, types) for function in first.known.keys() - uncompiled.known
@@ -159,17 +157,17 @@ def _analyse(declaration: Declaration, walk: Callable[[MemberUseFinder], None]) 
     return second
 
 
-def _walk_model(naming: MemberUseFinder, declaration: Declaration, names: Collection[str]) -> None:
+def _walk_model(finder: MemberUseFinder, declaration: Declaration, names: Collection[str]) -> None:
     """Walk all functions of a model that a search runs. Of its properties, walk only those in `names`."""
     properties = [item for item in (*declaration.properties, *declaration.lemmas) if item.name in names]
     mappings = [item for item in declaration.refinements if item.name in names]
     for item in (*declaration.boundary, *declaration.final, *properties):
-        naming.look(item.function, _title(declaration, item.name))
+        finder.inspect(item.function, _title(declaration, item.name))
     for mapping in mappings:
-        naming.look(mapping.function, f"`{mapping.name}`")
+        finder.inspect(mapping.function, f"`{mapping.name}`")
     for step in (*declaration.initial, *declaration.actions):
         for function in (step.function, *(parameter.function for parameter in step.parameters)):
-            naming.look(function, _title(declaration, step.name))
+            finder.inspect(function, _title(declaration, step.name))
 
 
 def _title(declaration: Declaration, name: str) -> str:
@@ -183,7 +181,7 @@ class MemberUseFinder(Walker):
 
     def __init__(self) -> None:
         super().__init__()
-        self.found: dict[type[Sort], MemberUse] = {}
+        self.uses: dict[type[Sort], MemberUse] = {}
         """For each such sort, the first code that names one of its members."""
         self.choices: dict[str, None] = {}
         """A description of each place that picks an item by iteration order."""
@@ -197,9 +195,9 @@ class MemberUseFinder(Walker):
     @classmethod
     def of(cls, declaration: Declaration) -> MemberUseFinder:
         """Create a walker for the functions of a model."""
-        naming = cls()
-        naming.add_model(declaration)
-        return naming
+        finder = cls()
+        finder.add_model(declaration)
+        return finder
 
     def add_model(self, declaration: Declaration) -> None:
         """Register a model, and the classes of its states, constants and parameters."""
@@ -213,17 +211,17 @@ class MemberUseFinder(Walker):
             if isinstance(part, RecordType | SortType):
                 self.add_class(python_class(part.cls))
             if isinstance(part, RecordType) and declaration.plain:  # the default state names no class
-                self.look(python_class(part.cls), f"a default of `{part}`")
+                self.inspect(python_class(part.cls), f"a default of `{part}`")
 
-    def look(self, value: Any, root: str) -> None:
+    def inspect(self, value: Any, root: str) -> None:
         """Walk a function or another value; `root` describes it in messages."""
         self.walk(value, Origin(root))
 
     def _add(self, sort: type[Sort], how: str, origin: Origin) -> MemberUse:
         at = f" ({basename(origin.at.file)}:{origin.at.line})" if origin.at else ""
-        named = MemberUse(origin.root, how, at)
-        self.found.setdefault(sort, named)
-        return named
+        use = MemberUse(origin.root, how, at)
+        self.uses.setdefault(sort, use)
+        return use
 
     def visit(self, value: Any, origin: Origin) -> None:
         """Record a value if it is a member of a sort, or a function that reveals the names of members."""

@@ -43,6 +43,11 @@ BY_KEY = {"min", "max", "sorted"}
 KEEPS_ORDER = {"enumerate", "filter", "iter", "list", "map", "reversed", "sorted", "tuple", "zip"}
 """Functions whose output order depends on their input order."""
 
+KEEPS_MEMBERS = KEEPS_ORDER | {"set", "frozenset"}
+
+KEEPS_POSITIONS = KEEPS_ORDER - {"filter", "sorted"}
+"""A filter may leave a single item, and sorting may impose an order. The others pass an arbitrary order on."""
+
 VIEWS = {"elements", "items", "keys", "pairs", "values"}
 """Methods that iterate over a map or bag in the order of its keys."""
 
@@ -78,10 +83,10 @@ def find_order_choices(
                 code.co_firstlineno,
             )
         return
-    reader = _OrderAnalysis(fields, definition, known or KnownValues(function))
+    analysis = _OrderAnalysis(fields, definition, known or KnownValues(function))
     loops = _direct_loops(definition, is_generated=source.is_generated(code.co_filename))
     for node in ast.walk(definition):
-        description = reader.describe_choice(loops.get(node, node)) or reader.describe_position_use(node)
+        description = analysis.describe_choice(loops.get(node, node)) or analysis.describe_position_use(node)
         if description is not None:
             yield description, getattr(node, "lineno", code.co_firstlineno)
 
@@ -283,11 +288,7 @@ class _OrderAnalysis(FieldTypes):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr="items" | "keys" | "pairs"), args=[]):
                 return self.are_members(owner)
-            case ast.Call(func=ast.Name(id=name), args=[argument]) if name in {
-                *KEEPS_ORDER,
-                "set",
-                "frozenset",
-            }:
+            case ast.Call(func=ast.Name(id=name), args=[argument]) if name in KEEPS_MEMBERS:
                 return self.are_members(argument)
             case ast.BinOp(left=left):
                 return self.are_members(left)
@@ -301,10 +302,7 @@ class _OrderAnalysis(FieldTypes):
                 return True
             case ast.Call(func=ast.Attribute(value=owner, attr=name), args=[]) if name in VIEWS:
                 return self.is_unordered(owner)
-            case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_ORDER - {
-                "filter",
-                "sorted",
-            }:
+            case ast.Call(func=ast.Name(id=name), args=arguments) if name in KEEPS_POSITIONS:
                 return any(map(self.is_unordered, arguments))
             case ast.GeneratorExp(generators=generators) | ast.ListComp(generators=generators):
                 return not any(child.ifs for child in generators) and any(

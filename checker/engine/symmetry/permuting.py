@@ -50,46 +50,48 @@ def _record(kind: RecordType, sorts: Sorts) -> Permuter:
     aliases = {a.name: a.alias or a.name for a in attrs.fields(cls)}
     fields = [(name, aliases[name], make_permuter(inner, sorts)) for name, inner in kind.fields]
 
-    def move(value: Any, images: Images) -> Any:
+    def permute(value: Any, images: Images) -> Any:
         return cls(**{alias: inner(getattr(value, name), images) for name, alias, inner in fields})
 
-    return move
+    return permute
 
 
 def _union(kind: UnionType, sorts: Sorts) -> Permuter:
     choose = make_option_finder(kind)
-    moves = [make_permuter(option, sorts) for option in kind.options]
-    return lambda value, images: moves[choose(value)](value, images)
+    permuters = [make_permuter(option, sorts) for option in kind.options]
+    return lambda value, images: permuters[choose(value)](value, images)
 
 
 def _tuple(kind: TupleType, sorts: Sorts) -> Permuter:
-    moves = [make_permuter(item, sorts) for item in kind.items]
-    return lambda value, images: tuple([m(item, images) for m, item in zip(moves, value, strict=True)])
+    permuters = [make_permuter(item, sorts) for item in kind.items]
+    return lambda value, images: tuple(
+        [permute_item(item, images) for permute_item, item in zip(permuters, value, strict=True)]
+    )
 
 
 def _sequence(kind: SeqType, sorts: Sorts) -> Permuter:
-    move = make_permuter(kind.item, sorts)
-    return lambda value, images: tuple([move(item, images) for item in value])
+    permute = make_permuter(kind.item, sorts)
+    return lambda value, images: tuple([permute(item, images) for item in value])
 
 
 def _set(kind: SetType, sorts: Sorts) -> Permuter:
-    move = make_permuter(kind.item, sorts)
-    return lambda value, images: frozenset([move(item, images) for item in value])
+    permute = make_permuter(kind.item, sorts)
+    return lambda value, images: frozenset([permute(item, images) for item in value])
 
 
 def _map(kind: MapType, sorts: Sorts) -> Permuter:
-    move = make_permuter(kind.value, sorts)
+    permute = make_permuter(kind.value, sorts)
     if not occurrences(kind.key, sorts):
-        return lambda value, images: value.map(lambda item: move(item, images))
-    move_key = make_permuter(kind.key, sorts)
+        return lambda value, images: value.map(lambda item: permute(item, images))
+    permute_key = make_permuter(kind.key, sorts)
     return lambda value, images: Map(
-        [(move_key(key, images), move(item, images)) for key, item in value.pairs()]
+        [(permute_key(key, images), permute(item, images)) for key, item in value.pairs()]
     )
 
 
 def _bag(kind: BagType, sorts: Sorts) -> Permuter:
-    move = make_permuter(kind.item, sorts)
-    return lambda value, images: Bag.of_counts({move(item, images): n for item, n in value.items()})
+    permute = make_permuter(kind.item, sorts)
+    return lambda value, images: Bag.of_counts({permute(item, images): n for item, n in value.items()})
 
 
 HANDLERS: dict[type[Any], Callable[[Any, Sorts], Permuter]] = {

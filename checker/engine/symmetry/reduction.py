@@ -40,11 +40,11 @@ SAMPLE_INTERVAL = 128
 class Reduction:
     """The symmetry reduction for one search of a model."""
 
-    def __init__(self, orbits: Orbits, law: SymmetryValidator) -> None:
+    def __init__(self, orbits: Orbits, validator: SymmetryValidator) -> None:
         self.samples = 0
         self._orbits = orbits
         self.group = orbits.group
-        self._law = law
+        self._validator = validator
         self._random = Random(0)
         self._expanded = 0
 
@@ -59,16 +59,16 @@ class Reduction:
 
     def begun(self) -> None:
         """Check that the set of initial states is symmetric. Call this once they are known to be within their types."""
-        self._law.check_initial()
+        self._validator.check_initial()
 
     def expanded(self, state: State, transitions: list[tuple[int, State]] | None = None) -> None:
         """Record that a state was expanded, and validate it if it is in the sample."""
         self._expanded += 1
         if self._expanded <= VALIDATE_FIRST or not self._expanded % SAMPLE_INTERVAL:
             if transitions is not None:
-                self._law.remember(state, transitions)
+                self._validator.remember(state, transitions)
             for permutation in dict.fromkeys(self._sample_permutations()):
-                self._law.check(state, permutation)
+                self._validator.check(state, permutation)
             self.samples += 1
 
     def _sample_permutations(self) -> Iterator[Permutation]:
@@ -80,7 +80,7 @@ class Reduction:
 
     def lost(self, form: State, state: State) -> Exception:
         """Return the error for an asymmetric model: `state` cannot take a step that its canonical form can."""
-        return self._law.lost(form, inverse(self._orbits.orbit(state).permutation))
+        return self._validator.lost(form, inverse(self._orbits.orbit(state).permutation))
 
 
 def reduction_of(

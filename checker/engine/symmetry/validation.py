@@ -113,8 +113,12 @@ class SymmetryValidator:
 
     def _find_violation(self, state: State, permutation: Permutation) -> _Violation | None:
         """Return the first violation of symmetry for a state and a permutation, or None."""
-        for breaches in (self._predicate_violations, self._transition_violations, self._step_violations):
-            for violation in breaches(state, self._orbits.moved(state, permutation), permutation):
+        for find_violations in (
+            self._predicate_violations,
+            self._transition_violations,
+            self._step_violations,
+        ):
+            for violation in find_violations(state, self._orbits.moved(state, permutation), permutation):
                 return violation
         return None
 
@@ -204,7 +208,7 @@ class SymmetryValidator:
             declared.boundary,
             declared.final,
         )
-        functions = {item.name: item.function for item in (item for group in groups for item in group)}
+        functions = {item.name: item.function for group in groups for item in group}
         return functions.get(name)
 
     def _describe_from_initial(self, state: State) -> str:
@@ -212,13 +216,13 @@ class SymmetryValidator:
         initial = next(iter(self._system.initial()))
         return "initial" if initial == state else f"an initial state except for {differences(initial, state)}"
 
-    def _error(self, breach: _Violation, state: State, permutation: Permutation) -> SpecError:
+    def _error(self, violation: _Violation, state: State, permutation: Permutation) -> SpecError:
         group = self._orbits.group
         images = self._orbits.images(permutation)
         sorts = [str(sort) for sort in group.sorts if any(images[m] is not m for m in sort.members())]
         moved = self._orbits.moved(state, permutation)
         is_short = _is_short(state)
-        culprit = ProcessView(self._declaration).title(breach.culprit)
+        culprit = ProcessView(self._declaration).title(violation.culprit)
         becomes = "it is unchanged, so the second state equals the first"
         if moved != state:
             becomes = (
@@ -230,11 +234,11 @@ class SymmetryValidator:
             f"{' and '.join(f'`{sort}`' for sort in sorts)} apart",
             why=WHY,
             instead=INSTEAD,
-            at=source.at_function(breach.function) if breach.function else None,
+            at=source.at_function(violation.function) if violation.function else None,
             notes=(
                 f"The first state is {show(state) if is_short else self._describe_from_initial(state)}.",
                 f"Under {group.show(permutation)} {becomes}.",
-                f"{culprit}: {breach.how}",
+                f"{culprit}: {violation.how}",
             ),
         )
 

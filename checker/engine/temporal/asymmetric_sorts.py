@@ -19,14 +19,14 @@ from checker.lang.values import Sort
 
 def find_asymmetric_sorts(letters: Letters) -> dict[type[Sort], str]:
     """Return the sorts whose symmetry a formula or fairness condition breaks, each with a description of the cause."""
-    naming = MemberUseFinder.of(letters.declaration)
+    finder = MemberUseFinder.of(letters.declaration)
     causes: dict[type[Sort], str] = {}
     for atom in letters.atoms:
-        naming.look(atom.predicate, atom.used_by)
-        _record_causes(naming, atom.used_by, causes)
+        finder.inspect(atom.predicate, atom.used_by)
+        _record_causes(finder, atom.used_by, causes)
     for mark in letters.marks:
-        _inspect_mark(naming, mark)
-        _record_causes(naming, mark.used_by, causes)
+        _inspect_mark(finder, mark)
+        _record_causes(finder, mark.used_by, causes)
     return causes
 
 
@@ -35,29 +35,29 @@ def sorts_of_mark(mark: Mark, declaration: Declaration) -> Iterator[type[Sort]]:
 
     `declaration` is the model that the steps belong to.
     """
-    naming = MemberUseFinder.of(declaration)
-    _inspect_mark(naming, mark)
-    yield from naming.found
+    finder = MemberUseFinder.of(declaration)
+    _inspect_mark(finder, mark)
+    yield from finder.uses
 
 
-def _inspect_mark(naming: MemberUseFinder, mark: Mark) -> None:
-    for chosen in mark.selectors:
-        for _, value in chosen.arguments:
-            naming.look(value, mark.used_by)
-        if chosen.where is not None:
-            naming.look(chosen.where, mark.used_by)
+def _inspect_mark(finder: MemberUseFinder, mark: Mark) -> None:
+    for selector in mark.selectors:
+        for _, value in selector.arguments:
+            finder.inspect(value, mark.used_by)
+        if selector.where is not None:
+            finder.inspect(selector.where, mark.used_by)
 
 
-def _record_causes(naming: MemberUseFinder, asker: str, causes: dict[type[Sort], str]) -> None:
+def _record_causes(finder: MemberUseFinder, used_by: str, causes: dict[type[Sort], str]) -> None:
     """Record why each sort found since the last call is asymmetric."""
-    for sort, named in naming.found.items():
+    for sort, use in finder.uses.items():
         if sort not in causes:
-            causes[sort] = _describe_cause(asker, named)
+            causes[sort] = _describe_cause(used_by, use)
 
 
-def _describe_cause(asker: str, named: MemberUse) -> str:
+def _describe_cause(used_by: str, use: MemberUse) -> str:
     """Describe why a sort is asymmetric: the formula, plus the location if its code names a member.
 
     A captured value or an argument needs no location, because the formula's title already shows it.
     """
-    return f"{asker.removesuffix(',')}, which {named.how}{named.at}," if named.at else asker
+    return f"{used_by.removesuffix(',')}, which {use.how}{use.at}," if use.at else used_by

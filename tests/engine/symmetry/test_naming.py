@@ -429,8 +429,8 @@ def named_in_property(model: Model[Any]) -> dict[type[Any], str]:
     """Return how the property `asked` names members, for each sort."""
     declaration = declare(model)
     naming = MemberUseFinder.of(declaration)
-    naming.look(next(prop.function for prop in declaration.properties if prop.name == "asked"), "`asked`")
-    return {sort: named.how for sort, named in naming.found.items()}
+    naming.inspect(next(prop.function for prop in declaration.properties if prop.name == "asked"), "`asked`")
+    return {sort: named.how for sort, named in naming.uses.items()}
 
 
 SOMEBODY = ("c", "c", "c", *WAYS)
