@@ -48,7 +48,7 @@ class Letters:
     declaration: Declaration
     atoms: list[Atom] = field(factory=list)
     marks: list[Mark] = field(factory=list)
-    asker: Callable[[str], str] = lambda title: f"`{title}`"
+    describe_use: Callable[[str], str] = lambda title: f"`{title}`"
     """Describes the property or assumption being registered, given the title of a predicate or step class
     that it uses.
     """
@@ -84,7 +84,7 @@ class Letters:
             _require_state_predicate(predicate)
             self._known[key] = len(self.atoms)
             title = predicate_title(predicate)
-            self.atoms.append(Atom(predicate, title, self.asker(title)))
+            self.atoms.append(Atom(predicate, title, self.describe_use(title)))
         return self._known[key]
 
     def mark(self, steps: Taken[Any]) -> int:
@@ -98,13 +98,13 @@ class Letters:
                 raise InternalError(
                     f"a set of steps was registered after the graph was built: {steps_title(steps)}"
                 )
-            chosen = tuple(match for pattern in steps.patterns for match in self._resolve_pattern(pattern))
+            selectors = tuple(match for pattern in steps.patterns for match in self._resolve_pattern(pattern))
             self._known[key] = len(self.marks)
             for where in filter(_takes_frozen, (pattern.where for pattern in steps.patterns)):
                 if guard := getattr(getattr(where, "__self__", None), "is_enabled", None):
                     self._guards[len(self.marks)] = guard
             title = steps_title(steps)
-            self.marks.append(Mark(chosen, title, self.asker(title)))
+            self.marks.append(Mark(selectors, title, self.describe_use(title)))
             if len(self.marks) > MAX_MARKS:
                 raise SpecError(
                     "temporal/too-many-steps",
@@ -129,7 +129,7 @@ class Letters:
     def _resolve_pattern(self, pattern: Pattern) -> Iterable[StepSelector]:
         actions = self.declaration.actions
         if pattern.action is None:
-            return [self._of_action(number, pattern) for number in range(len(actions))]
+            return [self._make_selector(number, pattern) for number in range(len(actions))]
         names = [action.name for action in actions]
         if pattern.action not in names:
             if self._is_disabled_action(pattern.action):
@@ -139,7 +139,7 @@ class Letters:
                 f"`{self.declaration.name}` has no action `{pattern.action}`",
                 instead=suggestion(pattern.action, names),
             )
-        return [self._of_action(names.index(pattern.action), pattern)]
+        return [self._make_selector(names.index(pattern.action), pattern)]
 
     def _is_disabled_action(self, name: str) -> bool:
         """True if the model defines the action, but the current constants disable it."""
@@ -148,7 +148,7 @@ class Letters:
         )
         return role is not None and role.kind == "action"
 
-    def _of_action(self, number: int, pattern: Pattern) -> StepSelector:
+    def _make_selector(self, number: int, pattern: Pattern) -> StepSelector:
         require_unchanged(pattern.where)
         action = self.declaration.actions[number]
         tabulation = self.declaration.tabulation
@@ -160,12 +160,12 @@ class Letters:
             )
         else:
             arguments = _arguments(action, pattern, self.declaration.adapter)
-        wanted = (
+        where_parameters = (
             ()
             if pattern.where is None
-            else _where_parameters(action, pattern.where, any_=pattern.action is None)
+            else _where_parameters(action, pattern.where, of_any_action=pattern.action is None)
         )
-        return StepSelector(number, arguments, pattern.where, wanted)
+        return StepSelector(number, arguments, pattern.where, where_parameters)
 
     # -- labelling --
 
@@ -191,8 +191,10 @@ class Letters:
         marks of all actions that produce the same step.
         """
         marks = 0
-        for bit, chosen, title in self._patterns_of(action):
-            if not marks & bit and self._matches(chosen, title, before, arguments, after if inside else None):
+        for bit, selector, title in self._patterns_of(action):
+            if not marks & bit and self._matches(
+                selector, title, before, arguments, after if inside else None
+            ):
                 marks |= bit
         return marks
 
@@ -207,28 +209,31 @@ class Letters:
 
     def _collect_patterns(self, action: int) -> list[tuple[int, StepSelector, str]]:
         return [
-            (1 << index, chosen, mark.title)
+            (1 << index, selector, mark.title)
             for index, mark in enumerate(self.marks)
-            for chosen in mark.selectors
-            if chosen.action == action
+            for selector in mark.selectors
+            if selector.action == action
         ]
 
     def _matches(
-        self, chosen: StepSelector, title: str, before: State, arguments: Arguments, after: State | None
+        self, selector: StepSelector, title: str, before: State, arguments: Arguments, after: State | None
     ) -> bool:
         """True if a step of the pattern's action matches it. If `after` is None, conditions on the successor
         count as true.
         """
-        if any(arguments[position] != value for position, value in chosen.arguments):
+        if any(arguments[position] != value for position, value in selector.arguments):
             return False
-        if chosen.where is None or (chosen.uses_post_state and after is None):
+        if selector.where is None or (selector.uses_post_state and after is None):
             return True
         keywords = {
-            name: after if position < 0 else arguments[position] for name, position in chosen.where_parameters
+            name: after if position < 0 else arguments[position]
+            for name, position in selector.where_parameters
         }
-        parameters = self.declaration.actions[chosen.action].parameters
-        kinds = [self.declaration.state if n < 0 else parameters[n].type for _, n in chosen.where_parameters]
-        return self._evaluate(chosen.where, title, (before,), keywords, kinds)
+        parameters = self.declaration.actions[selector.action].parameters
+        kinds = [
+            self.declaration.state if n < 0 else parameters[n].type for _, n in selector.where_parameters
+        ]
+        return self._evaluate(selector.where, title, (before,), keywords, kinds)
 
     def _is_true(self, atom: Atom, state: State) -> bool:
         return self._evaluate(atom.predicate, atom.title, (state,), {}, [])
@@ -349,31 +354,31 @@ def _arguments(
 
 
 def _where_parameters(
-    action: Action, where: Callable[..., bool], *, any_: bool
+    action: Action, where: Callable[..., bool], *, of_any_action: bool
 ) -> tuple[tuple[str, int], ...]:
     """Map the parameters of a `where` filter to the action's parameters, as (name, position) pairs.
 
     The filter's first parameter, the state, is skipped. `after` has position -1.
     """
     names = [parameter.name for parameter in action.parameters]
-    allowed = ["after"] if any_ else ["after", *names]
+    allowed = ["after"] if of_any_action else ["after", *names]
     parameters = signature(where).parameters.values()
-    taken = [
+    used = [
         parameter.name
         for parameter in parameters
         if parameter.default is parameter.empty or parameter.name in allowed
     ]
-    unknown = next((name for name in taken[1:] if name not in allowed), None)
-    if not taken or unknown is not None:
+    unknown = next((name for name in used[1:] if name not in allowed), None)
+    if not used or unknown is not None:
         problem = f"takes `{unknown}`, which is not a known parameter" if unknown else "takes no state"
         raise SpecError(
             "temporal/where",
-            f"`where` filters steps of {'any action' if any_ else f'`{action.name}`'}, and {problem}",
+            f"`where` filters steps of {'any action' if of_any_action else f'`{action.name}`'}, and {problem}",
             why="It takes the state before the step and, by their names, parameters of the action, or `after`: "
             "the state after the step.",
             instead=f"The parameters after the state must be among: {', '.join(allowed)}.",
             at=source.at_function(where),
         )
     return tuple(
-        (name, -1 if name == "after" and name not in names else names.index(name)) for name in taken[1:]
+        (name, -1 if name == "after" and name not in names else names.index(name)) for name in used[1:]
     )

@@ -68,11 +68,11 @@ class _Move:
 
     bits: frozenset[Bit]
     rest: frozenset[Normal]
-    put_off: frozenset[StrongUntil]
+    postponed: frozenset[StrongUntil]
 
     def subsumes(self, other: _Move) -> bool:
         """True if this move subsumes the other: it requires no more in any respect."""
-        return self.bits <= other.bits and self.rest <= other.rest and self.put_off <= other.put_off
+        return self.bits <= other.bits and self.rest <= other.rest and self.postponed <= other.postponed
 
 
 _NOTHING: frozenset[Normal] = frozenset()
@@ -112,15 +112,12 @@ def automaton_of(formula: Normal) -> Automaton:
 
 def _untils(moves: Iterable[Iterable[_Move]]) -> list[StrongUntil]:
     """Return the Untils that some move postpones. The others need no acceptance set."""
-    postponed: dict[StrongUntil, None] = {}
-    for group in moves:
-        for move in group:
-            postponed.update(dict.fromkeys(sorted(move.put_off, key=repr)))
-    return list(postponed)
+    postponed = (until for group in moves for move in group for until in sorted(move.postponed, key=repr))
+    return list(dict.fromkeys(postponed))
 
 
 def _accepts(move: _Move, untils: list[StrongUntil]) -> int:
-    return sum(1 << index for index, until in enumerate(untils) if until not in move.put_off)
+    return sum(1 << index for index, until in enumerate(untils) if until not in move.postponed)
 
 
 def _conjuncts(formula: Normal) -> frozenset[Normal]:
@@ -143,7 +140,7 @@ def _moves(formulas: frozenset[Normal]) -> Iterator[_Move]:
             joined for move in combined for way in ways for joined in _conjoin(move, way)
         )
     for move in combined:
-        yield _Move(move.bits, _drop_implied(move.rest), move.put_off)
+        yield _Move(move.bits, _drop_implied(move.rest), move.postponed)
 
 
 def _expand_formula(formula: Normal) -> Iterator[_Move]:
@@ -175,7 +172,7 @@ def _conjoin(left: _Move, right: _Move) -> Iterator[_Move]:
     """Yield the conjunction of two moves, unless they are contradictory."""
     bits = left.bits | right.bits
     if not any(Bit(bit.kind, bit.number, not bit.true) in bits for bit in bits):
-        yield _Move(bits, left.rest | right.rest, left.put_off | right.put_off)
+        yield _Move(bits, left.rest | right.rest, left.postponed | right.postponed)
 
 
 def _drop_subsumed(moves: Iterable[_Move]) -> list[_Move]:

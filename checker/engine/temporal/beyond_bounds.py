@@ -21,11 +21,11 @@ def restrict_to_bounds(automaton: Automaton, letters: Letters, beyond: bool) -> 
     """
     stays = Bit("taken", letters.beyond, False)
 
-    def reads(edge: Edge) -> Edge:
-        unknown = any(bit.kind == "taken" and _looks_ahead(letters, bit.number) for bit in edge.bits)
-        return edge if beyond and not unknown else evolve(edge, bits=edge.bits | {stays})
+    def restrict(edge: Edge) -> Edge:
+        is_undefined = any(bit.kind == "taken" and _looks_ahead(letters, bit.number) for bit in edge.bits)
+        return edge if beyond and not is_undefined else evolve(edge, bits=edge.bits | {stays})
 
-    return evolve(automaton, edges=tuple(tuple(map(reads, leaving)) for leaving in automaton.edges))
+    return evolve(automaton, edges=tuple(tuple(map(restrict, leaving)) for leaving in automaton.edges))
 
 
 def _looks_ahead(letters: Letters, mark: int) -> bool:

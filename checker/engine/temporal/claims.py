@@ -105,7 +105,7 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
     for action in declaration.actions:
         written = (tabulation and tabulation.find_written(action.name)) or action
         formulas += action_fairness(evolve(action, parameters=written.parameters))
-    assumptions = [_assumed(fair, letters) for fair in formulas]
+    assumptions = [_register_own(fair, letters) for fair in formulas]
     for method in declaration.fairness:
         formula = _call_formula_method(method.function, (declaration.model,))
         function = as_written(method.function)  # a partial, if `assumptions` has dropped a part of it
@@ -125,11 +125,11 @@ def model_fairness(declaration: Declaration, letters: Letters) -> tuple[Assumpti
             if isinstance(part, FairProcess) and tabulation is not None:
                 for name, steps in tabulation.list_conditions(part.steps.patterns[0].action or ""):
                     fair = Fair(part.strength, steps, f"the process {name}")
-                    assumptions.append(evolve(_assumed(fair, letters), is_part=True))
+                    assumptions.append(evolve(_register_own(fair, letters), is_part=True))
                 continue
             fair = _name_process(declaration, part) if is_generated else part
             with _located_at(method.function):
-                assumptions.append(_assumed(fair, letters))
+                assumptions.append(_register_own(fair, letters))
     return tuple(dict.fromkeys(assumptions))
 
 
@@ -152,13 +152,13 @@ def action_fairness(action: Action) -> Iterator[Fair[Any]]:
         yield Fair(action.fair, Taken((pattern,)))
 
 
-def _assumed(fair: Fair[Any], letters: Letters) -> Assumption:
+def _register_own(fair: Fair[Any], letters: Letters) -> Assumption:
     """Return the assumption for one of the model's own fairness conditions."""
-    letters.asker = lambda _: formula_title(fair)
-    return _assumption(fair, letters)
+    letters.describe_use = lambda _: formula_title(fair)
+    return _register(fair, letters)
 
 
-def _assumption(fair: Fair[Any], letters: Letters) -> Assumption:
+def _register(fair: Fair[Any], letters: Letters) -> Assumption:
     actions = {action.name: action for action in letters.declaration.actions}
 
     def names(name: str) -> list[str]:
@@ -183,7 +183,8 @@ def claims_of(
         formula = _call_formula_method(prop.function, (declaration.model, *values))
         with _located_at(prop.function):
             all_claims += [
-                _claim(prop.name, instance, part, letters, fairness) for part in _split_conjuncts(formula)
+                _make_claim(prop.name, instance, part, letters, fairness)
+                for part in _split_conjuncts(formula)
             ]
     return all_claims
 
@@ -209,18 +210,18 @@ def _split_conjuncts(formula: Formula[Any]) -> Iterator[Formula[Any]]:
             yield formula
 
 
-def _claim(
+def _make_claim(
     name: str, instance: str, formula: Formula[Any], letters: Letters, fairness: Sequence[Assumption]
 ) -> Claim:
     kept = formula if isinstance(formula, AbstractFairness) else None
     formula = formula if kept is None else kept.formula
-    letters.asker = _make_describer(name, kept)
+    letters.describe_use = _make_describer(name, kept)
     assumed = [*fairness]
     premises: list[Normal] = []
     rest: list[Normal] = []
     for part, negated, premise in _negation_conjuncts(formula, negated=True, premise=False):
         if isinstance(part, Fair) and not negated:
-            assumed.append(_assumption(part, letters))
+            assumed.append(_register(part, letters))
             continue
         (premises if premise else rest).append(normal(part, letters, negated=negated))
     return Claim(

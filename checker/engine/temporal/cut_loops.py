@@ -88,10 +88,10 @@ class CutLoops:
         if not isinstance(letters.declaration.model, Cluster):
             return False
         fair_actions = {
-            letters.declaration.actions[chosen.action].name
+            letters.declaration.actions[selector.action].name
             for number, mark in enumerate(letters.marks)
             if self.fair >> number & 1
-            for chosen in mark.selectors
+            for selector in mark.selectors
         }
         return bound.path == "crashes" or (bound.path == "requests" and "client_requests" not in fair_actions)
 

@@ -63,7 +63,7 @@ def _explain_false(e: Evaluation, formula: Formula[Any], position: int, depth: i
     """Explain why a formula is false at a position."""
     handler = _HANDLERS.get(type(formula))
     if handler is None or depth > MAX_DEPTH:
-        yield f"`{formula_title(formula)}` is false in state {position}"
+        yield f"{_title(formula)} is false in state {position}"
         return
     yield from handler(e, formula, position, depth + 1)
 
@@ -77,7 +77,7 @@ def _onwards(lasso: Lasso, position: int) -> range:
     return range(min(position, lasso.loop), lasso.positions)
 
 
-def _never(e: Evaluation, position: int) -> str:
+def _format_onwards(e: Evaluation, position: int) -> str:
     """Format the range of states from a position onwards, such as "from state 3 on"."""
     lasso = e.lasso
     if lasso.stops and position >= lasso.loop:
@@ -90,7 +90,7 @@ def _never(e: Evaluation, position: int) -> str:
 def _always(e: Evaluation, formula: Always[Any], position: int, depth: int) -> Iterator[str]:
     inner = formula.operand
     if isinstance(inner, Eventually):
-        yield f"{_title(inner.operand)} is not true infinitely often: " + _absent(e, inner.operand)
+        yield f"{_title(inner.operand)} is not true infinitely often: " + _format_absence(e, inner.operand)
         return
     at = next(p for p in _onwards(e.lasso, position) if not e.of(inner)[p])
     if isinstance(inner, Now | Taken | Enabled):
@@ -99,12 +99,15 @@ def _always(e: Evaluation, formula: Always[Any], position: int, depth: int) -> I
     yield from _explain_false(e, inner, at, depth)
 
 
-def _absent(e: Evaluation, formula: Formula[Any]) -> str:
+def _format_absence(e: Evaluation, formula: Formula[Any]) -> str:
     """Return a phrase saying that a formula is false throughout the lasso's loop."""
     if e.lasso.stops:
         return f"it is false in state {e.lasso.loop}, where the behaviour stops"
-    subject = "no step" if isinstance(formula, Taken) else "no state"
-    return f"{subject} of the loop {'matches it' if isinstance(formula, Taken) else 'satisfies it'}"
+    return (
+        "no step of the loop matches it"
+        if isinstance(formula, Taken)
+        else "no state of the loop satisfies it"
+    )
 
 
 def _eventually(e: Evaluation, formula: Eventually[Any], position: int, depth: int) -> Iterator[str]:
@@ -114,13 +117,13 @@ def _eventually(e: Evaluation, formula: Eventually[Any], position: int, depth: i
         where = "where it stops" if e.lasso.stops else "which recurs infinitely often"
         yield f"{_title(inner.operand)} never becomes permanently true: it is false in state {at}, {where}"
         return
-    yield f"{_title(inner)} is not true {_never(e, position)}"
+    yield f"{_title(inner)} is not true {_format_onwards(e, position)}"
 
 
 def _leads_to(e: Evaluation, formula: LeadsTo[Any], position: int, depth: int) -> Iterator[str]:
     effect = e.of(Eventually(formula.effect))
     at = next(p for p in _onwards(e.lasso, position) if e.of(formula.cause)[p] and not effect[p])
-    yield f"{_title(formula.cause)} is true in state {at}, and {_title(formula.effect)} is not true {_never(e, at)}"
+    yield f"{_title(formula.cause)} is true in state {at}, and {_title(formula.effect)} is not true {_format_onwards(e, at)}"
 
 
 def _until(e: Evaluation, formula: Until[Any], position: int, depth: int) -> Iterator[str]:
@@ -131,7 +134,7 @@ def _until(e: Evaluation, formula: Until[Any], position: int, depth: int) -> Ite
             break
         at = e.lasso.after(at)
     if meanwhile[at]:
-        yield f"{_title(formula.goal)} is not true {_never(e, position)}"
+        yield f"{_title(formula.goal)} is not true {_format_onwards(e, position)}"
         return
     yield f"{_title(formula.meanwhile)} is false in state {at}, before {_title(formula.goal)} was true"
 
@@ -165,6 +168,13 @@ def _next(e: Evaluation, formula: NextState[Any], position: int, depth: int) -> 
     yield from _explain_false(e, formula.operand, e.lasso.after(position), depth)
 
 
+def _taken(e: Evaluation, formula: Taken[Any], position: int, depth: int) -> Iterator[str]:
+    if e.lasso.stops and position == e.lasso.loop:
+        yield f"no step follows state {position}"
+    else:
+        yield f"the step after state {position} is not {steps_title(formula)}"
+
+
 _HANDLERS: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]] = {
     Always: _always,
     Eventually: _eventually,
@@ -175,11 +185,7 @@ _HANDLERS: dict[type[Any], Callable[[Evaluation, Any, int, int], Iterator[str]]]
     Implication: _implication,
     Negation: _negation,
     NextState: _next,
-    Taken: lambda e, f, position, depth: iter(
-        [f"the step after state {position} is not {steps_title(f)}"]
-        if not (e.lasso.stops and position == e.lasso.loop)
-        else [f"no step follows state {position}"]
-    ),
+    Taken: _taken,
 }
 
 

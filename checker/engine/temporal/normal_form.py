@@ -139,8 +139,10 @@ def normal(formula: Formula[Any], letters: Letters, *, negated: bool = False) ->
     return handler(formula, letters, negated)
 
 
-def _junction(parts: tuple[Formula[Any], ...], letters: Letters, negated: bool, all_: bool) -> Normal:
-    join = both if all_ != negated else either
+def _junction(
+    parts: tuple[Formula[Any], ...], letters: Letters, negated: bool, is_conjunction: bool
+) -> Normal:
+    join = both if is_conjunction != negated else either
     return join(*(normal(part, letters, negated=negated) for part in parts))
 
 
@@ -173,9 +175,11 @@ _HANDLERS: dict[type[Any], Callable[[Any, Letters, bool], Normal]] = {
     Taken: lambda f, letters, no: Bit("taken", letters.mark(f), not no),
     Enabled: lambda f, letters, no: Bit("enabled", letters.mark(f.steps), not no),
     Negation: lambda f, letters, no: normal(f.operand, letters, negated=not no),
-    Conjunction: lambda f, letters, no: _junction(f.parts, letters, no, True),
-    Disjunction: lambda f, letters, no: _junction(f.parts, letters, no, False),
-    Implication: lambda f, letters, no: _junction((Negation(f.premise), f.conclusion), letters, no, False),
+    Conjunction: lambda f, letters, no: _junction(f.parts, letters, no, is_conjunction=True),
+    Disjunction: lambda f, letters, no: _junction(f.parts, letters, no, is_conjunction=False),
+    Implication: lambda f, letters, no: _junction(
+        (Negation(f.premise), f.conclusion), letters, no, is_conjunction=False
+    ),
     NextState: lambda f, letters, no: Next(normal(f.operand, letters, negated=no)),
     Always: lambda f, letters, no: _modality(f.operand, letters, no, is_always=True),
     Eventually: lambda f, letters, no: _modality(f.operand, letters, no, is_always=False),

@@ -105,16 +105,14 @@ class Unrolling:
             if not step.inside
         ]
         # A lasso that takes none of them was unfair only because such a step counted as enabled.
-        taken = [candidate for candidate in exits if self._takes(path, candidate[0], candidate[2])] or exits
+        taken = [(at, state, step) for at, state, step in exits if self._takes(path, at, step)] or exits
         return taken[-1] if taken else None
 
     def _takes(self, path: Path, position: int, step: NonStutteringStep) -> bool:
         if position >= len(path.marks):
             return False
-        return (self._numbers.get(step.after), step.marks) == (
-            path.states[position + 1],
-            path.marks[position],
-        )
+        target, marks = path.states[position + 1], path.marks[position]
+        return self._numbers.get(step.after) == target and step.marks == marks
 
     def _explore(self, roots: list[State], lookahead: int) -> None:
         for state in roots:

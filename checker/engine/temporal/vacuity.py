@@ -80,25 +80,23 @@ def vacuity_warnings(claims: Sequence[Claim], untested: Sequence[VacuousClaim]) 
     for vacuous in untested:
         key = vacuous.reasons[1], _describe_conjunct(vacuous.claim, claims, values=False)
         alike.setdefault(key, []).append(vacuous)
-    every = len(untested) == len(claims)
-    code = WarningCode.VACUOUS_PROPERTY if every else WarningCode.PARTLY_VACUOUS_PROPERTY
+    are_all_vacuous = len(untested) == len(claims)
+    code = WarningCode.VACUOUS_PROPERTY if are_all_vacuous else WarningCode.PARTLY_VACUOUS_PROPERTY
     return tuple(
-        Diagnostic(code, _format_warning(claims, group, every), name=claims[0].name)
+        Diagnostic(code, _format_warning(claims, group, are_all_vacuous), name=claims[0].name)
         for group in alike.values()
     )
 
 
-def _format_warning(claims: Sequence[Claim], alike: Sequence[VacuousClaim], every: bool) -> str:
-    """Format one warning for claims that are vacuous for the same reason. `every` means that all the
-    property's claims are vacuous.
-    """
+def _format_warning(claims: Sequence[Claim], alike: Sequence[VacuousClaim], are_all_vacuous: bool) -> str:
+    """Format one warning for claims that are vacuous for the same reason."""
     claim, name = alike[0].claim, alike[0].claim.name
     instances = tuple(dict.fromkeys(item.claim.instance for item in alike))
     all_values = len(instances) == len({item.instance for item in claims})
     reason = alike[0].reasons[len(instances) > 1]
     part = _describe_conjunct(claim, claims, values=len(instances) == 1)
     subject = f"{part} of `{name}`" if part else f"`{name}`"
-    if every and all_values:
+    if are_all_vacuous and all_values:
         subject = f"`{name}`"
     if claim.kept is not None:
         condition = claim.kept.title if len(alike) == 1 else f"{claim.kept.kind} for {len(alike):,} values"

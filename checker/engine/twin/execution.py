@@ -152,20 +152,20 @@ class Execution:
 
     def moves(self) -> Iterator[RealMove]:
         """Yield the moves that the processes may try. A condition or an empty choice can still block one."""
-        can = {budget: spent < getattr(self.model, budget, 0) for budget, spent in self.spent.items()}
+        has_budget = {budget: spent < getattr(self.model, budget, 0) for budget, spent in self.spent.items()}
         for index, instance in enumerate(self.instances):
             for address, thread in instance.threads.items():
                 if thread.gate is not None:
                     yield RealMove(index, address, Outcome.NORMAL)
-                if can["timeouts"] and _pending_call(thread):
+                if has_budget["timeouts"] and _pending_call(thread):
                     yield from (
                         RealMove(index, address, fault) for fault in (Outcome.LOST, Outcome.UNANSWERED)
                     )
-                for number in range(len(thread.timeouts()) if can["timeouts"] else 0):
+                for number in range(len(thread.timeouts()) if has_budget["timeouts"] else 0):
                     yield RealMove(index, address, Outcome.EXPIRES, number)
             for address in instance.late:
                 yield from (RealMove(index, address, fault) for fault in (Outcome.LATE, Outcome.DROPPED))
-            if can["crashes"] and instance.threads and instance.failure is None:
+            if has_budget["crashes"] and instance.threads and instance.failure is None:
                 yield RealMove(index, Address(instance.process.field), Outcome.CRASH)
 
     @_confined
@@ -283,11 +283,16 @@ class Execution:
         """Make a false `assert` in the `with` block end a process at once. Python has no way to stop its handlers
         from running, so their changes to the state are undone.
         """
-        found: list[tuple[BaseException, Callable[[], None]]] = []
+        failures: list[tuple[BaseException, Callable[[], None]]] = []
 
         def trace(frame: FrameType, event: str, argument: Any) -> Any:
-            if event == "exception" and argument[0] is AssertionError and not found and is_assertion(frame):
-                found.append((argument[1], checkpoint(self.state)))
+            if (
+                event == "exception"
+                and argument[0] is AssertionError
+                and not failures
+                and is_assertion(frame)
+            ):
+                failures.append((argument[1], checkpoint(self.state)))
                 self.decide = _block
             return trace
 
@@ -296,11 +301,11 @@ class Execution:
         try:
             yield
         except Blocked:
-            if not found:
+            if not failures:
                 raise
         finally:
             sys.settrace(previous)
-        for error, restore in found:
+        for error, restore in failures:
             restore()
             instance.failure, self._is_blocked = error, False
             instance.threads.clear()

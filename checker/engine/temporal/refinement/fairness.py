@@ -103,10 +103,10 @@ class AbstractMark:
     @property
     def actions(self) -> tuple[int, ...] | None:
         """The abstract actions in this class of steps; None if it also constrains arguments or has a `where`."""
-        chosen = self.marks.letters.marks[self.mark].selectors
-        if any(pattern.arguments or pattern.where is not None for pattern in chosen):
+        selectors = self.marks.letters.marks[self.mark].selectors
+        if any(selector.arguments or selector.where is not None for selector in selectors):
             return None
-        return tuple(pattern.action for pattern in chosen)
+        return tuple(selector.action for selector in selectors)
 
     @property
     def __quorate_told_apart__(self) -> tuple[type[Sort], ...]:

@@ -78,9 +78,11 @@ def _with_abstract_letters(program: Program, refinement: Refinement, letters: Le
     markings = []
     for marking in program.markings:
         body = None
-        for chosen in letters.marks[marking.mark].selectors:
-            if chosen.action == marking.action and chosen.where is not None:
-                body = _compile_abstract_mark(program, refinement, chosen.where, marking.state, marking.after)
+        for selector in letters.marks[marking.mark].selectors:
+            if selector.action == marking.action and selector.where is not None:
+                body = _compile_abstract_mark(
+                    program, refinement, selector.where, marking.state, marking.after
+                )
         markings.append(evolve(marking, where=body or marking.where))
     return evolve(program, atoms=tuple(atoms), markings=tuple(markings))
 
@@ -212,19 +214,19 @@ class _RefinementCompiler:
                         self._at,
                     )
                 return Literal(value, type=node.type, at=node.at)
-            return self._call(node, "")
+            return self._prefix_call(node, "")
 
         renamed = rewrite_program(program, lambda body, _: rewrite_bottom_up(body, change))
         functions = tuple(evolve(item, name=f"{self._prefix}{item.name}") for item in renamed.functions)
         optimised = evolve(renamed, functions=functions)
-        for item in (fold_constants, split_conditions, hoist_guards):
-            optimised = item(optimised)
+        for run_pass in (fold_constants, split_conditions, hoist_guards):
+            optimised = run_pass(optimised)
         return optimised
 
     def _renamed(self, body: Expr, group: str) -> Expr:
-        return rewrite_bottom_up(body, lambda node: self._call(node, group))
+        return rewrite_bottom_up(body, lambda node: self._prefix_call(node, group))
 
-    def _call(self, node: Expr, group: str) -> Expr:
+    def _prefix_call(self, node: Expr, group: str) -> Expr:
         """Add the prefix to the callee's name if the node is a call."""
         return (
             evolve(node, function=f"{self._prefix}{group}{node.function}") if isinstance(node, Call) else node

@@ -108,13 +108,13 @@ class Steps:
         assert item is not None
         if not choice.subsets:
             yield For(choice.name, choice.domain)
-            yield from self._belongs(choice.name, choice.type, choice.domain, item, known)
+            yield from self._check_bounds(choice.name, choice.type, choice.domain, item, known)
             return
         base = _as_set(choice.domain, item, f"{choice.name}__item")
         assert isinstance(choice.type, SetType)
         if has_bounds(choice.type.item):
             member = f"{choice.name}__member"
-            tests = list(self._belongs(member, choice.type.item, base, item, known))
+            tests = list(self._check_bounds(member, choice.type.item, base, item, known))
             yield from (
                 Where(Quantifier("all", (For(member, base),), test.test, type=BOOL))
                 for test in tests
@@ -122,7 +122,7 @@ class Steps:
             )
         yield For(choice.name, Subsets(base, type=SetType(base.type)))
 
-    def _belongs(
+    def _check_bounds(
         self, name: str, kind: FiniteType, domain: Expr, item: FiniteType, known: frozenset[str]
     ) -> Iterator[Qualifier]:
         """Yield a clause that checks a parameter's value against the bounds of its type, if it may exceed them.
@@ -170,14 +170,20 @@ class Steps:
         if isinstance(value, Update) and isinstance(value.record, Local):
             changed = dict(value.changes)
             pairs = [
-                (changed.get(name, Field(value.record, name, type=of)), name, of) for name, of in kind.fields
+                (changed.get(name, Field(value.record, name, type=field_type)), name, field_type)
+                for name, field_type in kind.fields
             ]
             pairs.sort(key=lambda pair: pair[1] in changed)
         elif isinstance(value, MakeRecord):
-            pairs = [(part, name, of) for part, (name, of) in zip(value.values, kind.fields, strict=True)]
+            pairs = [
+                (part, name, field_type)
+                for part, (name, field_type) in zip(value.values, kind.fields, strict=True)
+            ]
         else:
             return Equal(value, goal, type=BOOL)
-        return both([Equal(part, Field(goal, name, type=of), type=BOOL) for part, name, of in pairs])
+        return both(
+            [Equal(part, Field(goal, name, type=field_type), type=BOOL) for part, name, field_type in pairs]
+        )
 
 
 def _as_set(domain: Expr, item: FiniteType, name: str) -> Expr:

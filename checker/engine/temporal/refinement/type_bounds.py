@@ -88,11 +88,13 @@ def _integer(_: BoundsTest, value: Expr, kind: IntType) -> list[Expr]:
 
 
 def _record(inside: BoundsTest, value: Expr, kind: RecordType) -> list[Expr]:
-    return [inside(Field(value, name, type=of), of) for name, of in kind.fields]
+    return [inside(Field(value, name, type=part_type), part_type) for name, part_type in kind.fields]
 
 
 def _tuple(inside: BoundsTest, value: Expr, kind: TupleType) -> list[Expr]:
-    return [inside(Item(value, index, type=of), of) for index, of in enumerate(kind.items)]
+    return [
+        inside(Item(value, index, type=part_type), part_type) for index, part_type in enumerate(kind.items)
+    ]
 
 
 def _union(inside: BoundsTest, value: Expr, kind: UnionType) -> list[Expr]:
