@@ -132,10 +132,7 @@ class Scheduler:
         return None
 
     def _list_events(self, locals_: Sequence[int], sent: frozenset[int], node: int) -> list[int]:
-        return [
-            *self._tables.list_events(locals_[node]),
-            *sorted([m for m in sent if receiver_of(m) == node]),
-        ]
+        return [*self._tables.list_events(locals_[node]), *_list_inbox(sent, node)]
 
     def _list_sending_steps(
         self, locals_: Sequence[int], sent: frozenset[int], node: int
@@ -253,9 +250,8 @@ class Scheduler:
         for index in range(1, len(trace)):
             if index < len(trace) and self._tables.find_cause(trace[index].event) is Cause.RESTART:
                 node = receiver_of(trace[index].event)
-                after = 1 + max(
-                    (i for i in range(1, index) if receiver_of(trace[i].event) == node), default=0
-                )
+                own_steps = (i for i in range(1, index) if receiver_of(trace[i].event) == node)
+                after = 1 + max(own_steps, default=0)
                 trace = self._move_step(trace, index, after) or trace
         return trace
 
@@ -273,10 +269,7 @@ class Scheduler:
             event, copy = point.event, None
             if self._is_message(event):
                 node = receiver_of(event)
-                local, inbox = (
-                    before.state.locals[node],
-                    sorted(m for m in before.sent if receiver_of(m) == node),
-                )
+                local, inbox = before.state.locals[node], _list_inbox(before.sent, node)
                 equivalent = [event, *(m for m in inbox if point.outcome in self._tables.step(local, m))]
                 copies = (supply.take(m, time, reuse, set()) for reuse in (False, True) for m in equivalent)
                 copy = next(filter(None, copies))
@@ -329,6 +322,10 @@ class _Supply:
                     self.add(earlier, event, cause, outcome[2:])
                     return self.take(message, time, False, tried)
         return None
+
+
+def _list_inbox(sent: frozenset[int], node: int) -> list[int]:
+    return sorted([message for message in sent if receiver_of(message) == node])
 
 
 def _steps_of(points: Sequence[Point]) -> list[tuple[int, Outcome]]:
