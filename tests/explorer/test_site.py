@@ -435,8 +435,8 @@ def test_other_files_are_not_overwritten(tmp_path: Path, name: str) -> None:
     assert [file.read_text() for file in folder.iterdir()] == ["mine"]
 
 
-@pytest.mark.parametrize("given", [("raft", "--site", "site"), ()])
-def test_a_spec_or_a_site_but_not_both(given: tuple[str, ...]) -> None:
+@pytest.mark.parametrize("given", [("raft", "--site", "site"), ("--save", "page.html")])
+def test_a_site_takes_no_spec_and_a_saved_page_needs_one(given: tuple[str, ...]) -> None:
     done = quorate("explore", *given)
     assert done.exit_code == 2
     assert "SPEC" in done.output
