@@ -67,9 +67,9 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
     state = next(iter(type_arguments(cls, Model).values()), Any)
     collector = _Collector(cls)
     for name in dict.fromkeys(name for base in cls.__mro__ for name in own_attributes(base)):
-        definer = owner_of(cls, name)
+        base = owner_of(cls, name)
         if name not in picture_hooks(cls):
-            collector.add(vars(definer)[name], cls, definer)
+            collector.add(vars(base)[name], cls, base)
     for part in all_parts(declaration.state):
         if isinstance(part, RecordType):
             collector.visit_class(python_class(part.cls), Origin())

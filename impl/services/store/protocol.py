@@ -117,7 +117,8 @@ decode_cached = lru_cache(maxsize=10_000)(decode_command)
 def apply(state: machine.State, command: bytes) -> machine.Outcome:
     """Apply a committed command to the state of the store."""
     decode = decode_cached if len(command) <= MAX_CACHED_BYTES else decode_command
-    return machine.apply(state, ENCODED.pop(command, None) or decode(command))
+    cached = ENCODED.pop(command, None)
+    return machine.apply(state, cached or decode(command))
 
 
 EMPTY = Applied(apply, machine.State())
