@@ -437,6 +437,62 @@ def test_drift_hides_no_deadlock_and_the_horizon_causes_none(cls):
 
 
 @frozen
+class Sleeps(Model[Timed]):
+    """No step at all remains at the horizon."""
+
+    wakes: bool = True
+
+    @process
+    async def client(self, s: Timed) -> None:
+        await step()
+        await s.clock.sleep(1)
+        await until(lambda: self.wakes)
+
+    @action
+    def tick(self, s: Timed) -> None:
+        s.clock.tick()
+
+
+@frozen
+class OnlyOneWakes(Sleeps):
+    """The other process is deadlocked, and the sleeper always waits beyond the horizon."""
+
+    @process
+    async def client(self, s: Timed) -> None:
+        await s.clock.sleep(5)
+
+    @process
+    async def other(self, s: Timed) -> None:
+        await until(lambda: self.wakes)
+
+
+class Beats(Timed):
+    is_odd: bool = False
+
+
+@frozen
+class Renews(Model[Beats]):
+    wakes: bool = True
+
+    @process
+    async def client(self, s: Beats) -> None:
+        while True:
+            await s.clock.sleep(1)
+            await until(lambda: self.wakes)
+            s.is_odd = not s.is_odd
+
+    @action
+    def tick(self, s: Beats) -> None:
+        s.clock.tick()
+
+
+@pytest.mark.parametrize("cls", [Drifts, BacksOffByClock, Sleeps, OnlyOneWakes, Renews])
+def test_the_horizon_causes_no_deadlock_when_coroutines_are_run(cls):
+    assert outcome(check(cls(wakes=False), engine="asyncio")) == ["deadlock_freedom"]
+    assert outcome(check(cls(), engine="asyncio")) == [WarningCode.CLOCK_HORIZON]
+
+
+@frozen
 class FailsBeyondHorizon(Drifts):
     asserts: bool = True
 
@@ -453,6 +509,7 @@ class FailsBeyondHorizon(Drifts):
 @pytest.mark.parametrize("asserts", [False, True])
 def test_a_failure_beyond_the_horizon_is_no_harmless_wait(asserts):
     assert WarningCode.CLOCK_HORIZON in outcome(check(FailsBeyondHorizon(asserts=asserts)))
+    assert check(FailsBeyondHorizon(asserts=asserts), engine="asyncio").violated
 
 
 class Database(Shared):

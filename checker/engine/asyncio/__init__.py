@@ -15,8 +15,8 @@ It does not use `engine.tables`: there, a node's step cannot read shared state.
 - `snapshots`, `shared_state`: the shared state without types, and which fields a step reads.
 - `rows`, `direct`: the memoised steps of a machine, and of services, actions and properties.
 - `moves`, `faults`, `tables`: races within one turn of the loop, budgets, and the product of the machines.
-- `declaration`, `view`, `hangs`, `fairness`: the interface to the tools, deadlocks behind polling, and the conditions
-  of a fair process.
+- `declaration`, `view`, `hangs`, `horizon`, `fairness`: the interface to the tools, deadlocks behind polling, waits for
+  a stopped clock, and the conditions of a fair process.
 - `observer`, `story`, `stacks`: replay a trace on one loop, to tell what each task does.
 - `blocking/`: runs a plain `def` in a forked interpreter, and presents its requests as a coroutine.
 - `threads`, `interpreter`: the jobs of executors; experiments that test the heap key's assumptions on an untested

@@ -15,12 +15,14 @@ from attrs import evolve
 from checker.engine.asyncio.context import Context, Facts
 from checker.engine.asyncio.fairness import Obligations
 from checker.engine.asyncio.faults import read_budgets, read_pauses
+from checker.engine.asyncio.horizon import is_stopped_by_horizon
 from checker.engine.asyncio.interpreter import require_known_interpreter
 from checker.engine.asyncio.run import Instance
 from checker.engine.asyncio.shared_state import Layout
 from checker.engine.asyncio.snapshots import freeze, thaw
 from checker.engine.asyncio.tables import Argument, Configuration, Label, Tables
 from checker.engine.asyncio.view import TabulatedView
+from checker.engine.reference.clocks import CLOCK, service_types
 from checker.frontend.declared import Action, Declaration, Fairness, Property
 from checker.frontend.display.show import show
 from checker.frontend.marks import Marked, list_service_lemmas
@@ -189,7 +191,12 @@ def tabulate(
         properties.append(
             built_in(END, "sometimes", doc, lambda s: can_count_as_end(tables, s) and tables.has_ended(s))
         )
-    has_stopped = built_in("all_ended", "always", "", lambda s: tables.has_failed(s) or tables.has_ended(s))
+    has_clock = bool(service_types(written, CLOCK))
+
+    def may_stop(state: Configuration) -> bool:
+        is_over = tables.has_failed(state) or tables.has_ended(state)
+        return is_over or (has_clock and is_stopped_by_horizon(tables, state))
+
     start = Parameter("number", IntType(0, None), function=lambda _: range(len(tables.initial())))
     return evolve(
         written,
@@ -198,7 +205,7 @@ def tabulate(
         actions=tuple(_list_actions(tables, marked)),
         properties=tuple(properties),
         lemmas=tuple(map(adapt, (*written.lemmas, *_list_service_lemmas(layout.cls)))),
-        final=(has_stopped, *map(adapt, written.final)),
+        final=(built_in("all_ended", "always", "", may_stop), *map(adapt, written.final)),
         boundary=tuple(map(adapt, written.boundary)),
         fairness=(*written.fairness, *_list_fairness(marked)),
         tabulation=tabulation,

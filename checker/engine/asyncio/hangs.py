@@ -8,8 +8,9 @@ that only a crash ends is a hang.
 A component needs no verdict here if it has a final state, if it has no step, which the search itself reports, or if a
 step leaves the stored states, which the result reports as a bound. Any other is a deadlock, unless a process is in a
 loop that is meant to be endless, time could end the wait, or the processes write and can never end, as a server does.
-These cases get a warning, except that endless loops which write are ordinary work. If only daemons remain
-and they change nothing, they count as ended, even if an action could still wake them.
+These cases get a warning, except that endless loops which write are ordinary work. `horizon.py` decides whether a `Clock`
+has only stopped too early. If only daemons remain and they change nothing, they count as ended, even if an action could
+still wake them.
 
 The search must be complete. `temporal/hidden_deadlocks.py` does the same for lowered processes, with the same
 activities and warnings. Its classifier reads the lowering's graph of awaits; this one has only the recorded status of
@@ -26,6 +27,7 @@ from operator import attrgetter
 from attrs import evolve
 
 from checker.engine.asyncio.declaration import END, Tabulation, can_count_as_end
+from checker.engine.asyncio.horizon import goes_on_later
 from checker.engine.asyncio.loop import WaitKind
 from checker.engine.asyncio.tables import Configuration
 from checker.engine.reference.hangs import DAEMON_ADVICE, Activity, warn_of_hang
@@ -148,6 +150,8 @@ class HangFinder:
         waits = self._tabulation.view.whereabouts(component[0])
         if activity is not Activity.DEADLOCKED:
             self._warnings.setdefault(activity, warn_of_hang(activity, waits))
+            return None
+        if goes_on_later(self._tables, component[0]):
             return None
         headline = "no process can ever get past its wait, although steps repeat forever:"
         why = (headline, *(f"  {line}" for line in waits), DAEMON_ADVICE)

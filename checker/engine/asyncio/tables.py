@@ -285,10 +285,12 @@ class Tables:
     def _is_stuck(self, state: Configuration, transitions: Sequence[Transition]) -> bool:
         """True if a process has work left, and nothing but a fault can change the state."""
         return not any(
-            self._is_change(state, after)
-            and (not self.actions[action].fault if action < len(self.actions) else action < self._first_fault)
-            for action, _, after in transitions
+            self._is_change(state, after) and not self.is_fault(action) for action, _, after in transitions
         ) and not self.have_returned(state)
+
+    def is_fault(self, action: int) -> bool:
+        """True for an action that is declared as a fault, and for the steps that inject one into a process."""
+        return self.actions[action].fault if action < len(self.actions) else action >= self._first_fault
 
     def _is_change(self, state: Configuration, after: Configuration) -> bool:
         """True unless a step stutters, or is the first half of a poll that changes nothing."""
