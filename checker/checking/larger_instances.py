@@ -19,10 +19,11 @@ from checker.frontend.constants import constants_in, defaults_of
 from checker.frontend.reader import written_types
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source
-from checker.lang.bounds import SizeOf
+from checker.lang.arithmetic import evaluate_bound
+from checker.lang.bounds import Between, SizeOf
 from checker.lang.claims import Claim, find_claims, format_claim
 from checker.lang.errors import CallError, Errors, SpecError
-from checker.lang.hints import field_hints, type_arguments
+from checker.lang.hints import Place, field_hints, type_arguments
 from checker.lang.model import Model, constants_of, resolver
 from checker.lang.protocol import N, NodeProtocol
 from checker.result.larger import Larger
@@ -105,11 +106,24 @@ def without_in_flight(larger: Larger) -> Larger:
 
 
 def raise_bounds(model: Model[Any], larger: Larger) -> Model[Any] | None:
-    """Return the model with larger constants, or None if its class rejects them."""
+    """Return the model with larger constants, or None if its class or the range of a size rejects them."""
     try:
-        return cast("Model[Any]", attrs.evolve(cast(Any, model), **dict(larger)))
+        raised = cast("Model[Any]", attrs.evolve(cast(Any, model), **dict(larger)))
     except Exception:
         return None  # the class validates its own constants
+    is_excluded = any(_is_excluded_size(raised, name) and n != getattr(model, name) for name, n in larger)
+    return None if is_excluded else raised
+
+
+def _is_excluded_size(model: Model[Any], name: str) -> bool:
+    """True for a size outside its `Between`. The user may ask for such a size, but no follow-up search chooses it."""
+    marks = getattr(field_hints(type(model)).get(name), "__metadata__", ())
+    limits = next((mark for mark in marks if isinstance(mark, Between)), None)
+    if limits is None or not list_sorts(type(model), name):
+        return False
+    constants, place = constants_of(model), Place(f"constant `{name}`", lambda: None)
+    low, high = (evaluate_bound(bound, constants, place) for bound in (limits.low, limits.high))
+    return not low <= constants[name] <= high
 
 
 def valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:

@@ -10,7 +10,7 @@ import attrs
 
 from checker.frontend.declared import Constant
 from checker.lang import freezing, source
-from checker.lang.bounds import Between, SizeOf
+from checker.lang.bounds import SizeOf
 from checker.lang.errors import CallError, Errors
 from checker.lang.freezing import Misfit, freeze
 from checker.lang.guesses import Guesses, Observed
@@ -60,14 +60,10 @@ def _resolve_constants(
     types: dict[str, FiniteType] = {}
     for name, observed in seen.items():
         place = Place(f"constant `{name}`", partial(source.at_field, cls, name))
-        marks = {type(mark) for mark in getattr(hints[name], "__metadata__", ())}
-        if SizeOf in marks and Between not in marks:
-            kind: FiniteType = IntType(1, None)
+        if any(isinstance(mark, SizeOf) for mark in getattr(hints[name], "__metadata__", ())):
+            types[name] = IntType(1, None)
         else:
-            kind = resolver.resolve(hints[name], place, bounded=False, seen=observed, errors=errors)
-        if SizeOf in marks and isinstance(kind, IntType) and (kind.low or 0) < 1:
-            kind = IntType(1, kind.high)  # no sort is empty
-        types[name] = kind
+            types[name] = resolver.resolve(hints[name], place, bounded=False, seen=observed, errors=errors)
     return types
 
 

@@ -300,20 +300,6 @@ def test_constants_have_their_types_values_and_defaults() -> None:
     }
 
 
-@frozen
-class Limited(Everything):
-    size: Annotated[Size[Node], Between("least", 3)] = 2
-    least: int = 0
-
-
-def test_a_size_must_lie_between_its_bounds() -> None:
-    types = {constant.name: constant.type for constant in declare(Limited()).constants}
-    assert types["size"] == IntType(1, 3)
-    for size in (1, 4):
-        with pytest.raises(CallError, match=f"the constant size = {size} is not one of"):
-            declare(Limited(least=2, size=size))
-
-
 # -- overrides --
 
 

@@ -26,7 +26,7 @@ from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.lowering.reachable import Reachable
 from checker.lang import source
-from checker.lang.errors import CallError, SpecError
+from checker.lang.errors import QuorateError, SpecError
 from checker.lang.plain import is_guessed, is_partial
 from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import IntType, MapType, SeqType, SetType, SortType
@@ -195,15 +195,17 @@ def _other_instance(declaration: Declaration, free: FreeConstants) -> Declaratio
     model = cast(Any, declaration.model)
     fields = attrs.fields(type(model))
     values = {field.alias or field.name: getattr(model, field.name) for field in fields}
-    highest = {constant.name: getattr(constant.type, "high", None) for constant in declaration.constants}
-    size_steps = {name: -1 if values[name] == highest[name] else 1 for name in free.sizes if name in values}
-    failed: object = None
+    failed: QuorateError | Exception | None = None
     for step in (1, -1):  # a constant may already be at the maximum of its type
-        other = {name: value + size_steps.get(name, step) for name, value in values.items() if name in free}
+        other = {
+            name: value + (1 if name in free.sizes else step)
+            for name, value in values.items()
+            if name in free
+        }
         try:
             return declare_with_caps(type(model)(**{**values, **other}), declaration)
         except Exception as error:  # a spec's constructor may raise anything
-            failed = error.problem.what if isinstance(error, SpecError | CallError) else error
+            failed = error
     raise SpecError(
         CODE,
         f"`{type(model).__name__}` does not allow every value of {', '.join(free.names)}: {failed}",

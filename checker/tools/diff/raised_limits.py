@@ -10,8 +10,9 @@ from checker.checking.larger_instances import list_sizes
 from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source
+from checker.lang.bounds import Between
 from checker.lang.extensions import method_hints
-from checker.lang.hints import type_arguments
+from checker.lang.hints import field_hints, type_arguments
 from checker.lang.introspection import signature
 from checker.lang.model import Model, constants_of, initial
 from checker.lang.plain import is_guessed
@@ -80,6 +81,9 @@ class FaultLimits:
             kind, mark = constant.type, relaxed_constants(type(code.model)).get(constant.name)
             if isinstance(kind, IntType) and kind.high is not None and not is_guessed(kind):
                 wanted = min(wanted, kind.high)
+            # The type of a size leaves out its bounds.
+            marks = getattr(field_hints(type(code.model)).get(constant.name), "__metadata__", ())
+            wanted = min([wanted, *(x.high for x in marks if isinstance(x, Between) and type(x.high) is int)])
             if mark is not None and constant.value < mark.value:
                 wanted = min(wanted, mark.value - 1)
         return wanted

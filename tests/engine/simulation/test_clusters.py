@@ -5,10 +5,11 @@ from contextlib import suppress
 from functools import cache
 from itertools import count
 from pathlib import Path
+from typing import Annotated
 
 import pytest
 from click.testing import CliRunner
-from quorate import Cluster, Goal, evolve, frozen
+from quorate import Between, Cluster, Goal, NodeId, Size, evolve, frozen
 
 from checker.api import check
 from checker.checking.simulation import Simulation
@@ -126,6 +127,17 @@ def test_an_unusual_spec_raises_no_false_alarm(cls, note):
     assert simulation.list_attempts()
     assert all(code is NoteCode.BEYOND_CLAIMS for code in codes(simulation))
     assert note in " ".join(simulation.list_diagnostics())
+
+
+@frozen
+class AtMostThreeNodes(epochs.NeedsFourNodes):
+    nodes: Annotated[Size[NodeId], Between(2, 3)] = 2
+
+
+def test_the_range_of_a_size_limits_the_simulated_clusters():
+    simulation, result = simulate(AtMostThreeNodes, 2_000)
+    assert result is None
+    assert {attempt.sample.nodes for attempt in simulation.list_attempts()} == {2, 3}
 
 
 def test_a_guard_that_only_refuses_steps_is_a_bound():

@@ -10,6 +10,7 @@ from quorate import Between, Model, Shared, Size, Sort, action, always, frozen
 
 from checker.api import check_model as check
 from checker.api import prove_model as prove
+from checker.checking.larger_instances import raise_bounds
 from checker.engine.declare import declare
 from checker.engine.search.options import CheckOptions
 from checker.lang.errors import SpecError
@@ -122,15 +123,19 @@ class Votes(Model[State]):
     def each_votes_once(self, s: State) -> bool:
         return len(s.voters) <= self.nodes
 
-    @always
-    def is_small(self, s: State) -> bool:
-        return self.nodes <= 3
+
+@frozen
+class ThreeVotes(Votes):
+    nodes: Annotated[Size[Node], Between("least", 3)] = 3
+    least: int = 3
 
 
-def test_a_size_at_its_upper_bound_does_not_prevent_a_proof_for_any_size():
-    result = prove(Votes(), any_size=True, deadlock=False, find_lemmas=False)
+@pytest.mark.parametrize("model", [Votes(), ThreeVotes(), Votes(nodes=4)], ids=repr)
+def test_the_range_of_a_size_limits_only_the_sizes_that_quorate_chooses(model):
+    result = prove(model, any_size=True, deadlock=False, find_lemmas=False)
     assert result["each_votes_once"].verdict.evidence is Evidence.PROVED_ANY
-    assert result["is_small"].verdict.evidence is Evidence.UNKNOWN  # the proof does not assume the bound
+    assert raise_bounds(model, (("nodes", 5),)) is None
+    assert (raise_bounds(model, (("nodes", 2),)) is None) is isinstance(model, ThreeVotes)
 
 
 def test_a_helper_and_its_caller_may_name_two_lists_alike():
