@@ -47,6 +47,7 @@ from checker.tools.assumptions.audit import audit
 MAX_VALUE_LENGTH = 4000
 """Maximum number of characters in an answer that is a value or numbers."""
 
+_SCALARS = re.compile("0|-?[1-9][0-9]*"), re.compile("(?i)true|false")
 _LITERAL_NODES = ast.Name | ast.Constant | ast.Set | ast.Dict | ast.List | ast.Tuple | ast.Call | ast.USub
 
 HAS_PROCESSES = sys.platform not in ("emscripten", "wasi")
@@ -134,6 +135,8 @@ def _is_readable(answer: str, actual: str) -> bool:
     """True if an answer is written like the actual value, so that a difference is not just one of notation."""
     if "none" in (answer.lower(), actual.lower()):
         return answer.lower() == "none" or _is_literal(answer)
+    if notation := next((each for each in _SCALARS if each.fullmatch(actual)), None):
+        return notation.fullmatch(answer) is not None
     opening, closing = actual[:1], actual[-1:]
     if opening in "([{":
         if (answer[:1], answer[-1:]) != (opening, closing):
@@ -151,7 +154,7 @@ def _is_literal(text: str) -> bool:
     except (SyntaxError, ValueError, RecursionError, MemoryError):
         return False
     nodes = (node for node in ast.walk(tree) if isinstance(node, ast.expr | ast.unaryop))
-    return all(isinstance(node, _LITERAL_NODES | ast.UnaryOp) for node in nodes)
+    return "#" not in text and all(isinstance(node, _LITERAL_NODES | ast.UnaryOp) for node in nodes)
 
 
 def select_path(state: Any, path: str) -> Any:
@@ -169,22 +172,25 @@ def is_same_value(answer: str, actual: str) -> bool:
     """True if two texts denote the same value, ignoring spaces, quotes, case and the order of a set's members."""
     texts = (re.sub("''|\"\"", "ε", text) for text in (answer, actual))  # or `['']` would equal `[]`
     left, right = (re.sub(rf"[\s{QUOTES}]", "", text).lower() for text in texts)
-    members = _split_members(left)
-    return left == right or (members is not None and members == _split_members(right))
+    return _parse_brackets(left) == _parse_brackets(right)
 
 
-def _split_members(text: str) -> list[str] | None:
-    """Return the sorted members of a set literal, or None if the text is not a set."""
-    if text[:1] != "{" or text[-1:] != "}":
-        return None
-    members, depth = [""], 0
-    for char in text[1:-1]:
-        depth += (char in "([{") - (char in ")]}")
-        if char == "," and depth == 0:
-            members.append("")
+def _parse_brackets(text: str) -> list[list[str]]:
+    """Return the items in each open bracket. Closed ones become text, without a final comma, and sorted if a set."""
+    stack = [[""]]
+    for char in text:
+        if char in "([{":
+            stack[-1][-1] += char
+            stack.append([""])
+        elif char in ")]}" and len(stack) > 1:
+            *items, last = stack.pop()
+            items += [last] if last else []
+            stack[-1][-1] += ",".join(sorted(items) if char == "}" else items) + char
+        elif char == ",":
+            stack[-1].append("")
         else:
-            members[-1] += char
-    return sorted(members)
+            stack[-1][-1] += char
+    return stack
 
 
 # -- reach a state --

@@ -6,7 +6,7 @@ import pytest
 
 from checker.lang.errors import CallError
 from checker.teaching.exercise import find_exercise
-from checker.teaching.grading import grade_answer
+from checker.teaching.grading import _is_readable, grade_answer, is_same_value
 from tests.teaching.manual import quorate
 
 
@@ -17,11 +17,11 @@ from tests.teaching.manual import quorate
             "one-vote",
             ["n1.", '"n1"', "“n1”.", "`N1`", "nodes[n3].voted_for = n1"],
             ["n2.", '"n3"', "None", "n11"],
-            ["", "it is n1", "n1, n2", "{n1}", "n1;", "Node.n1", "not n2"],
+            ["", "it is n1", "n1, n2", "{n1}", "n1;", "Node.n1", "not n2", "n1 # by rule 2"],
         ),
         (
             "what-the-manager-knows",
-            ["{'rm2'}", '"{rm2}".'],
+            ["{'rm2'}", "{rm2,}", '"{rm2}".'],
             ["{}", "{rm1, rm2}."],
             ["rm2", "[rm2]", "{rm2", "{rm1 rm2}"],
         ),
@@ -35,6 +35,21 @@ def test_a_prediction_is_read_or_refused(name, right, wrong, unreadable):
     for answer in unreadable:
         with pytest.raises(CallError, match="cannot be read"):
             grade_answer(exercise, answer)
+
+
+def test_order_matters_only_in_sequences_at_any_depth():
+    assert is_same_value("{n2: {b, a}, n1: (1, 2,)}", "{n1: (1, 2), n2: {a, b}}")
+    for other in ("{n1: (2, 1)}", "{n1: (1, 2)", "{n1: [1, 2]}", "{n1: (12)}", "{n1: (1,, 2)}"):
+        assert not is_same_value(other, "{n1: (1, 2)}")
+
+
+def test_a_number_or_a_truth_value_has_one_notation():
+    assert [each for each in ("3", "-1", "None", "2.0", "two") if _is_readable(each, "2")] == [
+        "3",
+        "-1",
+        "None",
+    ]
+    assert [each for each in ("false", "yes", "1") if _is_readable(each, "True")] == ["false"]
 
 
 def test_a_step_number_is_read_in_a_sentence():
