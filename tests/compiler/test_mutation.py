@@ -144,6 +144,11 @@ NOT_EXACT = {
     "s.n = depth([0] * 12)": "stuck",
     "s.st.add(3)\nfor k in s.st:\n    s.m = 7 + (k == 2)\n    break": "raises",
     "s.st.add(3)\nfor k in s.st:\n    s.m = 7 + (k == 2)": "raises",
+    # writes that commute with themselves, but not with each other or with a read
+    "s.st.add(3)\nfor k in s.st:\n    if k == 3:\n        s.m = 7\n    else:\n        s.m += 1": "raises",
+    "s.st.add(3)\ns.m = 0\nfor k in s.st:\n    if s.m < 1:\n        s.m += k": "raises",
+    "s.st.add(3)\nseen = {9}\nfor k in s.st:\n    if k == 3:\n        seen.add(8)\n    else:\n"
+    "        seen.discard(8)\ns.m = len(seen)": "raises",
     "s.queue[-3].v = 7": "raises",
     "s.queue[s.n - 4].log.append(1)": "raises",
     "s.m = max([(1, s.a), (1, s.b), (2, s.a)])[0]": "raises",
