@@ -177,7 +177,7 @@ class Store:
 
     @TranslatedErrors()
     def delete(self, key: str, *, revision: int | None = None) -> bool:
-        """Delete a key. Return False if it did not exist.
+        """Delete a key. Return False if it did not exist, which only a `store` can tell.
 
         Raises:
             ConditionFailed: if the key exists and is not at `revision`.
