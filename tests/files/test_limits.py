@@ -271,14 +271,14 @@ def test_a_large_history_may_be_on_one_line(template: str, tmp_path: Path) -> No
 
 def test_a_compressed_journal_may_have_a_long_line(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     from checker.cli.journals import is_journal
-    from impl.storage.journal_reader import _lines
+    from impl.storage.journal_reader import _parse_lines
 
     monkeypatch.setattr(text, "MAX_LINE", 100)
     lines = [{"format": "quorate-journal"}, {"snapshot": "x" * 1000}]
     file = tmp_path / "journal.jsonl.gz"
     file.write_bytes(gzip.compress("".join(f"{json.dumps(line)}\n" for line in lines).encode()))
     assert is_journal(str(file))
-    assert list(_lines(file)) == lines
+    assert list(_parse_lines(file)) == lines
 
 
 def test_a_journal_as_its_node_wrote_it_has_no_size_limit(
