@@ -22,15 +22,13 @@ from checker.compiler.ir.nodes import Expr, For, Qualifier, Where
 from checker.compiler.ir.program import Program
 from checker.lang.collections import subsets
 from checker.lang.types import (
+    VALUE_CLASSES,
     BagType,
-    BoolType,
+    EnumType,
     FiniteType,
-    IntType,
-    MapType,
-    NoneType,
+    RecordType,
     SeqType,
-    SetType,
-    TupleType,
+    SortType,
     UnionType,
 )
 from checker.lang.values import Bag, Map
@@ -241,25 +239,13 @@ def type_test(type_: FiniteType) -> Callable[[Any], bool]:
     a union.
     """
     match type_:
-        case BoolType():
-            cls: Any = bool
-        case IntType():
-            cls = int
-        case NoneType():
-            cls = type(None)
-        case TupleType() | SeqType():
-            cls = tuple
-        case SetType():
-            cls = frozenset
-        case MapType():
-            cls = Map
-        case BagType():
-            cls = Bag
         case UnionType():
             tests = [type_test(option) for option in type_.options]
             return lambda value: any(test(value) for test in tests)
+        case EnumType() | SortType() | RecordType():
+            cls: type[Any] = type_.cls
         case _:
-            cls = type_.cls
+            cls = VALUE_CLASSES[type(type_)]
     return lambda value: type(value) is cls
 
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from checker.lang.errors import InternalError
 from checker.lang.types import (
+    VALUE_CLASSES,
     BagType,
     BoolType,
     EnumType,
@@ -27,7 +28,7 @@ from checker.lang.types import (
     TupleType,
     UnionType,
 )
-from checker.lang.values import Bag, Map, number_of
+from checker.lang.values import number_of
 
 Key = Callable[[Any], Any]
 
@@ -83,19 +84,7 @@ def python_class(type_: FiniteType) -> type[Any]:
         case EnumType(cls=cls) | SortType(cls=cls) | RecordType(cls=cls):
             return cls
         case _:
-            return _CLASSES[type(type_)]
-
-
-_CLASSES: dict[type[Any], type[Any]] = {
-    NoneType: type(None),
-    BoolType: bool,
-    IntType: int,
-    TupleType: tuple,
-    SeqType: tuple,
-    SetType: frozenset,
-    MapType: Map,
-    BagType: Bag,
-}
+            return VALUE_CLASSES[type(type_)]
 
 
 @cache
