@@ -36,7 +36,6 @@ place* modify the target of their first pointer.
 
     append (Seq)            in place: (w, T *sequence, Item item)
     at (Seq)                (w, T sequence, int64_t index) -> const pointer to the stored item
-    concat (Seq)            (w, T a, T b) -> T
     slice (Seq)             (T sequence, int64_t low, int64_t high) -> T; INT64_MAX if `high` is omitted
 
     slot (Map)              (w, Key key) -> int: the index into `at`; `unrank (Key)` is the inverse

@@ -55,19 +55,6 @@ return &sequence->item[index];"""
     )
 
 
-def _concat(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    body = f"""
-if (a->length + b->length > {layouts.capacity(type_)}) escape(w);
-for (int i = 0; i < a->length; i++) out->item[i] = a->item[i];
-for (int i = 0; i < b->length; i++) out->item[a->length + i] = b->item[i];
-out->length = a->length + b->length;"""
-    result, parameters = layouts.result(type_)
-    operands = [_sequence_parameter(layouts, type_, "a"), _sequence_parameter(layouts, type_, "b")]
-    return build_function(
-        _function_name(layouts, "concat", type_), result, [*parameters, *operands], body, escapes=True
-    )
-
-
 def _slice(layouts: BaseLayouts, type_: SeqType) -> Definition:
     body = """
 int64_t length = sequence->length;
@@ -108,7 +95,6 @@ HANDLERS: OperationHandlers = {
     ("has", "sequence"): _has,
     ("append", "sequence"): _append,
     ("at", "sequence"): _at,
-    ("concat", "sequence"): _concat,
     ("slice", "sequence"): _slice,
     ("slot", "map"): _slot,
     ("has", "map"): _has_key,

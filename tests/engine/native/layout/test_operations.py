@@ -111,7 +111,6 @@ def of_sequences(layouts: Layouts, kind: SeqType) -> Iterator[Case]:
     yield Operation("has", (kind,), (kind, item), BOOL), lambda a, x: x in a
     yield Operation("append", (kind,), (kind, item), kind, True), fits(lambda a, x: (*a, x))
     yield Operation("empty", (kind,), (), kind), tuple
-    yield Operation("concat", (kind,), (kind, kind), kind), fits(lambda a, b: a + b)
     yield Operation("slice", (kind,), (kind, INT, INT), kind), lambda a, low, high: a[low:high]
     yield Operation("at", (kind,), (kind, INT), item, pointer=True), at
 
@@ -223,7 +222,7 @@ STRATEGIES: dict[Any, st.SearchStrategy[Any]] = {}
 WIDE = {"narrow", "slice", "at"}
 NAMES = [
     "equal", "order", "rank", "unrank", "has", "add", "remove", "size", "empty", "every", "union",
-    "intersection", "difference", "symmetric", "subset", "append", "at", "concat", "slice", "slot",
+    "intersection", "difference", "symmetric", "subset", "append", "at", "slice", "slot",
     "next", "count", "put", "take", "plus", "minus", "included", "total", "support", "is", "as", "coerce", "narrow",
 ]  # fmt: skip
 
