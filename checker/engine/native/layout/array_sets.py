@@ -9,10 +9,6 @@ from checker.engine.native.layout.conversions import narrow_for_storage
 from checker.lang.types import SetType
 
 
-def _function_name(layouts: BaseLayouts, operation: str, type_: SetType) -> str:
-    return f"{operation}_{layouts.label(type_)}"
-
-
 def _pointer_parameter(layouts: BaseLayouts, type_: SetType, name: str) -> str:
     return f"const {layouts.name(type_)} *{name}"
 
@@ -25,7 +21,7 @@ def _item_parameter(layouts: BaseLayouts, type_: SetType) -> tuple[str, str]:
 def _define_lower_bound(layouts: BaseLayouts, type_: SetType) -> str:
     """Define the C function that finds the first index whose item is not less than a given item; return its name."""
     parameter, value = _item_parameter(layouts, type_)
-    name = _function_name(layouts, "place_in", type_)
+    name = layouts.function_name("place_in", type_)
     test = emit_comparison(layouts, type_.item, "set->item[place]", value)
     body = f"int place = 0;\nwhile (place < set->length && {test} < 0) place++;\nreturn place;"
     return layouts.add_definition(
@@ -38,7 +34,7 @@ def _has(layouts: BaseLayouts, type_: SetType) -> Definition:
     order = emit_comparison(layouts, type_.item, "set->item[place]", value)
     body = f"int place = {_define_lower_bound(layouts, type_)}(set, item);\nreturn place < set->length && {order} == 0;"
     return build_function(
-        _function_name(layouts, "has", type_),
+        layouts.function_name("has", type_),
         "bool",
         [_pointer_parameter(layouts, type_, "set"), parameter],
         body,
@@ -55,7 +51,7 @@ if (set->length == {layouts.capacity(type_)}) escape(w);
 for (int i = set->length++; i > place; i--) set->item[i] = set->item[i - 1];
 set->item[place] = {narrow_for_storage(layouts, type_.item, value)};"""
     parameters = [f"{layouts.name(type_)} *set", parameter]
-    return build_function(_function_name(layouts, "add", type_), "void", parameters, body, escapes=True)
+    return build_function(layouts.function_name("add", type_), "void", parameters, body, escapes=True)
 
 
 def _remove(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -67,7 +63,7 @@ if (place == set->length || {order} != 0) return;
 set->length--;
 for (int i = place; i < set->length; i++) set->item[i] = set->item[i + 1];"""
     parameters = [f"{layouts.name(type_)} *set", parameter]
-    return build_function(_function_name(layouts, "remove", type_), "void", parameters, body)
+    return build_function(layouts.function_name("remove", type_), "void", parameters, body)
 
 
 def _next(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -79,11 +75,11 @@ if (*cursor >= set->length) return false;
 *item = {"" if scalar else "&"}set->item[(*cursor)++];
 return true;"""
     parameters = [_pointer_parameter(layouts, type_, "set"), "int *cursor", target]
-    return build_function(_function_name(layouts, "next", type_), "bool", parameters, body)
+    return build_function(layouts.function_name("next", type_), "bool", parameters, body)
 
 
 def _empty(layouts: BaseLayouts, type_: SetType) -> Definition:
-    return build_function(_function_name(layouts, "empty", type_), *layouts.result(type_), "out->length = 0;")
+    return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
 def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -91,7 +87,7 @@ def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
     infinite.
     """
     return build_function(
-        _function_name(layouts, "every", type_),
+        layouts.function_name("every", type_),
         *layouts.result(type_),
         "(void)out;\nescape(w);",
         escapes=True,
@@ -100,7 +96,7 @@ def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
 
 def _size(layouts: BaseLayouts, type_: SetType) -> Definition:
     return build_function(
-        _function_name(layouts, "size", type_),
+        layouts.function_name("size", type_),
         "int64_t",
         [_pointer_parameter(layouts, type_, "set")],
         "return set->length;",
@@ -134,7 +130,7 @@ out->length = length;"""
     result, parameters = layouts.result(type_)
     operands = [_pointer_parameter(layouts, type_, "a"), _pointer_parameter(layouts, type_, "b")]
     return build_function(
-        _function_name(layouts, operation, type_), result, [*parameters, *operands], body, escapes=escapes
+        layouts.function_name(operation, type_), result, [*parameters, *operands], body, escapes=escapes
     )
 
 
@@ -153,7 +149,7 @@ for (int i = 0, j = 0; i < a->length; i++, j++) {{
 }}
 return true;"""
     operands = [_pointer_parameter(layouts, type_, "a"), _pointer_parameter(layouts, type_, "b")]
-    return build_function(_function_name(layouts, "subset", type_), "bool", operands, body)
+    return build_function(layouts.function_name("subset", type_), "bool", operands, body)
 
 
 HANDLERS: OperationHandlers = {

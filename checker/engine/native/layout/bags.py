@@ -9,10 +9,6 @@ from checker.engine.native.layout.conversions import narrow_for_storage
 from checker.lang.types import BagType, SetType
 
 
-def _function_name(layouts: BaseLayouts, operation: str, type_: BagType) -> str:
-    return f"{operation}_{layouts.label(type_)}"
-
-
 def _bag_parameter(layouts: BaseLayouts, type_: BagType, name: str = "bag") -> str:
     return layouts.parameter(type_, name)
 
@@ -30,7 +26,7 @@ def _compare_entry(layouts: BaseLayouts, type_: BagType) -> str:
 
 def _call_lower_bound(layouts: BaseLayouts, type_: BagType) -> str:
     """Return a C call that finds the first entry whose item is not less than the parameter `item`."""
-    name = _function_name(layouts, "place_in", type_)
+    name = layouts.function_name("place_in", type_)
     body = f"""
 int place = 0;
 while (place < bag->length && {_compare_entry(layouts, type_)} < 0) place++;
@@ -42,7 +38,7 @@ return place;"""
 
 
 def _empty(layouts: BaseLayouts, type_: BagType) -> Definition:
-    return build_function(_function_name(layouts, "empty", type_), *layouts.result(type_), "out->length = 0;")
+    return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
 def _count(layouts: BaseLayouts, type_: BagType) -> Definition:
@@ -50,13 +46,13 @@ def _count(layouts: BaseLayouts, type_: BagType) -> Definition:
 int place = {_call_lower_bound(layouts, type_)};
 return place < bag->length && {_compare_entry(layouts, type_)} == 0 ? bag->entry[place].count : 0;"""
     parameters = [_bag_parameter(layouts, type_), _item_parameter(layouts, type_)]
-    return build_function(_function_name(layouts, "count", type_), "int64_t", parameters, body)
+    return build_function(layouts.function_name("count", type_), "int64_t", parameters, body)
 
 
 def _has(layouts: BaseLayouts, type_: BagType) -> Definition:
     body = f"return {layouts.call('count', type_, 'bag', 'item')} > 0;"
     parameters = [_bag_parameter(layouts, type_), _item_parameter(layouts, type_)]
-    return build_function(_function_name(layouts, "has", type_), "bool", parameters, body)
+    return build_function(layouts.function_name("has", type_), "bool", parameters, body)
 
 
 def _put(layouts: BaseLayouts, type_: BagType) -> Definition:
@@ -73,7 +69,7 @@ if (place == bag->length || {_compare_entry(layouts, type_)} != 0) {{
 if (copies > INT32_MAX - bag->entry[place].count) escape(w);
 bag->entry[place].count += (int32_t)copies;"""
     parameters = [f"{layouts.name(type_)} *bag", _item_parameter(layouts, type_), "int64_t copies"]
-    return build_function(_function_name(layouts, "put", type_), "void", parameters, body, escapes=True)
+    return build_function(layouts.function_name("put", type_), "void", parameters, body, escapes=True)
 
 
 def _take(layouts: BaseLayouts, type_: BagType) -> Definition:
@@ -88,7 +84,7 @@ if (bag->entry[place].count > 0) return;
 bag->length--;
 for (int i = place; i < bag->length; i++) bag->entry[i] = bag->entry[i + 1];"""
     parameters = [f"{layouts.name(type_)} *bag", _item_parameter(layouts, type_), "int64_t copies"]
-    return build_function(_function_name(layouts, "take", type_), "void", parameters, body, escapes=True)
+    return build_function(layouts.function_name("take", type_), "void", parameters, body, escapes=True)
 
 
 def _entry_argument(layouts: BaseLayouts, type_: BagType) -> str:
@@ -118,7 +114,7 @@ def _binary_operation(
 ) -> Definition:
     result, parameters = layouts.result(type_)
     operands = [_bag_parameter(layouts, type_, "a"), _bag_parameter(layouts, type_, "b")]
-    name = _function_name(layouts, operation, type_)
+    name = layouts.function_name(operation, type_)
     return build_function(name, result, [*parameters, *operands], body, escapes=escapes)
 
 
@@ -129,7 +125,7 @@ for (int i = 0; i < a->length; i++)
     if (a->entry[i].count > {count}) return false;
 return true;"""
     operands = [_bag_parameter(layouts, type_, "a"), _bag_parameter(layouts, type_, "b")]
-    return build_function(_function_name(layouts, "included", type_), "bool", operands, body)
+    return build_function(layouts.function_name("included", type_), "bool", operands, body)
 
 
 def _total(layouts: BaseLayouts, type_: BagType) -> Definition:
@@ -138,7 +134,7 @@ int64_t total = 0;
 for (int i = 0; i < bag->length; i++) total += bag->entry[i].count;
 return total;"""
     return build_function(
-        _function_name(layouts, "total", type_), "int64_t", [_bag_parameter(layouts, type_)], body
+        layouts.function_name("total", type_), "int64_t", [_bag_parameter(layouts, type_)], body
     )
 
 
@@ -151,7 +147,7 @@ if (*cursor >= bag->length) return false;
 *item = {"" if scalar else "&"}bag->entry[(*cursor)++].item;
 return true;"""
     parameters = [_bag_parameter(layouts, type_), "int *cursor", target]
-    return build_function(_function_name(layouts, "next", type_), "bool", parameters, body)
+    return build_function(layouts.function_name("next", type_), "bool", parameters, body)
 
 
 def _support(layouts: BaseLayouts, type_: BagType) -> Definition:

@@ -114,6 +114,10 @@ class BaseLayouts(ABC):
             preferred = preferred[:40].rstrip("_") + "_etc"
         return self.names.name(("type", shape), preferred)
 
+    def function_name(self, operation: str, type_: FiniteType) -> str:
+        """Return the name of the C function that implements an operation on a type."""
+        return f"{operation}_{self.label(type_)}"
+
     def exact_label(self, type_: FiniteType) -> str:
         """Return a type's name for use in C identifiers. Unlike `label`, it distinguishes types with
         different bounds.

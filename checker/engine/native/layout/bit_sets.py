@@ -26,10 +26,6 @@ def _rank(layouts: BaseLayouts, type_: SetType) -> str:
     return emit_rank(layouts, type_.item, layouts.dereference(type_.item, "item"))
 
 
-def _function_name(layouts: BaseLayouts, operation: str, type_: SetType) -> str:
-    return f"{operation}_{layouts.label(type_)}"
-
-
 def _bit(layouts: BaseLayouts, type_: SetType, rank: str) -> tuple[str, str]:
     """Return C expressions for the word that contains a rank's bit and for that bit's mask."""
     if layouts.representation(type_) == "bits":
@@ -44,7 +40,7 @@ def _has(layouts: BaseLayouts, type_: SetType) -> Definition:
     range_check = "" if is_always_in_range(layouts, type_.item) else "rank >= 0 && "
     body = f"int rank = {_rank(layouts, type_)};\nreturn {range_check}{test};"
     return build_function(
-        _function_name(layouts, "has", type_),
+        layouts.function_name("has", type_),
         "bool",
         [_set_parameter(layouts, type_), _item_parameter(layouts, type_)],
         body,
@@ -61,9 +57,7 @@ def _update_bit(
     body = f"int rank = {_rank(layouts, type_)};\n{check}{lvalue} {assignment.format(bit=bit)};"
     parameters = [f"{layouts.name(type_)} *set", _item_parameter(layouts, type_)]
     escapes = "escape" in check
-    return build_function(
-        _function_name(layouts, operation, type_), "void", parameters, body, escapes=escapes
-    )
+    return build_function(layouts.function_name(operation, type_), "void", parameters, body, escapes=escapes)
 
 
 def _add(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -95,7 +89,7 @@ while (*cursor < {bit_set_words(layouts, type_) * WORD}) {{
     *cursor = (*cursor / 64 + 1) * 64;
 }}
 return false;"""
-    return build_function(_function_name(layouts, "next", type_), "bool", parameters, body)
+    return build_function(layouts.function_name("next", type_), "bool", parameters, body)
 
 
 # -- whole-set operations -------------------------------------------------------------------------
@@ -109,7 +103,7 @@ def _empty(layouts: BaseLayouts, type_: SetType) -> Definition:
     result, parameters = layouts.result(type_)
     scalar = layouts.is_scalar(type_)
     body = "return 0;" if scalar else _each_word(layouts, type_, "out->bits[i] = 0;")
-    return build_function(_function_name(layouts, "empty", type_), result, parameters, body)
+    return build_function(layouts.function_name("empty", type_), result, parameters, body)
 
 
 def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -120,7 +114,7 @@ def _every(layouts: BaseLayouts, type_: SetType) -> Definition:
     else:
         masks = [2 ** min(count - WORD * n, WORD) - 1 for n in range(bit_set_words(layouts, type_))]
         body = "\n".join(f"out->bits[{n}] = {format_word(mask)};" for n, mask in enumerate(masks))
-    return build_function(_function_name(layouts, "every", type_), result, parameters, body)
+    return build_function(layouts.function_name("every", type_), result, parameters, body)
 
 
 def _size(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -130,7 +124,7 @@ def _size(layouts: BaseLayouts, type_: SetType) -> Definition:
         count = _each_word(layouts, type_, "size += __builtin_popcountll(set->bits[i]);")
         body = f"int64_t size = 0;\n{count}\nreturn size;"
     return build_function(
-        _function_name(layouts, "size", type_), "int64_t", [_set_parameter(layouts, type_)], body
+        layouts.function_name("size", type_), "int64_t", [_set_parameter(layouts, type_)], body
     )
 
 
@@ -141,7 +135,7 @@ def _bitwise_operation(layouts: BaseLayouts, type_: SetType, operation: str, for
     else:
         body = _each_word(layouts, type_, f"out->bits[i] = {formula.format(a='a->bits[i]', b='b->bits[i]')};")
     operands = [_set_parameter(layouts, type_, "a"), _set_parameter(layouts, type_, "b")]
-    return build_function(_function_name(layouts, operation, type_), result, [*parameters, *operands], body)
+    return build_function(layouts.function_name(operation, type_), result, [*parameters, *operands], body)
 
 
 def _subset(layouts: BaseLayouts, type_: SetType) -> Definition:
@@ -151,7 +145,7 @@ def _subset(layouts: BaseLayouts, type_: SetType) -> Definition:
     else:
         outside = _each_word(layouts, type_, "outside |= a->bits[i] & ~b->bits[i];")
         body = f"uint64_t outside = 0;\n{outside}\nreturn outside == 0;"
-    return build_function(_function_name(layouts, "subset", type_), "bool", operands, body)
+    return build_function(layouts.function_name("subset", type_), "bool", operands, body)
 
 
 _BITWISE_FORMULAS = {

@@ -10,16 +10,12 @@ from checker.engine.native.layout.ranks import emit_rank, is_always_in_range
 from checker.lang.types import MapType, SeqType
 
 
-def _function_name(layouts: BaseLayouts, operation: str, type_: SeqType | MapType) -> str:
-    return f"{operation}_{layouts.label(type_)}"
-
-
 def _sequence_parameter(layouts: BaseLayouts, type_: SeqType, name: str = "sequence") -> str:
     return layouts.parameter(type_, name)
 
 
 def _empty(layouts: BaseLayouts, type_: SeqType) -> Definition:
-    return build_function(_function_name(layouts, "empty", type_), *layouts.result(type_), "out->length = 0;")
+    return build_function(layouts.function_name("empty", type_), *layouts.result(type_), "out->length = 0;")
 
 
 def _has(layouts: BaseLayouts, type_: SeqType) -> Definition:
@@ -29,7 +25,7 @@ for (int i = 0; i < sequence->length; i++)
     if ({test}) return true;
 return false;"""
     parameters = [_sequence_parameter(layouts, type_), layouts.parameter(type_.item, "item")]
-    return build_function(_function_name(layouts, "has", type_), "bool", parameters, body)
+    return build_function(layouts.function_name("has", type_), "bool", parameters, body)
 
 
 def _append(layouts: BaseLayouts, type_: SeqType) -> Definition:
@@ -38,7 +34,7 @@ def _append(layouts: BaseLayouts, type_: SeqType) -> Definition:
 if (sequence->length == {layouts.capacity(type_)}) escape(w);
 sequence->item[sequence->length++] = {value};"""
     parameters = [f"{layouts.name(type_)} *sequence", layouts.parameter(type_.item, "item")]
-    return build_function(_function_name(layouts, "append", type_), "void", parameters, body, escapes=True)
+    return build_function(layouts.function_name("append", type_), "void", parameters, body, escapes=True)
 
 
 def _at(layouts: BaseLayouts, type_: SeqType) -> Definition:
@@ -47,7 +43,7 @@ if (index < 0) index += sequence->length;
 if (index < 0 || index >= sequence->length) escape(w);
 return &sequence->item[index];"""
     return build_function(
-        _function_name(layouts, "at", type_),
+        layouts.function_name("at", type_),
         f"const {layouts.storage(type_.item)} *",
         [_sequence_parameter(layouts, type_), "int64_t index"],
         body,
@@ -65,7 +61,7 @@ out->length = 0;
 for (int64_t i = low; i < high; i++) out->item[out->length++] = sequence->item[i];"""
     result, parameters = layouts.result(type_)
     operands = [_sequence_parameter(layouts, type_), "int64_t low", "int64_t high"]
-    return build_function(_function_name(layouts, "slice", type_), result, [*parameters, *operands], body)
+    return build_function(layouts.function_name("slice", type_), result, [*parameters, *operands], body)
 
 
 # -- maps -----------------------------------------------------------------------------------------
@@ -76,9 +72,9 @@ def _slot(layouts: BaseLayouts, type_: MapType) -> Definition:
     parameter = [layouts.parameter(type_.key, "key")]
     layouts.key_count(type_)
     if is_always_in_range(layouts, type_.key):
-        return build_function(_function_name(layouts, "slot", type_), "int", parameter, f"return {rank};")
+        return build_function(layouts.function_name("slot", type_), "int", parameter, f"return {rank};")
     body = f"int rank = {rank};\nif (rank < 0) escape(w);\nreturn rank;"
-    return build_function(_function_name(layouts, "slot", type_), "int", parameter, body, escapes=True)
+    return build_function(layouts.function_name("slot", type_), "int", parameter, body, escapes=True)
 
 
 def _has_key(layouts: BaseLayouts, type_: MapType) -> Definition:
@@ -87,7 +83,7 @@ def _has_key(layouts: BaseLayouts, type_: MapType) -> Definition:
     parameters = [layouts.parameter(type_, "map"), layouts.parameter(type_.key, "key")]
     test = "true" if is_always_in_range(layouts, type_.key) else f"{rank} >= 0"
     body = f"(void)map, (void)key;\nreturn {test};"
-    return build_function(_function_name(layouts, "has", type_), "bool", parameters, body)
+    return build_function(layouts.function_name("has", type_), "bool", parameters, body)
 
 
 HANDLERS: OperationHandlers = {
