@@ -94,7 +94,7 @@ def _entry_argument(layouts: BaseLayouts, type_: BagType) -> str:
 def _plus(layouts: BaseLayouts, type_: BagType) -> Definition:
     put = layouts.call("put", type_, "out", _entry_argument(layouts, type_), "b->entry[i].count")
     body = f"*out = *a;\nfor (int i = 0; i < b->length; i++) {put};"
-    return _binary_operation(layouts, type_, "plus", body, escapes=True)
+    return _binary_operation(layouts, type_, "plus", body)
 
 
 def _minus(layouts: BaseLayouts, type_: BagType) -> Definition:
@@ -106,16 +106,14 @@ for (int i = 0; i < b->length; i++) {{
     int64_t had = {count}, copies = b->entry[i].count < had ? b->entry[i].count : had;
     {take};
 }}"""
-    return _binary_operation(layouts, type_, "minus", body, escapes=True)
+    return _binary_operation(layouts, type_, "minus", body)
 
 
-def _binary_operation(
-    layouts: BaseLayouts, type_: BagType, operation: str, body: str, *, escapes: bool
-) -> Definition:
+def _binary_operation(layouts: BaseLayouts, type_: BagType, operation: str, body: str) -> Definition:
     result, parameters = layouts.result(type_)
     operands = [_bag_parameter(layouts, type_, "a"), _bag_parameter(layouts, type_, "b")]
     name = layouts.function_name(operation, type_)
-    return build_function(name, result, [*parameters, *operands], body, escapes=escapes)
+    return build_function(name, result, [*parameters, *operands], body, escapes=True)
 
 
 def _included(layouts: BaseLayouts, type_: BagType) -> Definition:
