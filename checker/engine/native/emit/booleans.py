@@ -20,19 +20,12 @@ def _not(body: Body, node: Not) -> Value:
     return negate(body.emit_value(node.operand))
 
 
-def _and(body: Body, node: And) -> Value:
-    return _connective(body, node, truth=True)
-
-
-def _or(body: Body, node: Or) -> Value:
-    return _connective(body, node, truth=False)
-
-
-def _connective(body: Body, node: And | Or, *, truth: bool) -> Value:
-    """Emit `and` (if `truth` is true) or `or`, with short-circuit evaluation.
+def _connective(body: Body, node: And | Or) -> Value:
+    """Emit `and` or `or`, with short-circuit evaluation.
 
     An operand that needs no statements is joined to the previous one in a single C expression.
     """
+    truth = isinstance(node, And)
     groups: list[tuple[list[str], Value]] = []
     for operand in node.operands:
         value, lines = body.capture_value(operand, extra_depth=1 if groups else 0)
@@ -79,15 +72,7 @@ def _format_connective(left: Value, right: Value, truth: bool) -> tuple[str, int
     return " || ".join(operands), v.OR
 
 
-def _and_in_tail(body: Body, node: And, sink: Sink) -> None:
-    _connective_in_tail(body, node, sink, truth=True)
-
-
-def _or_in_tail(body: Body, node: Or, sink: Sink) -> None:
-    _connective_in_tail(body, node, sink, truth=False)
-
-
-def _connective_in_tail(body: Body, node: And | Or, sink: Sink, *, truth: bool) -> None:
+def _connective_in_tail(body: Body, node: And | Or, sink: Sink) -> None:
     """Emit `and` or `or` in tail position.
 
     If it is a function's result and an operand needs statements, it becomes a series of early returns.
@@ -97,6 +82,7 @@ def _connective_in_tail(body: Body, node: And | Or, sink: Sink, *, truth: bool) 
     ):
         sink.accept(body, body.emit_value(node))
         return
+    truth = isinstance(node, And)
     for operand in node.operands[:-1]:
         test = body.emit_value(operand)
         decided = negate(test) if truth else test
@@ -182,9 +168,12 @@ def _less(body: Body, node: Less) -> Value:
 
 VALUES: dict[type[Any], Callable[[Body, Any], Value]] = {
     Not: _not,
-    And: _and,
-    Or: _or,
+    And: _connective,
+    Or: _connective,
     Equal: _equal,
     Less: _less,
 }
-TAILS: dict[type[Any], Callable[[Body, Any, Sink], None]] = {And: _and_in_tail, Or: _or_in_tail}
+TAILS: dict[type[Any], Callable[[Body, Any, Sink], None]] = {
+    And: _connective_in_tail,
+    Or: _connective_in_tail,
+}
