@@ -22,12 +22,13 @@ from checker.compiler.ir.nodes import (
     MakeTuple,
     Stuck,
 )
+from checker.compiler.ir.passes.rewriting import is_none_literal
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.engine.native.emit import iteration
 from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body, Handlers, Sink, format_conditional
 from checker.engine.native.emit.call_cache import try_inline_to_share_call
-from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink, is_none_literal
+from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink
 from checker.engine.native.emit.unit import EmittedFunction, Unit, format_comment
 from checker.engine.native.emit.value import Value, negate
 from checker.engine.native.layout.literals import Unrepresentable

@@ -8,7 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from checker.compiler.ir.nodes import Coerce, Expr, Literal
+from checker.compiler.ir.nodes import Coerce, Expr
+from checker.compiler.ir.passes.rewriting import is_none_literal
 from checker.engine.native.emit.body import AssignSink, Body, Sink
 from checker.engine.native.emit.value import Value, dereference
 from checker.engine.native.layout.bounds import list_bound_sites
@@ -94,10 +95,3 @@ class SuccessorSink(Sink):
         if self.before is not None:
             self.before(body, state)
         body.write(f"{self.call}(worker, {state.address});")
-
-
-def is_none_literal(node: Expr) -> bool:
-    """True if a node is the literal None, with which an action signals that it is disabled."""
-    if isinstance(node, Coerce):
-        return is_none_literal(node.value)
-    return isinstance(node, Literal) and node.value is None
