@@ -92,7 +92,7 @@ class Outcome:
     def violations(self, *, deadlock: bool) -> tuple[Violation, ...]:
         """Return a counterexample for each violated property, shortest first, regardless of the time budget."""
         with self.meter.grace_period():
-            violations = [*self._invariant_violations(), *self._step_violations()]
+            violations = list(self._violations())
             if deadlock:
                 predicate = Predicate(DEADLOCK, lambda state: not is_deadlock(self.system, state))
                 deadlocks = self._rebuild_witness(Kind.DEADLOCK, STUCK, predicate, refutes)
@@ -129,10 +129,12 @@ class Outcome:
 
         return StutteringRecorder(states, set(actions), depth).summarise(self.system, self.meter, behaviour)
 
-    def _invariant_violations(self) -> Iterable[Violation]:
-        for number, predicate in self.predicates.of(Kind.ALWAYS):
-            violations = self._rebuild_witness(Kind.ALWAYS, number, predicate, refutes)
-            yield from self._with_fallback(Kind.ALWAYS, number, predicate, violations)
+    def _violations(self) -> Iterable[Violation]:
+        """Yield the violations of state invariants, then those of step properties."""
+        for kind, is_refuted in ((Kind.ALWAYS, refutes), (Kind.STEP, refutes_step)):
+            for number, predicate in self.predicates.of(kind):
+                violations = self._rebuild_witness(kind, number, predicate, is_refuted)
+                yield from self._with_fallback(kind, number, predicate, violations)
 
     def _with_fallback(
         self, kind: Kind, number: int, predicate: Predicate, violations: Iterable[Violation]
@@ -165,15 +167,6 @@ class Outcome:
         else:
             behaviour = self.rebuilder.trace_to(self._trace(states[0], depth), shows(predicate))
         yield Violation(predicate.name, behaviour)
-
-    def _step_violations(self) -> Iterable[Violation]:
-        for number, predicate in self.predicates.steps:
-            yield from self._with_fallback(
-                Kind.STEP,
-                number,
-                predicate,
-                self._rebuild_witness(Kind.STEP, number, predicate, refutes_step),
-            )
 
     def _witness(self, kind: Kind, number: int) -> tuple[int, list[Words]]:
         return self.running.witness(kind, number) or (0, [])
