@@ -7,7 +7,7 @@ from typing import Any, cast
 
 import attrs
 
-from checker.compiler.ir.nodes import Expr, For, Qualifier, Where, With, _Node
+from checker.compiler.ir.nodes import Expr, Fold, For, Let, Qualifier, Where, With, _Node
 
 NODES: tuple[type[Any], ...] = tuple(Expr.__args__)
 """All expression node classes."""
@@ -82,11 +82,7 @@ def rewrite_bottom_up(node: Expr, change: Callable[[Expr], Expr]) -> Expr:
 
 def binders(node: Expr) -> Iterator[str]:
     """Yield the names bound by this node itself, not by its operands."""
-    for name in ("name", "accumulators", "qualifiers"):
-        value = getattr(node, name, None)
-        if name == "qualifiers" and value is not None:
-            yield from (q.name for q in value if isinstance(q, For | With))
-        elif name == "accumulators" and value is not None:
-            yield from value
-        elif name == "name" and value is not None and type(node).__name__ in ("Let", "Fold"):
-            yield value
+    if isinstance(node, Let | Fold):
+        yield node.name
+    yield from getattr(node, "accumulators", ())
+    yield from (q.name for q in getattr(node, "qualifiers", ()) if isinstance(q, For | With))
