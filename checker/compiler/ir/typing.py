@@ -5,6 +5,7 @@ Bounds on integers, lengths and sizes are ignored here, because they are not enf
 
 from __future__ import annotations
 
+from functools import reduce
 from typing import Any
 
 from attrs import evolve
@@ -133,12 +134,7 @@ def join_keys(left: FiniteType, right: FiniteType) -> FiniteType:
 
 def join_all(types: tuple[FiniteType, ...]) -> FiniteType:
     """Return the least common supertype of several types, or the empty type if there are none."""
-    if not types:
-        return UnionType(())
-    result = types[0]
-    for type_ in types[1:]:
-        result = join(result, type_)
-    return result
+    return reduce(join, types) if types else UnionType(())
 
 
 def _union(left: FiniteType, right: FiniteType) -> FiniteType:
