@@ -238,8 +238,8 @@ def _collection(node: Expr, values: list[Any]) -> Any:
 # -- quantifiers and loops ------------------------------------------------------------------------
 
 
-def _has_no_bindings(folder: _Folder, node: Any, facts: FactSet) -> bool | None:
-    """Return True if a comprehension or quantifier is known to have no iterations, and None otherwise."""
+def _has_no_bindings(folder: _Folder, node: Any, facts: FactSet) -> bool:
+    """True if a comprehension or quantifier is known to have no iterations."""
     qualifiers: tuple[Qualifier, ...] = node.qualifiers
     for index, qualifier in enumerate(qualifiers):
         inner = folder.facts.after_qualifiers(qualifiers[:index], facts)
@@ -250,8 +250,8 @@ def _has_no_bindings(folder: _Folder, node: Any, facts: FactSet) -> bool | None:
                 return True
             case Where(test=operand) | For(domain=operand) | With(value=operand):
                 if not folder.is_total(operand, inner):
-                    return None
-    return None
+                    return False
+    return False
 
 
 def _drop_true_filters(node: Any) -> Any:
