@@ -103,9 +103,7 @@ def _fits(content: Doc, room: int, after: list[StackEntry]) -> bool:
                 room -= len(current)
             case tuple():
                 work.extend((flat, part) for part in reversed(current))
-            case Indent(content=inner):
-                work.append((flat, inner))
-            case Group(content=inner):
+            case Indent(content=inner) | Group(content=inner):
                 work.append((flat, inner))
             case Line(flat=text):
                 if not flat:
