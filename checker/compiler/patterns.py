@@ -16,19 +16,15 @@ from checker.compiler.context import Context
 from checker.compiler.control_flow import used_names
 from checker.compiler.edits import Edit
 from checker.compiler.errors import subset_error
-from checker.compiler.flavours import MIXED, MUTABLE, RANGE, changeable_classes, require_flavour, with_flavour
+from checker.compiler.flavours import MIXED, MUTABLE, RANGE, changeable_classes, require_flavour
 from checker.compiler.heap import Place, Ref, Source, Step
 from checker.compiler.ir.nodes import (
     BOOL,
-    INT,
     As,
     Equal,
     Expr,
     Field,
-    Index,
     Item,
-    Length,
-    Less,
     Literal,
     MakeTuple,
     Or,
@@ -50,7 +46,7 @@ from checker.compiler.scope import (
 from checker.compiler.sharing import inner_classes
 from checker.compiler.sources import MISSING
 from checker.compiler.statements import build_branch
-from checker.compiler.targets import as_sequence
+from checker.compiler.targets import split_sequence
 from checker.lang.types import NOTHING, EnumType, NoneType, RecordType, SeqType, TupleType, UnionType
 
 
@@ -338,33 +334,14 @@ def _sequence(ctx: Context, node: ast.MatchSequence, value: Expr, scope: Scope) 
             return CompiledPattern(build.FALSE)
         parts = [(part, build.tuple_item(narrowed, index)) for index, part in enumerate(node.patterns)]
         return _with_subpatterns(ctx, parts, type_test, inner)
-    parts, length = _destructure_sequence(ctx, node, narrowed, star)
+    values, length = split_sequence(narrowed, len(node.patterns), star, ctx.at(node))
+    patterns = [
+        ast.copy_location(ast.MatchAs(None, part.name), part) if isinstance(part, ast.MatchStar) else part
+        for part in node.patterns
+    ]
+    parts = list(zip(patterns, values, strict=True))
     test = build.conjunction([type_test.value, length], ctx.at(node))
     return _with_subpatterns(ctx, parts, Condition(test, type_test.if_true), inner)
-
-
-def _destructure_sequence(
-    ctx: Context, node: ast.MatchSequence, value: Expr, star: int | None
-) -> tuple[list[tuple[ast.pattern, Expr]], Expr]:
-    """Pair each subpattern with its item or slice of a sequence, and build the length test."""
-
-    value = as_sequence(value)
-    type_, at, count = value.type, ctx.at(node), len(node.patterns)
-    assert isinstance(type_, SeqType)
-    length = Length(value, type=INT, at=at)
-    parts: list[tuple[ast.pattern, Expr]] = []
-    for position, part in enumerate(node.patterns):
-        if isinstance(part, ast.MatchStar):
-            high = position + 1 - count
-            end = build.number(high) if high else None
-            rest = Slice(value, build.number(position), end, type=with_flavour(type_, MUTABLE), at=at)
-            parts.append((ast.copy_location(ast.MatchAs(None, part.name), part), rest))
-        else:
-            index = position if star is None or position < star else position - count
-            parts.append((part, Index(value, build.number(index), type=type_.item, at=at)))
-    if star is None:
-        return parts, Equal(length, build.number(count), type=BOOL, at=at)
-    return parts, Less(build.number(count - 1), length, False, type=BOOL, at=at)
 
 
 _PATTERNS: dict[type[ast.pattern], Callable[[Context, Any, Expr, Scope], CompiledPattern]] = {

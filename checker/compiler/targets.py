@@ -37,6 +37,7 @@ from checker.compiler.ir.nodes import (
 )
 from checker.compiler.ir.typing import is_named_tuple, join_all, options
 from checker.compiler.scope import Scope
+from checker.lang.errors import Location
 from checker.lang.types import (
     NOTHING,
     RecordType,
@@ -127,32 +128,34 @@ def as_sequence(value: Expr) -> Expr:
     return value
 
 
-def _sequence_items(value: Expr, count: int, star: int | None) -> list[Expr]:
-    """Build one expression per target of an unpacking such as `a, *rest = xs`. They fail if `xs` has the
-    wrong length.
+def split_sequence(value: Expr, count: int, star: int | None, at: Location | None) -> tuple[list[Expr], Expr]:
+    """Split a sequence into `count` parts, where the part at index `star` takes all remaining items.
+
+    Returns the parts and a test that the sequence has a matching length.
     """
     sequence = as_sequence(value)
     type_ = sequence.type
     assert isinstance(type_, SeqType)
-    length = Length(sequence, type=INT, at=value.at)
-    if star is None:
-        length_matches: Expr = Equal(length, build.number(count), type=BOOL, at=value.at)
-    else:
-        length_matches = Less(build.number(count - 1), length, False, type=BOOL, at=value.at)
-    stuck = Stuck("the sequence has the wrong length", type=NOTHING, at=value.at)
-    items: list[Expr] = []
+    parts: list[Expr] = []
     for position in range(count):
         if position == star:
             high = position + 1 - count
-            end = build.number(high) if high else None
-            part: Expr = Slice(
-                sequence, build.number(position), end, type=with_flavour(type_, MUTABLE), at=value.at
-            )
+            start, end = build.number(position), build.number(high) if high else None
+            parts.append(Slice(sequence, start, end, type=with_flavour(type_, MUTABLE), at=at))
         else:
             index = position if star is None or position < star else position - count
-            part = Index(sequence, build.number(index), type=type_.item, at=value.at)
-        items.append(build.conditional(length_matches, part, stuck, value.at))
-    return items
+            parts.append(Index(sequence, build.number(index), type=type_.item, at=at))
+    length = Length(sequence, type=INT, at=at)
+    if star is None:
+        return parts, Equal(length, build.number(count), type=BOOL, at=at)
+    return parts, Less(build.number(count - 1), length, False, type=BOOL, at=at)
+
+
+def _sequence_items(value: Expr, count: int, star: int | None) -> list[Expr]:
+    """Build one expression per target of `a, *rest = xs`. They fail if `xs` has the wrong length."""
+    parts, length_matches = split_sequence(value, count, star, value.at)
+    stuck = Stuck("the sequence has the wrong length", type=NOTHING, at=value.at)
+    return [build.conditional(length_matches, part, stuck, value.at) for part in parts]
 
 
 def _unpacking_error(ctx: Context, target: ast.expr, value: Expr, count: int) -> Exception:
