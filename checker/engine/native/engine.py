@@ -69,9 +69,9 @@ class NativeSearch:
     running: SearchHandle = field(init=False)
 
     def __enter__(self) -> NativeSearch:
-        questions = self._number_predicates()
-        self.host = Host(self.model.library, self.model.codec, self.model.bounds, self.system, questions)
-        self.running = self._create_search(self._c_options(questions))
+        predicates = self._number_predicates()
+        self.host = Host(self.model.library, self.model.codec, self.model.bounds, self.system, predicates)
+        self.running = self._create_search(self._c_options(predicates))
         return self
 
     def _create_search(self, c_options: Options) -> SearchHandle:
@@ -148,7 +148,7 @@ class NativeSearch:
             numbered(self.model.sometimes, self.checks.sometimes),
         )
 
-    def _c_options(self, questions: Predicates) -> Options:
+    def _c_options(self, predicates: Predicates) -> Options:
         """Translate the options to the `Options` struct of the C runtime, in which 0 means no limit."""
         options, budget, walks = self.options, self.meter.budget, self.options.walks
         order = Order.WALKS if walks else {"bfs": Order.BREADTH, "dfs": Order.DEPTH}[options.search]
@@ -165,9 +165,9 @@ class NativeSearch:
             walk_depth=_c_limit(walks.depth) if walks else 0,
             walks_before=walks.before if walks else 0,
             swarm=int(walks is not None and walks.swarm),
-            always=masks(questions.always),
-            step=masks(questions.steps),
-            sometimes=masks(questions.sometimes),
+            always=masks(predicates.always),
+            step=masks(predicates.steps),
+            sometimes=masks(predicates.sometimes),
             deadlock=int(self.checks.deadlock),
             keep_going=int(options.keep_going),
             symmetry=int(self.symmetry is not None),

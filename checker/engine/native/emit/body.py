@@ -297,7 +297,7 @@ class Body:
         if not self.unit.should_fold(node):
             return None
         try:
-            value = self.unit.machine.value(node, {})
+            value = self.unit.evaluator.value(node, {})
             if isinstance(node.type, SetType):
                 return self.unit.static_value(
                     node.type, value, node.function if isinstance(node, Call) else ""

@@ -129,11 +129,11 @@ def _stuck_in_tail(body: Body, node: Stuck, sink: Sink) -> None:
     body.write(f"{body.escape()} /* {' '.join(node.reason.split())} */".replace(" /*  */", ""))
 
 
-def emit_function(unit: Unit, rows: Handlers, name: str) -> EmittedFunction:
+def emit_function(unit: Unit, handlers: Handlers, name: str) -> EmittedFunction:
     """Emit the C function for an IR function, unless the unit already contains it."""
     if name in unit.emitted:
         return unit.emitted[name]
-    function, body = unit.definition(name), Body(unit, rows)
+    function, body = unit.definition(name), Body(unit, handlers)
     parameters = [body.declare_parameter(variable.name, variable.type) for variable in function.parameters]
     type_ = function.body.type
     scalar = unit.types.is_scalar(type_)

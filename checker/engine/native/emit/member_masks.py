@@ -104,7 +104,7 @@ def _try_compute_mask(
     test = condition if selector is None else _replace_selector(condition, selector)
     try:
         masks = tuple(
-            _evaluate_mask(body.unit.machine, type_, name, test, selector_value, passed)
+            _evaluate_mask(body.unit.evaluator, type_, name, test, selector_value, passed)
             for selector_value in selector_values
         )
     except Stuck:
@@ -167,20 +167,20 @@ def _replace_selector(node: Expr, selector: Expr) -> Expr:
 
 
 def _evaluate_mask(
-    machine: Evaluator, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
+    evaluator: Evaluator, type_: SetType, name: str, condition: Expr, selector_value: Any, passed: int
 ) -> int:
     """Compute the bit mask of the members that satisfy a condition, given the value of its run-time operand.
 
     Only the members in `passed` are tested.
     """
-    holds, mask = machine.compile(condition), 0
+    holds, mask = evaluator.compile(condition), 0
     for rank, member in enumerate(universe(type_.item)):
         if passed >> rank & 1 and holds({name: member, SELECTOR: selector_value}):
             mask |= 1 << rank
     return mask
 
 
-# -- code generation------------------------------------------------------------------------------
+# -- code generation -------------------------------------------------------------------------------
 
 
 def _merge_masks(member_masks: list[MemberMask], type_: SetType) -> list[MemberMask]:

@@ -79,9 +79,10 @@ def _emit_marks(
         test = body.emit_value(marking.fixed)
         tests = [] if _is_unconditional(marking) else [test.as_operand(AND)]
         if condition:
-            arguments = ["worker"] if condition[1] else []
+            function, escapes = condition
+            arguments = ["worker"] if escapes else []
             arguments += [parameter.split()[-1].lstrip("*") for parameter in parameters]
-            call = f"{condition[0]}({', '.join(arguments)})"
+            call = f"{function}({', '.join(arguments)})"
             tests.append(call if marking.after is None else f"(!{inside} || {call})")
         head = f"if ({' && '.join(tests)}) " if tests else ""
         body.write(f"{head}letter_mark(worker, {marking.mark});")

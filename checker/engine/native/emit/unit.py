@@ -77,7 +77,7 @@ class Unit:
         self.escapes = False
         self.constants = {name: (type_, value) for name, type_, value in program.constants}
         self.analysis = Analysis(program)
-        self.machine = Evaluator(without_running_mutant(program))
+        self.evaluator = Evaluator(without_running_mutant(program))
         self._functions = {function.name: function for function in program.functions}
         self.emitted: dict[str, EmittedFunction] = {}
         self._data: dict[tuple[FiniteType, Any], Value] = {}

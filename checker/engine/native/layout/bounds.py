@@ -132,7 +132,7 @@ _SITES: dict[str, Callable[[BaseLayouts, Any], list[BoundSite]]] = {
 """For each C representation that can hold out-of-bounds values, the function that lists its bounds."""
 
 
-# -- code generation------------------------------------------------------------------------------
+# -- code generation -------------------------------------------------------------------------------
 
 
 def _test_out_of_bounds(type_: IntType, lvalue: str) -> str:

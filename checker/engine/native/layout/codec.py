@@ -39,14 +39,14 @@ class Codec:
     def __init__(self, layouts: Layouts, type_: FiniteType) -> None:
         self._layouts = layouts
         self.widths = layouts.widths
-        self._kind = type_
+        self._type = type_
         self._coders: dict[FiniteType, Coders] = {}
         self._encode, self._decode = self.coders(type_)
         self.words = count_words(self.widths.of(type_))
 
     def encode(self, state: Any) -> tuple[int, ...] | None:
         """Pack a state into 64-bit words, or return None if it is not a valid value of the state type."""
-        if self._kind.fault(state) is not None:
+        if self._type.fault(state) is not None:
             return None
         code = self._encode(state)
         return tuple(code >> WORD * n & 2**WORD - 1 for n in range(self.words))

@@ -66,7 +66,7 @@ class Packer:
 
     def __init__(self, layouts: BaseLayouts, type_: FiniteType) -> None:
         self.layouts = layouts
-        self.kind = type_
+        self.type = type_
         self.width = layouts.widths.of(type_)
         self.fits_word = self.width <= WORD
 
@@ -94,9 +94,9 @@ class Packer:
     def build_pack_function(self, lines: list[str]) -> Definition:
         """Wrap statements in the type's `code_` or `pack_` function."""
         layouts, body = self.layouts, [line for line in lines if line]
-        parameter = layouts.parameter(self.kind, "value")
+        parameter = layouts.parameter(self.type, "value")
         body = body if any("value" in line for line in body) else ["(void)value;", *body]
-        name = layouts.exact_label(self.kind)
+        name = layouts.exact_label(self.type)
         if self.fits_word:
             if body and body[0].startswith("code |= "):
                 body = [body[0].replace("code |= ", "uint64_t code = ", 1), *body[1:], "return code;"]
@@ -138,8 +138,8 @@ class Packer:
             for name in ("out", "code" if self.fits_word else "words")
             if not _mentions(text, name)
         ]
-        name = layouts.exact_label(self.kind)
-        result, parameters = layouts.result(self.kind)
+        name = layouts.exact_label(self.type)
+        result, parameters = layouts.result(self.type)
         void = [line for line in void if "out" not in line or parameters]
         if self.fits_word:
             parameters = [*parameters, "uint64_t code"]
@@ -162,7 +162,7 @@ def parenthesise(expression: str) -> str:
     return f"({expression})" if expression.startswith("code ") else expression
 
 
-# -- inline encodings - ----------------------------------------------------------------------------
+# -- inline encodings ------------------------------------------------------------------------------
 
 
 def emit_encode(layouts: BaseLayouts, type_: FiniteType, lvalue: str) -> str:

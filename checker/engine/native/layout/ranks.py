@@ -199,7 +199,7 @@ def _define_value_table(layouts: BaseLayouts, type_: FiniteType) -> str:
     return layouts.add_definition(Definition(name, text)).name
 
 
-# -- unranking------------------------------------------------------------------------------------
+# -- unranking -------------------------------------------------------------------------------------
 
 
 def emit_unrank(layouts: BaseLayouts, type_: FiniteType, rank: str) -> str:

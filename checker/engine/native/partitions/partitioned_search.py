@@ -148,11 +148,11 @@ class PartitionedSearch(SearchHandle):
         address = self.call("clear", states)
         return None if address is None else int(address)
 
-    def restore(self, recalled: LoadedLayout) -> bool:
+    def restore(self, saved: LoadedLayout) -> bool:
         """Start indexing the states written to the buffer from `clear`. Return False if memory is too small."""
-        numbers = recalled.depth, recalled.states, recalled.numbered, recalled.expanded, recalled.expected
-        layout = _LoadedLayout(*numbers, len(recalled.starts))
-        starts = (c_uint64 * max(1, len(recalled.starts)))(*recalled.starts)
+        numbers = saved.depth, saved.states, saved.numbered, saved.expanded, saved.expected
+        layout = _LoadedLayout(*numbers, len(saved.starts))
+        starts = (c_uint64 * max(1, len(saved.starts)))(*saved.starts)
         code = int(self.call("restore", byref(layout), starts))
         if code not in (0, -1):
             raise InternalError(f"the runtime failed to restore the saved states ({code})")

@@ -74,9 +74,9 @@ def working(
     """Decorate a worker method that searches, so that `halt` waits for it to return."""
 
     @wraps(method)
-    def at_work(self: PartitionWorker, /, *given: P.args, **options: P.kwargs) -> R:
+    def at_work(self: PartitionWorker, /, *args: P.args, **kwargs: P.kwargs) -> R:
         with self.at_work:
-            return method(self, *given, **options)
+            return method(self, *args, **kwargs)
 
     return at_work
 
