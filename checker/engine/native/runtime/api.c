@@ -169,7 +169,7 @@ typedef struct Counts {
     uint64_t walks, abandoned;
 } Counts;
 
-/* See the head of table.c. */
+/* Returns the effective number of fingerprint bits, as derived at the top of table.c. */
 static uint64_t bits_effective(uint64_t bits, uint64_t states, uint64_t compared)
 {
     if (!bits || states < 2) return bits;

@@ -5,7 +5,7 @@
  * arrays.
  */
 
-enum { SLOTS_FILLED = 6 };                        /* of the eight of a line, on average */
+enum { SLOTS_FILLED = 6 };                        /* average used slots per line of eight */
 
 #define NO_SLOT UINT64_MAX
 

@@ -4,7 +4,8 @@
  * The signal mask is never saved, because that is a system call on macOS.
  *
  * LANDING_BEGIN returns 0 at first and non-zero after the jump. It must appear in the function that
- * owns the Landing, and only as the whole condition of an `if`.
+ * owns the Landing, and only as the whole condition of an `if`. A local variable that changes
+ * after LANDING_BEGIN and is read after the jump must be volatile.
  */
 #ifndef LANDING_H
 #define LANDING_H

@@ -5,7 +5,7 @@
  *
  *     #define LETTERS 1
  *     #define ATOMS 3           predicates over a state, numbered from 0
- *     #define MARKS 12          choices of steps, numbered from 0
+ *     #define MARKS 12          classes of steps, numbered from 0
  *
  * and model_atom. Before an action passes a successor to found(), it records the step's marks in
  * w->letter_marks. That pointer is NULL during a search, and only graph.c sets it. Both the atoms

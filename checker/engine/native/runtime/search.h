@@ -142,7 +142,7 @@ struct Search {
     Witness witnesses[MAX_WITNESSES];
     Step step;
     uint64_t thread_count;                        /* threads that run */
-    bool solo;                                    /* no other worker runs: grow at once */
+    bool solo;                                    /* only one worker runs, so it may resize */
     pthread_t *threads;
     pthread_mutex_t gate, barrier, status_lock;
     pthread_cond_t met, status_changed;

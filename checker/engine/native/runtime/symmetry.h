@@ -6,7 +6,7 @@
  *     IDENTITIES           how many there are; identity_start: the first place of each one's sort
  *     GROUP_ORDER_HIGH     how many permutations there are, 128 bits; both 0 for more
  *     GROUP_ORDER_LOW
- *     JOINT                what is seen of an identity may depend on who the others are
+ *     JOINT                an identity's signature may depend on the colours of others
  *
  * and includes columns.c or symmetry.c, which give model_canonical.
  */

@@ -6,17 +6,17 @@
  * if it is absent up to the first line with a free slot. A slot is written once, by
  * compare-and-swap from 0, and stays unchanged until the table is rebuilt. A slot holds:
  *
- *   states below 64 bits      the state + 1. The slot is the whole truth.
- *   larger states             24 bits of the hash, and the state's index in the arena + 1, 40.
- *                             The state is written to the arena before the slot shows it. Where
- *                             the 24 bits agree the states themselves are compared.
- *   hash compaction           a fingerprint, of 32 bits in half slots, or of up to 64, that is
- *                             computed independently of the place, so that the place counts too.
+ *   states below 64 bits      the state + 1. The slot alone identifies the state.
+ *   larger states             24 bits of the hash, and 40 bits for the state's arena index + 1.
+ *                             The state is written to the arena before the slot is published. If
+ *                             the hash bits match, the states themselves are compared.
+ *   hash compaction           a fingerprint: 32 bits in a half slot, or up to 64 bits. It is
+ *                             independent of the line, so the line adds information.
  *
- * How likely is it that compaction missed a state? A new state is missed only if one of the
- * fingerprints that it is compared with, until a free slot is found, equals its own. With b bits
- * and all fingerprints equally likely each does so with probability 2^-b; but 0 marks a free slot
- * and stands for 1, which therefore is twice as likely as the others, and that makes it
+ * Compaction misses a new state only if its fingerprint equals one that it is compared with before
+ * a free slot is found. For uniform b-bit fingerprints, each comparison matches with probability
+ * 2^-b. However, 0 marks a free slot, so the fingerprint 0 is stored as 1. That makes 1 twice as
+ * likely as the other values, and raises the probability to
  * (2^b - 2 + 4) / 2^2b = (1 + 2^(1-b)) * 2^-b. By the union bound over all states,
  *
  *     P(any state was missed) <= E(c) * (1 + 2^(1-b)) * 2^-b
@@ -24,7 +24,7 @@
  * where c counts the occupied slots that stored states were compared with (`compared`, exported).
  * In the customary form n(n-1)/2 * 2^-e this is e = b + log2(n(n-1) / 2c) effective bits, but for
  * the factor in brackets (exported too, rounded down); a table filled to 0.85 gains about
- * log2(n) - 3 bits over a table of fingerprints that ignores the place.
+ * log2(n) - 3 bits over a table of fingerprints that ignores the line.
  */
 
 typedef enum { KNOWN, NEW, FULL } Insertion;   /* FULL: it is new, and there is no room */
