@@ -16,4 +16,12 @@ typedef jmp_buf Landing;
 #define LANDING_BEGIN(place) _setjmp(place)
 #define LANDING_JUMP(place) _longjmp(place, 1)
 
+/* Marks a function that runs generated code for the owner of a Landing. If it were inlined there,
+ * gcc would warn that the jump may clobber its variables. */
+#if CAN_ESCAPE
+#define MAY_JUMP __attribute__((noinline))
+#else
+#define MAY_JUMP
+#endif
+
 #endif

@@ -19,7 +19,7 @@
 #define ATOM_WORDS (ATOMS ? (ATOMS + 63) / 64 : 1)    /* 64-bit words of a set of atoms */
 #define MARK_WORDS (MARKS ? (MARKS + 63) / 64 : 1)
 
-MODEL_FUNCTION bool model_atom(int atom, const State *s);
+MODEL_FUNCTION MAY_JUMP bool model_atom(int atom, const State *s);
 
 static inline MAYBE_UNUSED void letter_begin(Worker *w)
 {

@@ -86,8 +86,8 @@ typedef unsigned __int128 Count;
  * model_canonical writes the canonical form and returns the orbit's size, or COUNTLESS. */
 MODEL_FUNCTION void state_unpack(const uint64_t *words, State *s);
 MODEL_FUNCTION int state_pack(const State *s, uint64_t *words);
-MODEL_FUNCTION void model_initial(Worker *w);
-MODEL_FUNCTION void model_successors(Worker *w, const State *s, int first);
+MODEL_FUNCTION MAY_JUMP void model_initial(Worker *w);
+MODEL_FUNCTION MAY_JUMP void model_successors(Worker *w, const State *s, int first);
 MODEL_FUNCTION bool model_always(int property, const State *s) MAYBE_UNUSED;
 MODEL_FUNCTION uint64_t model_affected(const State *before, const State *after) MAYBE_UNUSED;
 MODEL_FUNCTION bool model_step(int property, const State *before, const State *after) MAYBE_UNUSED;

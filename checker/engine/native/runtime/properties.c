@@ -10,7 +10,7 @@ enum { NO, YES, ESCAPED };
 /* A placeholder for a missing packed state. */
 static const uint64_t nowhere[MAX_WORDS];
 
-static int predicate(Kind kind, int property, const State *s, const State *after)
+static MAY_JUMP int predicate(Kind kind, int property, const State *s, const State *after)
 {
     switch (kind) {
     case KIND_ALWAYS: return ALWAYS ? model_always(property, s) : YES;
