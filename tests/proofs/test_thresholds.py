@@ -164,6 +164,7 @@ def without_searches(monkeypatch):
     monkeypatch.setattr(any_size, "ONE_SIZE", evolve(any_size.ONE_SIZE, max_gates=0))
     monkeypatch.setattr(any_size._AnySize, "_instances", lambda _: ())
     monkeypatch.setattr(any_size, "find_shallow_violation", lambda *_: None)
+    monkeypatch.setattr(any_size, "find_larger_violation", lambda *_, **__: None)
     monkeypatch.setattr(any_size, "cross_check", lambda *_, **__: [])
 
 
