@@ -10,13 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 
-from attrs import evolve
-
-from checker.compiler.ir.nodes import Call, Expr, Let, Local
+from checker.compiler.ir.nodes import Call, Expr
 from checker.compiler.ir.program import Transition
 from checker.compiler.ir.scopes import free_variables, scoped_operands
 from checker.engine.native.emit.body import Body, CachedCall
-from checker.engine.native.emit.value import Value
 
 
 @contextmanager
@@ -39,32 +36,6 @@ def cache_invariant_calls(body: Body, action: Transition, bound_count: int) -> I
         yield
     finally:
         body.cached_calls = saved
-
-
-def try_inline_to_share_call(body: Body, node: Call) -> Value | None:
-    """Inline a call if the callee starts with a call that is cached here, so that both use one result.
-
-    For example, the messages that can be lost are found by computing the step that the action then takes.
-    Returns None and emits nothing for any other call.
-    """
-    function = body.unit.definition(node.function)
-    first = function.body.value if isinstance(function.body, Let) else None
-    if not isinstance(first, Call):
-        return None
-    if not all(isinstance(value, Local) for value in (*node.arguments, *first.arguments)):
-        return None
-    names = [parameter.name for parameter in function.parameters]
-    arguments = dict(zip(names, node.arguments, strict=True))
-    outer_arguments = tuple(arguments[value.name] for value in first.arguments if isinstance(value, Local))
-    cached = body.cached_calls.get(evolve(first, arguments=outer_arguments))
-    if cached is None:
-        return None
-    saved = body.bindings, body.cached_calls
-    body.bindings = {name: body.emit_value(value) for name, value in arguments.items()}
-    body.cached_calls = {first: cached}
-    result = body.emit_value(function.body, node.function)
-    body.bindings, body.cached_calls = saved
-    return result
 
 
 def _find_invariant_calls(body: Body, nodes: Iterable[Expr], invariant: set[str]) -> Iterator[Call]:

@@ -27,7 +27,6 @@ from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.engine.native.emit import iteration
 from checker.engine.native.emit import value as v
 from checker.engine.native.emit.body import AssignSink, Body, Handlers, Sink, format_conditional
-from checker.engine.native.emit.call_cache import try_inline_to_share_call
 from checker.engine.native.emit.sinks import ReturnSink, SuccessorSink
 from checker.engine.native.emit.unit import EmittedFunction, Unit, format_comment
 from checker.engine.native.emit.value import Value, negate
@@ -151,8 +150,6 @@ def emit_function(unit: Unit, handlers: Handlers, name: str) -> EmittedFunction:
 
 def _call(body: Body, node: Call) -> Value:
     """Emit a call. A scalar result is an expression, and an aggregate is written to a new variable."""
-    if (inlined := try_inline_to_share_call(body, node)) is not None:
-        return inlined
     callee = emit_function(body.unit, body.handlers, node.function)
     if not body.types.is_scalar(node.type):
         dest = body.declare(node.type, body.hint or node.function)
