@@ -138,11 +138,20 @@ def test_a_proof_gives_what_the_manifest_says(entry: dict[str, Any], seed: int) 
 
 def test_whatever_has_lemmas_is_proved() -> None:
     """An original that has some, or a variant that has some of its own, is in the manifest with a proof."""
-    lemmas = {spec.id: {one.function for one in declare(spec.cls()).lemmas} for spec in LIBRARY}
+    generated = "roles_are_fixed"  # every system with roles has it
+    lemmas = {
+        spec.id: {one.function for one in declare(spec.cls()).lemmas if one.name != generated}
+        for spec in LIBRARY
+    }
     proved = {entry["spec"] for entry in (*PROOFS, *MANIFEST["any_size"])}
-    for spec in LIBRARY:
-        inherits = spec.variant_of is not None and any(lemmas[spec.id] <= lemmas[other] for other in proved)
-        assert not lemmas[spec.id] or inherits or spec.id in proved, spec.id
+    unproved = [
+        spec.id
+        for spec in LIBRARY
+        if lemmas[spec.id]
+        and spec.id not in proved
+        and not (spec.variant_of and any(lemmas[spec.id] <= lemmas[other] for other in proved))
+    ]
+    assert unproved == []
 
 
 # -- lemmas are needed ----------------------------------------------------------------------------
