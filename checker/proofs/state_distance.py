@@ -8,11 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any, cast
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import FiniteType, MapType, RecordType, TupleType, UnionType
 from checker.lang.values import Bag
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
-from checker.proofs.symbolic.comparisons import equal, parts_of
+from checker.proofs.symbolic.comparisons import equal
 from checker.proofs.symbolic.lifting import lift, members
 from checker.proofs.symbolic.values import BagOf, Product, Seq, SetOf, Table, Union, Value
 
@@ -26,7 +27,7 @@ def _differences(c: Circuit, type_: FiniteType, value: Value, baseline: Any) -> 
     match value:
         case Product(parts):
             for part, component, expected in zip(
-                parts_of(cast(TupleType, type_)), parts, _components(type_, baseline), strict=True
+                direct_parts(type_), parts, _components(type_, baseline), strict=True
             ):
                 yield from _differences(c, part, component, expected)
         case Table(values):

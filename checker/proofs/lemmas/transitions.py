@@ -9,10 +9,11 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from checker.compiler.ir.nodes import INT
 from checker.lang import types as ty
+from checker.lang.type_parts import direct_parts
 from checker.proofs.solvers.solver import gates_below
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
-from checker.proofs.symbolic.comparisons import copies_of, member, parts_of
+from checker.proofs.symbolic.comparisons import copies_of, member
 from checker.proofs.symbolic.iteration import items
 from checker.proofs.symbolic.lifting import lift, lits_of
 from checker.proofs.symbolic.sequences import compact
@@ -90,7 +91,7 @@ def _wire(c: Circuit, type_: ty.FiniteType, old: Value, new: Value, used: Lit) -
             for case, lit in cases.items():
                 yield lit, c.both(used, integers.equal(c, wide, integers.constant(case)))
         case (ty.RecordType() | ty.TupleType()) as product, Product(before), Product(after):
-            for part in zip(parts_of(product), before, after, strict=True):
+            for part in zip(direct_parts(product), before, after, strict=True):
                 yield from _wire(c, *part, used)
         case ty.MapType(value=item), Table(before), Table(after):
             for pair in zip(before, after, strict=True):

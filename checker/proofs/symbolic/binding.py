@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -23,7 +24,7 @@ from checker.lang.types import (
 )
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, Circuit, Lit
-from checker.proofs.symbolic.comparisons import equal, parts_of
+from checker.proofs.symbolic.comparisons import equal
 from checker.proofs.symbolic.values import BagOf, Cases, Product, Seq, Table, Union, Value
 
 
@@ -43,7 +44,7 @@ def _cases(c: Circuit, type_: FiniteType, new: Cases, given: Cases) -> Lit:
 
 
 def _product(c: Circuit, type_: RecordType | TupleType, new: Product, given: Product) -> Lit:
-    triples = zip(parts_of(type_), new.parts, given.parts, strict=True)
+    triples = zip(direct_parts(type_), new.parts, given.parts, strict=True)
     return c.all(bind(c, part, new_part, given_part) for part, new_part, given_part in triples)
 
 

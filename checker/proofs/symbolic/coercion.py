@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import cast
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -15,7 +16,6 @@ from checker.lang.types import (
     UnionType,
 )
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit
-from checker.proofs.symbolic.comparisons import parts_of
 from checker.proofs.symbolic.selection import select
 from checker.proofs.symbolic.values import (
     UNDEFINED,
@@ -44,7 +44,7 @@ def coerce(c: Circuit, value: Value, source: FiniteType, target: FiniteType) -> 
             typed_parts = zip(parts, cast(TupleType, source).items, strict=True)
             return Seq(tuple((TRUE, coerce(c, part, type_, item)) for part, type_ in typed_parts), dense=True)
         case Product(parts), RecordType() | TupleType():
-            types = zip(parts_of(cast(TupleType, source)), parts_of(target), strict=True)
+            types = zip(direct_parts(source), direct_parts(target), strict=True)
             return Product(tuple(coerce(c, p, *pair) for p, pair in zip(parts, types, strict=True)))
         case Seq(entries, dense), SeqType(item):
             old = cast(SeqType, source).item

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -66,15 +67,8 @@ def _same_case(c: Circuit, type_: FiniteType, left: Number, right: Number) -> Li
 
 
 def _same_product(c: Circuit, type_: RecordType | TupleType, left: Product, right: Product) -> Lit:
-    triples = zip(parts_of(type_), left.parts, right.parts, strict=True)
+    triples = zip(direct_parts(type_), left.parts, right.parts, strict=True)
     return c.all(equal(c, part, left_part, right_part) for part, left_part, right_part in triples)
-
-
-def parts_of(type_: RecordType | TupleType) -> tuple[FiniteType, ...]:
-    """Return the types of a record's fields or a tuple's items."""
-    if isinstance(type_, TupleType):
-        return type_.items
-    return tuple(part for _, part in type_.fields)
 
 
 def _same_option(c: Circuit, type_: UnionType, left: Union, right: Union) -> Lit:
@@ -181,7 +175,7 @@ def less(c: Circuit, type_: FiniteType, left: Value, right: Value, *, strict: bo
     """Return the condition `left < right` (`<=` if not `strict`). Tuples and sequences compare lexicographically."""
     match left, right:
         case Product(first), Product(second):
-            return _less_product(c, parts_of(cast(TupleType, type_)), first, second, strict=strict)
+            return _less_product(c, direct_parts(type_), first, second, strict=strict)
         case Seq(), Seq():
             return _less_sequence(c, cast(SeqType, type_).item, left, right, strict=strict)
         case Truth(first), Truth(second):
@@ -236,7 +230,7 @@ def _number_within(c: Circuit, type_: FiniteType, value: Number) -> Lit:
 
 
 def _product_within(c: Circuit, type_: RecordType | TupleType, value: Product) -> Lit:
-    return c.all(within(c, part, inner) for part, inner in zip(parts_of(type_), value.parts, strict=True))
+    return c.all(within(c, part, inner) for part, inner in zip(direct_parts(type_), value.parts, strict=True))
 
 
 def _option_within(c: Circuit, type_: UnionType, value: Union) -> Lit:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     FiniteType,
@@ -22,7 +23,7 @@ from checker.lang.types import (
 )
 from checker.proofs.symbolic import integers
 from checker.proofs.symbolic.circuit import FALSE, TRUE, Circuit, Lit
-from checker.proofs.symbolic.comparisons import distinct_members, entries_of, equal, parts_of
+from checker.proofs.symbolic.comparisons import distinct_members, entries_of, equal
 from checker.proofs.symbolic.expansion import expand
 from checker.proofs.symbolic.fresh import MAX_UNIVERSE
 from checker.proofs.symbolic.lifting import cardinality, lift
@@ -44,7 +45,7 @@ def normalise(c: Circuit, type_: FiniteType, value: Value) -> Value:
 
 def _product(c: Circuit, type_: RecordType | TupleType, value: Product) -> Value:
     return Product(
-        tuple(normalise(c, part, inner) for part, inner in zip(parts_of(type_), value.parts, strict=True))
+        tuple(normalise(c, part, inner) for part, inner in zip(direct_parts(type_), value.parts, strict=True))
     )
 
 
