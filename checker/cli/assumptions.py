@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Literal
 
 import click
 
@@ -21,19 +21,9 @@ from checker.cli.streams import Command
 @options.ray
 @options.plain_form
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Check SPEC with all its assumptions, then without each one in turn, and print a table of verdicts.
-
-    The assumptions are the spec's marked constants, its fairness conditions, and the durable fields of its
-    nodes. To drop a durable field, the check makes it volatile and allows at least one crash. --timeout
-    applies to each check separately. The exit code is that of the check with all assumptions.
-
-    `quorate check SPEC --without NAME` shows the counterexample for an assumption.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     spec: str,
     constants: tuple[str, ...],
@@ -44,8 +34,15 @@ def run(
     workers: int | None,
     ray: str | None,
     form: str,
-) -> int:
-    """Print the table, and return the exit code of the check with all assumptions."""
+) -> None:
+    """Check SPEC with all its assumptions, then without each one in turn, and print a table of verdicts.
+
+    The assumptions are the spec's marked constants, its fairness conditions, and the durable fields of its
+    nodes. To drop a durable field, the check makes it volatile and allows at least one crash. --timeout
+    applies to each check separately. The exit code is that of the check with all assumptions.
+
+    `quorate check SPEC --without NAME` shows the counterexample for an assumption.
+    """
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
@@ -76,4 +73,4 @@ def run(
         else render_json(table)
     )
     Destination().echo(text)
-    return table.exit_code
+    ctx.exit(table.exit_code)

@@ -33,16 +33,9 @@ if TYPE_CHECKING:
 @options.strict_bounds
 @options.plain_form
 @click.pass_context
-def command(ctx: click.Context, /, **given: Any) -> None:
-    """Check each SPEC, and print a table with a verdict for each property and spec.
-
-    A single SPEC is shown next to its variants, so the table shows which mistake violates which property.
-    --timeout applies to each spec separately.
-    """
-    ctx.exit(run(**given))
-
-
-def run(
+def command(
+    ctx: click.Context,
+    /,
     *,
     specs: tuple[str, ...],
     constants: tuple[str, ...],
@@ -54,8 +47,12 @@ def run(
     strict: bool,
     strict_bounds: bool,
     form: str,
-) -> int:
-    """Print the table, and return the exit code: 1 if any spec violates a property."""
+) -> None:
+    """Check each SPEC, and print a table with a verdict for each property and spec.
+
+    A single SPEC is shown next to its variants, so the table shows which mistake violates which property.
+    --timeout applies to each spec separately. The exit code is 1 if any spec violates a property.
+    """
     from checker.cli.output import Destination
     from checker.cli.streams import reports, wants_colour, width_of
     from checker.cli.watch import watching
@@ -82,7 +79,7 @@ def run(
         else render_json(comparison, code)
     )
     Destination().echo(text)
-    return code
+    ctx.exit(code)
 
 
 def instantiate_all(
