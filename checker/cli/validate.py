@@ -10,7 +10,7 @@ from checker.cli import options
 from checker.cli.streams import Command
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from checker.cli.watch import Watch
     from checker.lang.model import Model
@@ -109,30 +109,14 @@ def command(
     destination.prepare()
     has_journals = mapping is None and any(map(is_journal, logs))
     cls = find_class(spec) if has_journals else find(spec)
-    if mapping is not None and (trace_file or constants or skip is not None or shiviz):
-        raise click.UsageError("--from cannot be combined with --save-trace, --shiviz, --skip or -c")
-    if mapping is not None and (strict or final):
-        raise click.UsageError(
-            "--strict and --final do not apply with --from: a mapping chooses the steps for each line itself, "
-            "and replays single nodes, which have no final state"
-        )
-    if each and trace_file:
-        raise click.UsageError("--save-trace writes one behaviour, so it cannot be combined with --each")
+    _reject_conflicts(ctx.params, has_journals=has_journals)
     if has_journals:
-        if each or final:
-            raise click.UsageError(
-                "--each and --final do not apply to node journals, which together record one run that has no end"
-            )
-        if form == "json" or trace_file or constants or skip is not None:
-            raise click.UsageError("--format, --save-trace, --skip and -c do not apply to node journals")
         with listening() as watch:
             text, code = read_in_time(
                 lambda: _validate_journals(cls, logs, shiviz, strict=strict), timeout, watch
             )
         destination.echo(text)
         ctx.exit(code)
-    if shiviz is not None:
-        raise click.UsageError("--shiviz requires node journals, which record each message's sender")
     node_mapping = None if mapping is None else find_mapping(cls, mapping)
 
     def validate_run(files: Sequence[str], watch: Watch[Any]) -> Validation:
@@ -166,6 +150,30 @@ def command(
     else:
         destination.echo(render(result, width=width_of(stream), colour=wants_colour(stream)))
     ctx.exit(result.exit_code)
+
+
+def _reject_conflicts(given: Mapping[str, Any], *, has_journals: bool) -> None:
+    """Raise UsageError for options that conflict with each other, or with the type of the logs."""
+    has_search_options = given["trace_file"] or given["constants"] or given["skip"] is not None
+    if given["mapping"] is not None:
+        if has_search_options or given["shiviz"]:
+            raise click.UsageError("--from cannot be combined with --save-trace, --shiviz, --skip or -c")
+        if given["strict"] or given["final"]:
+            raise click.UsageError(
+                "--strict and --final do not apply with --from: a mapping chooses the steps for each line itself, "
+                "and replays single nodes, which have no final state"
+            )
+    if given["each"] and given["trace_file"]:
+        raise click.UsageError("--save-trace writes one behaviour, so it cannot be combined with --each")
+    if has_journals:
+        if given["each"] or given["final"]:
+            raise click.UsageError(
+                "--each and --final do not apply to node journals, which together record one run that has no end"
+            )
+        if has_search_options or given["form"] == "json":
+            raise click.UsageError("--format, --save-trace, --skip and -c do not apply to node journals")
+    elif given["shiviz"] is not None:
+        raise click.UsageError("--shiviz requires node journals, which record each message's sender")
 
 
 def _validate_each(
