@@ -129,7 +129,8 @@ def _label_steps(simulator: Simulator, state: State) -> list[tuple[list[str], Na
 def _match_steps(
     text: str, steps: list[tuple[list[str], NamedStep]], normalise: Callable[[str], str]
 ) -> list[tuple[list[str], NamedStep]]:
-    return [(names, step) for names, step in steps if normalise(text) in map(normalise, names)]
+    answer = normalise(text)
+    return [(names, step) for names, step in steps if answer in map(normalise, names)]
 
 
 def _normalise(text: str) -> str:
