@@ -48,6 +48,13 @@ MAX_VALUE_LENGTH = 4000
 """Maximum number of characters in an answer that is a value or numbers."""
 
 _SCALARS = re.compile("0|-?[1-9][0-9]*"), re.compile("(?i)true|false")
+_OTHER_NOTATIONS = (
+    re.compile(r"\d\.\d"),  # 2.0 for 2
+    re.compile(r"(?i)\b(yes|no)\b"),  # for True and False
+    re.compile(r"(?i)\b(null|nil)\b"),  # for None
+    re.compile(r"\w\((?!\s*(\w+\s*=|\)))"),  # Entry(1) for Entry(term=1)
+    re.compile(r"\{[^{}(\[:]*?\b(\w+),\s*\1\b"),  # {a, a} for the bag {a x2}
+)
 _LITERAL_NODES = ast.Name | ast.Constant | ast.Set | ast.Dict | ast.List | ast.Tuple | ast.Call | ast.USub
 
 HAS_PROCESSES = sys.platform not in ("emscripten", "wasi")
@@ -117,9 +124,10 @@ def _grade_prediction(exercise: Exercise, answer: str) -> Grade:
     if is_same_value(answer, actual) or is_same_value(value, actual):
         return Grade(True, f"{exercise.asks} = {actual}")
     if not _is_readable(value, actual) and not _is_readable(answer, actual):
+        subject = f"`{answer[:40]}`" if answer else "an empty answer"
         raise CallError(
             "exercise/no-value" if answer else "exercise/no-answer",
-            f"`{answer[:40]}` cannot be read as a value of `{exercise.asks}`",
+            f"{subject} cannot be read as a value of `{exercise.asks}`",
             instead="Give only the value, with its brackets, as the trace writes it under `changes`.",
         )
     return Grade(False, f"{exercise.asks} is something else after the step")
@@ -133,6 +141,9 @@ def _strip_prose(answer: str, label: str) -> str:
 
 def _is_readable(answer: str, actual: str) -> bool:
     """True if an answer is written like the actual value, so that a difference is not just one of notation."""
+    is_empty = actual in ("()", "[]", "{}")
+    if not is_empty and any(each.search(answer) and not each.search(actual) for each in _OTHER_NOTATIONS):
+        return False
     if "none" in (answer.lower(), actual.lower()):
         return answer.lower() == "none" or _is_literal(answer)
     if notation := next((each for each in _SCALARS if each.fullmatch(actual)), None):
@@ -144,7 +155,7 @@ def _is_readable(answer: str, actual: str) -> bool:
     elif answer[:1] in "([{" or ("," in answer and "(" not in answer and "," not in actual):
         return False
     # A record with `shown_as` has a notation of its own, which an empty collection does not reveal.
-    return _is_literal(answer) or not _is_literal(actual) or actual in ("()", "[]", "{}")
+    return _is_literal(answer) or not _is_literal(actual) or is_empty
 
 
 def _is_literal(text: str) -> bool:
@@ -169,14 +180,15 @@ def select_path(state: Any, path: str) -> Any:
 
 
 def is_same_value(answer: str, actual: str) -> bool:
-    """True if two texts denote the same value, ignoring spaces, quotes, case and the order of a set's members."""
+    """True if two texts denote the same value, ignoring spaces, quotes, case and the order of members and fields."""
     texts = (re.sub("''|\"\"", "ε", text) for text in (answer, actual))  # or `['']` would equal `[]`
+    texts = (re.sub(r"(?<=\d)\s+(?=\d)", "␣", text) for text in texts)  # or `1 2` would equal `12`
     left, right = (re.sub(rf"[\s{QUOTES}]", "", text).lower() for text in texts)
     return _parse_brackets(left) == _parse_brackets(right)
 
 
 def _parse_brackets(text: str) -> list[list[str]]:
-    """Return the items in each open bracket. Closed ones become text, without a final comma, and sorted if a set."""
+    """Return the items in each open bracket. Closed ones become text, without a final comma, and sorted if unordered."""
     stack = [[""]]
     for char in text:
         if char in "([{":
@@ -185,7 +197,9 @@ def _parse_brackets(text: str) -> list[list[str]]:
         elif char in ")]}" and len(stack) > 1:
             *items, last = stack.pop()
             items += [last] if last else []
-            stack[-1][-1] += ",".join(sorted(items) if char == "}" else items) + char
+            is_call = re.fullmatch(r"\w\(", stack[-1][-1][-2:])
+            is_unordered = char == "}" or (is_call and all(re.match(r"\w+=", item) for item in items))
+            stack[-1][-1] += ",".join(sorted(items) if is_unordered else items) + char
         elif char == ",":
             stack[-1].append("")
         else:

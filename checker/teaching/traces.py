@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from checker.checking.drawn_trace import trace_of
 from checker.engine.search.system import State
@@ -31,6 +31,8 @@ election timeout". It may be an item of a numbered or bulleted list.
 """
 
 QUOTES = "\"'`\u2018\u2019“”"
+
+_ONE_STEP_PER_LINE = "Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`."
 
 MAX_LISTED_STEPS = 6
 MAX_ANSWER_BYTES = 4 << 20
@@ -81,13 +83,17 @@ def parse_steps(
     With `after`, the steps continue that trace, and the result starts with its steps.
     """
     states = list(after or simulator.follow(()).states)
+    heads = {f"{name.lower()}(" for name in simulator.system.action_names}
     for number, text in enumerate(texts, start=1):
         enabled = _label_steps(simulator, states[-1].state)
+        heads.update(_read_head(name) for names, _ in enabled for name in names)
         matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
+            # A disabled step is a wrong answer. Prose such as "Name: Ada", or two steps on a line, is only unreadable.
+            is_step = _read_head(text) in heads and _count_calls(simulator, text) <= 1
             raise CallError(
-                "exercise/no-step",
-                f"step {number}, `{text}`, is not possible there",
+                "exercise/no-step" if is_step else "exercise/no-run",
+                f"step {number}, `{text}`, {'is not possible there' if is_step else 'cannot be read as one step'}",
                 why="The enabled steps include "
                 + ", ".join(f"`{names[0]}`" for names, _ in enabled[:MAX_LISTED_STEPS])
                 + ".",
@@ -100,7 +106,7 @@ def parse_steps(
         if any(other.state != first.state for other in others):
             calls = " or ".join(f"`{names[0]}`" for names, _ in matches[:MAX_LISTED_STEPS])
             raise CallError(
-                "exercise/no-step", f"step {number}, `{text}`, is ambiguous", instead=f"Write {calls}."
+                "exercise/no-run", f"step {number}, `{text}`, is ambiguous", instead=f"Write {calls}."
             )
         states.append(first)
     return tuple(state.taken for state in states)
@@ -131,6 +137,17 @@ def _match_steps(
 ) -> list[tuple[list[str], NamedStep]]:
     answer = normalise(text)
     return [(names, step) for names, step in steps if answer in map(normalise, names)]
+
+
+def _read_head(text: str) -> str:
+    """Return the action or the actor that a step begins with, as in `rm_prepares(` or `n1:`."""
+    return re.sub("(?<=[(:]).*", "", _normalise_loosely(text))
+
+
+def _count_calls(simulator: Simulator, text: str) -> int:
+    """Count the calls of the model's actions in a text."""
+    actions = {name.lower() for name in simulator.system.action_names}
+    return sum(name in actions for name in re.findall(r"\b(\w++)\s*+\(", text.lower()))
 
 
 def _normalise(text: str) -> str:
@@ -166,14 +183,28 @@ def parse_answer_trace(simulator: Simulator, answer: str) -> tuple[TraceState, .
                 instead="Save the trace again.",
             ) from error
         return _follow(simulator, steps_of_file(simulator, read_trace(data)))
-    steps = [step[1] for step in map(STEP.fullmatch, text.splitlines()) if step]
+    steps = list(_read_steps(simulator, text))
     if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(
             "exercise/no-run" if text.strip() else "exercise/no-answer",
             f"the file `{answer}` contains {f'more than {MAX_ANSWER_STEPS:,}' if steps else 'no'} steps",
-            instead="Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`.",
+            instead=_ONE_STEP_PER_LINE,
         )
     return _follow(simulator, parse_steps(simulator, steps))
+
+
+def _read_steps(simulator: Simulator, text: str) -> Iterator[str]:
+    """Yield the steps in a text, and skip other lines, such as the states of a pasted counterexample.
+
+    Raises CallError rather than skip a line that calls an action: without it, the trace could get another grade.
+    """
+    for number, line in enumerate(text.replace("`", "").splitlines(), start=1):
+        code = re.sub(r"(?:^|\s)#(?!\d).*", "", line)
+        if step := STEP.fullmatch(code):
+            yield step[1]
+        elif _count_calls(simulator, code):
+            problem = f"line {number}, `{code.strip()[:60]}`, cannot be read as one step"
+            raise CallError("exercise/no-run", problem, instead=_ONE_STEP_PER_LINE)
 
 
 def _follow(simulator: Simulator, steps: Sequence[NamedStep]) -> tuple[TraceState, ...]:

@@ -52,6 +52,29 @@ def test_a_number_or_a_truth_value_has_one_notation():
     assert [each for each in ("false", "yes", "1") if _is_readable(each, "True")] == ["false"]
 
 
+@pytest.mark.parametrize(
+    ("actual", "unreadable", "wrong"),
+    [
+        ("[2]", "[2.0]", "[3]"),
+        ("[12]", "[1 2]", "[1, 2]"),
+        ("{n1: True}", "{n1: yes}", "{n1: False}"),
+        ("{n1: YES}", "{n1: nil}", "{n1: NO}"),
+        ("None", "null", "n1"),
+        ("Entry(a=1, b=2)", "Entry(1, 2)", "Entry(b=1, a=2)"),
+        ("{a x2}", "{a, a}", "{a x3}"),
+    ],
+)
+def test_another_notation_is_refused_at_any_depth(actual, unreadable, wrong):
+    for answer in (unreadable, wrong):
+        assert not is_same_value(answer, actual)
+        assert _is_readable(answer, actual) is (answer == wrong)
+
+
+def test_the_order_of_named_fields_does_not_matter():
+    assert is_same_value("[Entry(b=2, a=1)]", "[Entry(a=1, b=2)]")
+    assert not is_same_value("(y=2, x=1)", "(x=1, y=2)")  # a log of writes
+
+
 def test_a_step_number_is_read_in_a_sentence():
     exercise = find_exercise("lost-patience")
     assert grade_answer(exercise, f'"Step {exercise.solution}."').right
@@ -88,13 +111,17 @@ def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
         "short": [f"- {step}" for step in steps[:-1]],
         "prose": ["both clients read, and then both write"],
         "blank": [""],
+        "comments": [f"# not {steps[0]}", *steps[:-1], f"`{steps[-1]}`  # lost"],
+        "disabled": [f"{steps[-1]}  # too early", *steps],
+        "joined": [" -> ".join(steps)],
+        "signed": ["Name: Ada", *steps],
+        "sentence": [*steps[:-1], f"and then {steps[-1]} loses it"],
     }
     for name, lines in forms.items():
         (tmp_path / f"{name}.txt").write_text("\n".join(lines))
     run = quorate("grade", "lost-update", tmp_path, "--format=json", "--jobs=1")
     marks = {mark["student"]: mark["result"] for mark in json.loads(run.stdout)["submissions"]}
     assert marks == dict.fromkeys(forms, "right") | {
-        "short": "wrong",
-        "blank": "wrong",
-        "prose": "not graded",
+        **dict.fromkeys(("short", "blank", "disabled"), "wrong"),
+        **dict.fromkeys(("prose", "joined", "signed", "sentence"), "not graded"),
     }
