@@ -116,14 +116,16 @@ def raise_bounds(model: Model[Any], larger: Larger) -> Model[Any] | None:
 
 
 def _is_excluded_size(model: Model[Any], name: str) -> bool:
-    """True for a size outside its `Between`. The user may ask for such a size, but no follow-up search chooses it."""
+    """True for a size outside its `Between`. Only the user may choose one, with -c or `@tolerates`."""
     marks = getattr(field_hints(type(model)).get(name), "__metadata__", ())
     limits = next((mark for mark in marks if isinstance(mark, Between)), None)
     if limits is None or not list_sorts(type(model), name):
         return False
     constants, place = constants_of(model), Place(f"constant `{name}`", lambda: None)
     low, high = (evaluate_bound(bound, constants, place) for bound in (limits.low, limits.high))
-    return not low <= constants[name] <= high
+    _, claims = find_claims(type(model))
+    size = constants[name]
+    return not low <= size <= high and not any((name, size) in claim for claim in claims)
 
 
 def valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:

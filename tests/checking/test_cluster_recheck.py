@@ -10,10 +10,13 @@ from quorate import (
     CallError,
     Cluster,
     Durable,
+    Model,
     SetTimer,
+    Shared,
     Size,
     SpecError,
     World,
+    action,
     always,
     check,
     evolve,
@@ -355,3 +358,26 @@ def test_a_violation_that_needs_the_crash_counter_is_kept() -> None:
     result = recheck(VotesTwiceWithoutCrash(), properties=[name])
     assert [each.name for each in result.violated] == [name]
     assert result.larger_bounds[-1].unbounded
+
+
+class Members(Shared):
+    joined: set[Node]
+
+
+@tolerates(nodes=4)
+@frozen
+class ClaimsMoreThanItsRange(Model[Members]):
+    nodes: Annotated[Size[Node], Between(2, 3)] = 2
+
+    @action
+    def node_joins_or_leaves(self, s: Members, node: Node) -> None:
+        s.joined ^= {node}
+
+    @always
+    def few_have_joined(self, s: Members) -> bool:
+        return len(s.joined) < 4
+
+
+def test_a_declared_size_is_checked_even_outside_its_range():
+    result = check(ClaimsMoreThanItsRange(), engine="python", larger_bounds=True)
+    assert [each.name for each in result.violated] == ["few_have_joined"]
