@@ -3,7 +3,8 @@
 `await s.clock.sleep(1)` may begin at the last tick, and then never ends, but only because the search stops the time. So
 a hang is searched on with a later horizon. It is excused only by a trace without faults in which the processes end, or
 an endless loop writes again. Only the spec's own actions let time pass in it. If there is no such trace within the
-limits below, or the spec fails first, the hang stays a deadlock. The result warns of the stopped clock in any case.
+limits below, or the spec fails first, the hang stays a deadlock. One trace shows only that this wait ends: another may
+hang or fail after it, outside the bounds of the search. So the verdict warns of the stopped clock in any case.
 tests/checking/test_hangs.py has both outcomes.
 """
 
