@@ -175,6 +175,7 @@ def left_open(result: Result, rms: int) -> None:
 
 def test_memory_that_a_graph_lacks_is_reported() -> None:
     """The search needs half of what is given here, and the graph twice as much: what is violated is shown by a graph."""
+    searched(2, TwoPhaseCommitWaits, workers=1)  # or the imports of a first search would use up the budget
     limit = psutil.Process().memory_info().rss + 16_000_000
     found = searched(7, TwoPhaseCommitWaits, memory_gib=limit / GIB, workers=1)
     assert found.stopped is not None
