@@ -90,7 +90,8 @@ def parse_steps(
         matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
             # A disabled step is a wrong answer. Prose such as "Name: Ada", or two steps on a line, is only unreadable.
-            is_step = _read_head(text) in heads and _count_calls(simulator, text) <= 1
+            actors = sum(word in heads for word in re.findall(r"\b\w++:", text.lower()))
+            is_step = _read_head(text) in heads and max(actors, _count_calls(simulator, text)) <= 1
             raise CallError(
                 "exercise/no-step" if is_step else "exercise/no-run",
                 f"step {number}, `{text}`, {'is not possible there' if is_step else 'cannot be read as one step'}",
@@ -194,7 +195,7 @@ def parse_answer_trace(simulator: Simulator, answer: str) -> tuple[TraceState, .
 
 
 def _read_steps(simulator: Simulator, text: str) -> Iterator[str]:
-    """Yield the steps in a text, and skip other lines, such as the states of a pasted counterexample.
+    """Yield the steps in a text, and skip other lines, such as headings and comments.
 
     Raises CallError rather than skip a line that calls an action: without it, the trace could get another grade.
     """

@@ -125,3 +125,14 @@ def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
         **dict.fromkeys(("short", "blank", "disabled"), "wrong"),
         **dict.fromkeys(("prose", "joined", "signed", "sentence"), "not graded"),
     }
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [("n1: restarts", "exercise/no-step"), ("n1: election timeout, n2: election timeout", "exercise/no-run")],
+)
+def test_only_a_single_disabled_step_of_a_node_is_wrong(line, code, tmp_path):
+    (tmp_path / "answer.txt").write_text(line)
+    with pytest.raises(CallError) as error:
+        grade_answer(find_exercise("two-leaders"), str(tmp_path / "answer.txt"))
+    assert error.value.problem.code == code
