@@ -20,7 +20,7 @@ STORE_PATHS = {
     "/v1/counters/{name:path}": "counters",
     "/v1/locks": "locks",
     "/v1/locks/{name:path}": "locks",
-    "/v1/transactions": "revisions, transactions, swaps or leases",
+    "/v1/transactions": "transactions, swaps or leases",
     "/v1/watch": "watches",
     "/v1/requests": "raw requests",  # they could reuse an id, or exceed a limit
 }
@@ -60,7 +60,9 @@ def read_name(service: str, request: Request, max_bytes: int | None = MAX_NAME) 
     try:
         reject_conditions(request)
     except HTTPException as error:
-        raise HTTPException(422, f"not done: `{service}` has no revisions or conditional requests") from error
+        raise HTTPException(
+            422, f"`{service}` has no revisions or conditional requests. {error.detail}"
+        ) from error
     name = path_name(request)
     if max_bytes is not None and len(name.encode()) > max_bytes:
         raise HTTPException(413, f"a name in `{service}` may have at most {max_bytes} bytes")
