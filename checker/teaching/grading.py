@@ -6,11 +6,11 @@ accepted.
 
 from __future__ import annotations
 
-import ast
 import re
 import sys
 from collections.abc import Callable, Mapping
 from functools import lru_cache
+from itertools import product
 from pathlib import Path
 from typing import Any
 
@@ -23,9 +23,10 @@ from checker.engine.why.walker import walk
 from checker.explorer.bounds import raise_capacity
 from checker.explorer.simulator import Simulator
 from checker.frontend.declared import Declaration
-from checker.frontend.display.show import show
+from checker.frontend.display.show import mark_lists, show
 from checker.lang.errors import CallError, counted, suggestion
 from checker.lang.former_names import declared_name
+from checker.lang.types import ANY, FiniteType, MapType, RecordType, UnionType
 from checker.library.constants import instantiate
 from checker.library.discovery import file_and_name, find
 from checker.teaching.exercise import Exercise, Kind, malformed_error
@@ -33,9 +34,9 @@ from checker.teaching.fixes import build_plan, grade_fix
 from checker.teaching.grades import Check
 from checker.teaching.grades import Grade as Grade
 from checker.teaching.limits import DEFAULT_LIMITS, Limits
+from checker.teaching.notation import QUOTES, read_value
 from checker.teaching.programs import Program, read_program
 from checker.teaching.traces import (
-    QUOTES,
     build_given_trace,
     build_simulator,
     parse_answer_trace,
@@ -46,16 +47,6 @@ from checker.tools.assumptions.audit import audit
 
 MAX_VALUE_LENGTH = 4000
 """Maximum number of characters in an answer that is a value or numbers."""
-
-_SCALARS = re.compile("0|-?[1-9][0-9]*"), re.compile("(?i)true|false")
-_OTHER_NOTATIONS = (
-    re.compile(r"\d\.\d"),  # 2.0 for 2
-    re.compile(r"(?i)\b(yes|no)\b"),  # for True and False
-    re.compile(r"(?i)\b(null|nil)\b"),  # for None
-    re.compile(r"\w\((?!\s*(\w+\s*=|\)))"),  # Entry(1) for Entry(term=1)
-    re.compile(r"\{[^{}(\[:]*?\b(\w+),\s*\1\b"),  # {a, a} for the bag {a x2}
-)
-_LITERAL_NODES = ast.Name | ast.Constant | ast.Set | ast.Dict | ast.List | ast.Tuple | ast.Call | ast.USub
 
 HAS_PROCESSES = sys.platform not in ("emscripten", "wasi")
 
@@ -96,6 +87,8 @@ def validate_exercise(exercise: Exercise) -> None:
     """Raise CallError or SpecError for a mistake in the exercise, which must not be held against an answer."""
     if exercise.kind == "fix":
         build_plan(exercise)
+    elif exercise.kind == "predict":
+        _compute_actual(exercise)
     elif exercise.kind == "reach":
         simulator = build_simulator(exercise)
         _is_goal_wanted(exercise, simulator)
@@ -113,17 +106,14 @@ def validate_exercise(exercise: Exercise) -> None:
 
 def _grade_prediction(exercise: Exercise, answer: str) -> Grade:
     """Compare the answer with the actual value after the next step."""
-    simulator = build_simulator(exercise)
-    states = build_given_trace(exercise, simulator)
-    *_, last = parse_steps(simulator, [exercise.next], after=states)
-    try:
-        actual = show(select_path(simulator.take(states[-1], last).state, exercise.asks))
-    except (LookupError, AttributeError, attrs.exceptions.NotAnAttrsClassError) as error:
-        raise malformed_error(exercise.file, f"the state has no `{exercise.asks}`") from error
-    value = _strip_prose(answer, exercise.asks)
-    if is_same_value(answer, actual) or is_same_value(value, actual):
+    value, kind = _compute_actual(exercise)
+    actual = show(mark_lists(value, kind))
+    texts = answer, _strip_prose(answer, exercise.asks)
+    readings, expected = {read_value(text, kind) for text in texts} - {None}, read_value(actual, kind)
+    # The texts are compared too, since a value of type `Any` or with an ambiguous `shown_as` may be unreadable.
+    if expected in readings or any(is_same_value(*pair) for pair in product(texts, (actual, show(value)))):
         return Grade(True, f"{exercise.asks} = {actual}")
-    if not _is_readable(value, actual) and not _is_readable(answer, actual):
+    if not readings or expected is None:
         subject = f"`{answer[:40]}`" if answer else "an empty answer"
         raise CallError(
             "exercise/no-value" if answer else "exercise/no-answer",
@@ -139,33 +129,33 @@ def _strip_prose(answer: str, label: str) -> str:
     return re.sub(rf"(?i)^{re.escape(label)}[\s=:]+", "", answer).lstrip(QUOTES)
 
 
-def _is_readable(answer: str, actual: str) -> bool:
-    """True if an answer is written like the actual value, so that a difference is not just one of notation."""
-    is_empty = actual in ("()", "[]", "{}")
-    if not is_empty and any(each.search(answer) and not each.search(actual) for each in _OTHER_NOTATIONS):
-        return False
-    if "none" in (answer.lower(), actual.lower()):
-        return answer.lower() == "none" or _is_literal(answer)
-    if notation := next((each for each in _SCALARS if each.fullmatch(actual)), None):
-        return notation.fullmatch(answer) is not None
-    opening, closing = actual[:1], actual[-1:]
-    if opening in "([{":
-        if (answer[:1], answer[-1:]) != (opening, closing):
-            return False
-    elif answer[:1] in "([{" or ("," in answer and "(" not in answer and "," not in actual):
-        return False
-    # A record with `shown_as` has a notation of its own, which an empty collection does not reveal.
-    return _is_literal(answer) or not _is_literal(actual) or is_empty
-
-
-def _is_literal(text: str) -> bool:
-    """True for a text in the default notation of `show`."""
+def _compute_actual(exercise: Exercise) -> tuple[Any, FiniteType]:
+    """Return the value that the exercise asks for, and its type."""
+    simulator = build_simulator(exercise)
+    states = build_given_trace(exercise, simulator)
+    *_, last = parse_steps(simulator, [exercise.next], after=states)
     try:
-        tree = ast.parse(re.sub(r"(?<=[\w)]) x\d+", "", text), mode="eval")  # without a bag's counts
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
-        return False
-    nodes = (node for node in ast.walk(tree) if isinstance(node, ast.expr | ast.unaryop))
-    return "#" not in text and all(isinstance(node, _LITERAL_NODES | ast.UnaryOp) for node in nodes)
+        value = select_path(simulator.take(states[-1], last).state, exercise.asks)
+    except (LookupError, AttributeError, attrs.exceptions.NotAnAttrsClassError) as error:
+        raise malformed_error(exercise.file, f"the state has no `{exercise.asks}`") from error
+    kind: FiniteType = simulator.system.declaration.state
+    for name, _ in parse_path(exercise.asks):
+        kind = _select_type(kind, name)
+    return value, kind
+
+
+def _select_type(kind: FiniteType, name: str) -> FiniteType:
+    """Return the type of a field, or of an entry if `name` is empty; `Any` if it is unknown."""
+    match kind:
+        case RecordType():
+            return dict(kind.fields).get(name, ANY)
+        case MapType():
+            return kind.value
+        case UnionType():
+            parts = (_select_type(option, name) for option in kind.options)
+            known = tuple(part for part in parts if part is not ANY)
+            return UnionType(known) if known else ANY
+    return ANY
 
 
 def select_path(state: Any, path: str) -> Any:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from checker.checking.drawn_trace import trace_of
@@ -16,10 +17,13 @@ from checker.files.text import read_text
 from checker.frontend.display.process_view import strip_locations
 from checker.frontend.display.show import show
 from checker.lang.errors import CallError, nearest
+from checker.lang.type_parts import all_parts
+from checker.lang.types import SortType
 from checker.library.constants import instantiate_recorded
 from checker.library.discovery import find
 from checker.result.trace import Trace
 from checker.teaching.exercise import Exercise
+from checker.teaching.notation import QUOTES
 from checker.tools.replay.recorded import RecordedTrace, parse, read_trace
 
 STEP = re.compile(
@@ -29,8 +33,6 @@ STEP = re.compile(
 """Matches a step as a counterexample prints it, "3  rm_prepares(rm1)", or as the explorer labels it, "n1:
 election timeout". It may be an item of a numbered or bulleted list.
 """
-
-QUOTES = "\"'`\u2018\u2019“”"
 
 _ONE_STEP_PER_LINE = "Write a step on each line, as in `rm_prepares(rm1)` or `n1: election timeout`."
 
@@ -83,15 +85,15 @@ def parse_steps(
     With `after`, the steps continue that trace, and the result starts with its steps.
     """
     states = list(after or simulator.follow(()).states)
-    heads = {f"{name.lower()}(" for name in simulator.system.action_names}
+    heads = _list_heads(simulator)
     for number, text in enumerate(texts, start=1):
         enabled = _label_steps(simulator, states[-1].state)
         heads.update(_read_head(name) for names, _ in enabled for name in names)
         matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
             # A disabled step is a wrong answer. Prose such as "Name: Ada", or two steps on a line, is only unreadable.
-            actors = sum(word in heads for word in re.findall(r"\b\w++:", text.lower()))
-            is_step = _read_head(text) in heads and max(actors, _count_calls(simulator, text)) <= 1
+            found = Counter(head[-1] for head in _find_heads(text, heads))  # a label may contain a call
+            is_step = _read_head(text) in heads and max(found.values(), default=0) <= 1
             raise CallError(
                 "exercise/no-step" if is_step else "exercise/no-run",
                 f"step {number}, `{text}`, {'is not possible there' if is_step else 'cannot be read as one step'}",
@@ -145,10 +147,17 @@ def _read_head(text: str) -> str:
     return re.sub("(?<=[(:]).*", "", _normalise_loosely(text))
 
 
-def _count_calls(simulator: Simulator, text: str) -> int:
-    """Count the calls of the model's actions in a text."""
-    actions = {name.lower() for name in simulator.system.action_names}
-    return sum(name in actions for name in re.findall(r"\b(\w++)\s*+\(", text.lower()))
+def _list_heads(simulator: Simulator) -> set[str]:
+    """Return the heads of the model's actions, and of the members of its sorts, any of which may be an actor."""
+    sorts = (kind for kind in all_parts(simulator.system.declaration.state) if isinstance(kind, SortType))
+    actors = {f"{show(member).lower()}:" for sort in sorts for member in sort.members()}
+    return actors | {f"{name.lower()}(" for name in simulator.system.action_names}
+
+
+def _find_heads(text: str, heads: set[str]) -> list[str]:
+    """Return the occurrences of these heads in a text, other than the keys of a map."""
+    text = re.sub(r"(?<=[{])[^}]*+", lambda entries: entries[0].replace(":", "="), text.lower())
+    return [head for head in map("".join, re.findall(r"\b(\w++)[\s*]*+([(:])", text)) if head in heads]
 
 
 def _normalise(text: str) -> str:
@@ -197,13 +206,14 @@ def parse_answer_trace(simulator: Simulator, answer: str) -> tuple[TraceState, .
 def _read_steps(simulator: Simulator, text: str) -> Iterator[str]:
     """Yield the steps in a text, and skip other lines, such as headings and comments.
 
-    Raises CallError rather than skip a line that calls an action: without it, the trace could get another grade.
+    Raises CallError rather than skip a line that may hold a step: without it, the trace could get another grade.
     """
+    heads = _list_heads(simulator)
     for number, line in enumerate(text.replace("`", "").splitlines(), start=1):
         code = re.sub(r"(?:^|\s)#(?!\d).*", "", line)
         if step := STEP.fullmatch(code):
             yield step[1]
-        elif _count_calls(simulator, code):
+        elif _find_heads(code, heads):
             problem = f"line {number}, `{code.strip()[:60]}`, cannot be read as one step"
             raise CallError("exercise/no-run", problem, instead=_ONE_STEP_PER_LINE)
 

@@ -6,7 +6,7 @@ import pytest
 
 from checker.lang.errors import CallError
 from checker.teaching.exercise import find_exercise
-from checker.teaching.grading import _is_readable, grade_answer, is_same_value
+from checker.teaching.grading import grade_answer, is_same_value
 from tests.teaching.manual import quorate
 
 
@@ -16,8 +16,20 @@ from tests.teaching.manual import quorate
         (
             "one-vote",
             ["n1.", '"n1"', "“n1”.", "`N1`", "nodes[n3].voted_for = n1"],
-            ["n2.", '"n3"', "None", "n11"],
-            ["", "it is n1", "n1, n2", "{n1}", "n1;", "Node.n1", "not n2", "n1 # by rule 2"],
+            ["n2.", '"n3"', "None"],
+            [
+                "",
+                "n11",
+                "node1",
+                "null",
+                "it is n1",
+                "n1, n2",
+                "{n1}",
+                "n1;",
+                "Node.n1",
+                "not n2",
+                "n1 # by rule 2",
+            ],
         ),
         (
             "what-the-manager-knows",
@@ -41,33 +53,6 @@ def test_order_matters_only_in_sequences_at_any_depth():
     assert is_same_value("{n2: {b, a}, n1: (1, 2,)}", "{n1: (1, 2), n2: {a, b}}")
     for other in ("{n1: (2, 1)}", "{n1: (1, 2)", "{n1: [1, 2]}", "{n1: (12)}", "{n1: (1,, 2)}"):
         assert not is_same_value(other, "{n1: (1, 2)}")
-
-
-def test_a_number_or_a_truth_value_has_one_notation():
-    assert [each for each in ("3", "-1", "None", "2.0", "two") if _is_readable(each, "2")] == [
-        "3",
-        "-1",
-        "None",
-    ]
-    assert [each for each in ("false", "yes", "1") if _is_readable(each, "True")] == ["false"]
-
-
-@pytest.mark.parametrize(
-    ("actual", "unreadable", "wrong"),
-    [
-        ("[2]", "[2.0]", "[3]"),
-        ("[12]", "[1 2]", "[1, 2]"),
-        ("{n1: True}", "{n1: yes}", "{n1: False}"),
-        ("{n1: YES}", "{n1: nil}", "{n1: NO}"),
-        ("None", "null", "n1"),
-        ("Entry(a=1, b=2)", "Entry(1, 2)", "Entry(b=1, a=2)"),
-        ("{a x2}", "{a, a}", "{a x3}"),
-    ],
-)
-def test_another_notation_is_refused_at_any_depth(actual, unreadable, wrong):
-    for answer in (unreadable, wrong):
-        assert not is_same_value(answer, actual)
-        assert _is_readable(answer, actual) is (answer == wrong)
 
 
 def test_the_order_of_named_fields_does_not_matter():
@@ -129,7 +114,13 @@ def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
 
 @pytest.mark.parametrize(
     ("line", "code"),
-    [("n1: restarts", "exercise/no-step"), ("n1: election timeout, n2: election timeout", "exercise/no-run")],
+    [
+        ("n1: restarts", "exercise/no-step"),
+        ("terms = {n1: 0, n2: 0}\nn1: restarts", "exercise/no-step"),
+        ("n1: election timeout, n2: election timeout", "exercise/no-run"),
+        ("n1: election timeout\nand then n2: election timeout", "exercise/no-run"),
+        ("n1: election timeout\n**n2**: election timeout", "exercise/no-run"),
+    ],
 )
 def test_only_a_single_disabled_step_of_a_node_is_wrong(line, code, tmp_path):
     (tmp_path / "answer.txt").write_text(line)

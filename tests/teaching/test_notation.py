@@ -1,0 +1,135 @@
+"""A prediction is read against the type of its field."""
+
+import random
+from enum import Enum
+from typing import ClassVar
+
+import pytest
+from quorate import Sort, frozen
+
+from checker.frontend.display.show import mark_lists, show
+from checker.lang import types
+from checker.lang.errors import CallError
+from checker.teaching.exercise import read_exercise
+from checker.teaching.grading import grade_answer, validate_exercise
+from checker.teaching.notation import read_value
+
+SPEC = """
+from dataclasses import dataclass
+from typing import Annotated
+from quorate import Bag, Capacity, Model, Shared, action, frozen
+
+@dataclass(frozen=True)
+class Entry:
+    term: int
+    done: bool
+
+class State(Shared):
+    log: list[int]
+    seen: set[int]
+    entries: dict[str, Entry]
+    mail: Annotated[Bag[bool], Capacity(3)] = Bag()
+    phase: str = "idle"
+
+@frozen
+class Draft(Model[State]):
+    @action
+    def work(self, s: State) -> None:
+        s.log = [1, 2]
+        s.entries["a"] = Entry(1, True)
+        s.mail = Bag([False, True, True])
+        s.phase = "busy"
+"""
+
+EXERCISE = """
+lecture = "mine"
+title = "Work"
+question = "What changes?"
+spec = "predicted.py"
+kind = "predict"
+next = "work()"
+solution = ""
+"""
+
+ANSWERS = {
+    "log": (
+        ["[1, 2]", "log = [1,2,].", "(1, 2)"],
+        ["[2, 1]", "[12]", "[]"],
+        ["[1 2]", "[1.0, 2]", "[one, two]"],
+    ),
+    "seen": (["{}"], ["{0}"], ["none", "set()", "empty"]),
+    "entries": (["{a: Entry(1, true)}", "{'a': Entry(done=True, term=1)}"], ["{}"], ["{a: Entry(1, 1)}"]),
+    "entries['a'].done": (["true"], ["False"], ["yes", "1", "T"]),
+    "mail": (["[True x2, False]", "[True, False, True]"], ["[False, True]"], ["[False, 2 True]"]),
+    "phase": (["busy", "'busy'"], ["idle"], ["not idle"]),
+}
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("exercise")
+    (folder / "predicted.py").write_text(SPEC)
+    return folder
+
+
+@pytest.mark.parametrize("asks", ANSWERS)
+def test_a_prediction_about_a_plain_spec(asks, folder):
+    (folder / "own.toml").write_text(f'{EXERCISE}asks = "{asks}"')
+    exercise = read_exercise(folder / "own.toml")
+    validate_exercise(exercise)
+    right, wrong, unreadable = ANSWERS[asks]
+    assert [answer for answer in (*right, *wrong) if grade_answer(exercise, answer).right] == right
+    for answer in unreadable:
+        with pytest.raises(CallError, match="cannot be read"):
+            grade_answer(exercise, answer)
+
+
+class Node(Sort):
+    pass
+
+
+@frozen
+class Stamp:
+    shown_as: ClassVar[str] = "t{time}@{node}"
+    time: int
+    node: Node
+
+
+NUMBER, NODE = types.IntType(-1, 1), types.SortType(Node, 2)
+VOTE = types.EnumType(Enum("Vote", "NO NO_2 NO2 X"))
+ITEM = types.UnionType(
+    (
+        types.NoneType(),
+        NUMBER,
+        VOTE,
+        types.RecordType(Stamp, (("time", NUMBER), ("node", NODE))),
+    )
+)
+KINDS = {
+    "sort": types.SortType(Node, 12),
+    "list": types.SeqType(ITEM, 2, mutable=True),
+    "tuples": types.SeqType(types.TupleType((NUMBER, VOTE)), 2),
+    "set": types.SetType(ITEM, 2),
+    "bag": types.BagType(ITEM, 2, 2),
+    "map": types.MapType(NODE, types.SetType(VOTE)),
+}
+
+
+@pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
+def test_every_value_is_read_and_no_two_alike(kind):
+    texts = [show(mark_lists(value, kind)) for value in kind.members()]
+    assert len({read_value(text, kind) for text in texts} - {None}) == len(texts)
+
+
+@pytest.mark.parametrize("kind", KINDS.values(), ids=KINDS)
+def test_a_stray_character_makes_a_value_unreadable(kind):
+    rng = random.Random(0)
+    for value in kind.members():
+        text = show(mark_lists(value, kind))
+        cut = rng.randint(0, len(text))
+        assert read_value(text[:cut] + rng.choice("([{}]):=?²\0") + text[cut:], kind) is None
+
+
+@pytest.mark.parametrize("text", ["{node1: 1}", "{node1: 1, node1: 0, node2: 0}"])
+def test_a_total_map_needs_each_key_once(text):
+    assert read_value(text, types.MapType(NODE, NUMBER)) is None
