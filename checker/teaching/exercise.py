@@ -20,6 +20,7 @@ with an unknown or malformed key is rejected, and the error names the key.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from functools import cached_property
 from pathlib import Path
 from typing import Any, Literal, cast, get_args
 
@@ -28,7 +29,8 @@ from attrs import field, fields, frozen
 from checker.files.text import read_text
 from checker.files.toml import MAX_BYTES, parse_toml
 from checker.lang.errors import MANUAL, CallError, Location, suggestion
-from checker.library.discovery import SPECS, file_and_name
+from checker.lang.model import Model
+from checker.library.discovery import SPECS, file_and_name, find
 
 COURSE = SPECS / "exercises"
 """The folder with the course's exercises."""
@@ -116,6 +118,11 @@ class Exercise:
     def assignments(self) -> list[str]:
         """The constants as NAME=VALUE."""
         return format_assignments(self.constants)
+
+    @cached_property
+    def model_class(self) -> type[Model[Any]]:
+        """The spec. It is imported once, because a new class would lose the types that a trace has widened."""
+        return find(self.spec)
 
 
 def format_assignments(constants: Mapping[str, str]) -> list[str]:

@@ -23,10 +23,12 @@ from checker.engine.why.walker import walk
 from checker.explorer.bounds import raise_capacity
 from checker.explorer.simulator import Simulator
 from checker.frontend.declared import Declaration
+from checker.frontend.display.process_view import ProcessView
 from checker.frontend.display.show import mark_lists, show
 from checker.lang.errors import CallError, counted, suggestion
 from checker.lang.former_names import declared_name
-from checker.lang.types import ANY, FiniteType, MapType, RecordType, UnionType
+from checker.lang.guesses import restart_if_outgrown
+from checker.lang.types import ANY, BoolType, FiniteType, IntType, MapType, RecordType, UnionType
 from checker.library.constants import instantiate
 from checker.library.discovery import file_and_name, find
 from checker.teaching.exercise import Exercise, Kind, malformed_error
@@ -68,11 +70,11 @@ def grade_answer(
         file, name = file_and_name(answer)
         return grade_fix(exercise, read_program(Path(file), name), limits, isolated=isolated)
     if exercise.goal:
-        exercise = attrs.evolve(exercise, goal=declared_name(find(exercise.spec), exercise.goal))
+        exercise = attrs.evolve(exercise, goal=declared_name(exercise.model_class, exercise.goal))
     if exercise.kind != "reach" and len(answer) > MAX_VALUE_LENGTH:
         problem = f"the answer has more than {MAX_VALUE_LENGTH:,} characters"
         raise CallError("exercise/no-answer", problem, instead="Give only the value.")
-    grade = GRADERS[exercise.kind](exercise, answer)
+    grade = restart_if_outgrown(GRADERS[exercise.kind])(exercise, answer)
     return attrs.evolve(grade, checks=(Check("answer", exercise.points, grade.right, grade.feedback),))
 
 
@@ -83,6 +85,7 @@ def grade_source(
     return grade_fix(exercise, Program({"answer": source}, "answer"), limits, isolated=isolated)
 
 
+@restart_if_outgrown
 def validate_exercise(exercise: Exercise) -> None:
     """Raise CallError or SpecError for a mistake in the exercise, which must not be held against an answer."""
     if exercise.kind == "fix":
@@ -108,12 +111,15 @@ def _grade_prediction(exercise: Exercise, answer: str) -> Grade:
     """Compare the answer with the actual value after the next step."""
     value, kind = _compute_actual(exercise)
     actual = show(mark_lists(value, kind))
-    texts = answer, _strip_prose(answer, exercise.asks)
-    readings, expected = {read_value(text, kind) for text in texts} - {None}, read_value(actual, kind)
-    # The texts are compared too, since a value of type `Any` or with an ambiguous `shown_as` may be unreadable.
-    if expected in readings or any(is_same_value(*pair) for pair in product(texts, (actual, show(value)))):
+    texts = answer, _strip_prose(answer, exercise.asks), _strip_prose(answer, exercise.asks.split(".")[-1])
+    reading = next((each for text in texts if (each := read_value(text, kind)) is not None), None)
+    expected = read_value(actual, kind)
+    is_read = reading is not None and expected is not None
+    # A value of type `Any`, or with an ambiguous `shown_as`, can only be compared as text.
+    looks_alike = any(is_same_value(*pair) for pair in product(texts, (actual, show(value))))
+    if reading == expected if is_read else looks_alike:
         return Grade(True, f"{exercise.asks} = {actual}")
-    if not readings or expected is None:
+    if looks_alike or not is_read:
         subject = f"`{answer[:40]}`" if answer else "an empty answer"
         raise CallError(
             "exercise/no-value" if answer else "exercise/no-answer",
@@ -134,13 +140,18 @@ def _compute_actual(exercise: Exercise) -> tuple[Any, FiniteType]:
     simulator = build_simulator(exercise)
     states = build_given_trace(exercise, simulator)
     *_, last = parse_steps(simulator, [exercise.next], after=states)
+    state, declaration = simulator.take(states[-1], last).state, simulator.system.declaration
+    kind: FiniteType = declaration.state
+    if declaration.tabulation is not None:
+        state, kind = ProcessView(declaration).visible(state), ANY
     try:
-        value = select_path(simulator.take(states[-1], last).state, exercise.asks)
+        value = select_path(state, exercise.asks)
     except (LookupError, AttributeError, attrs.exceptions.NotAnAttrsClassError) as error:
         raise malformed_error(exercise.file, f"the state has no `{exercise.asks}`") from error
-    kind: FiniteType = simulator.system.declaration.state
     for name, _ in parse_path(exercise.asks):
         kind = _select_type(kind, name)
+    if kind is ANY and isinstance(value, int):
+        kind = BoolType() if isinstance(value, bool) else IntType(None, None)
     return value, kind
 
 
@@ -205,7 +216,7 @@ def _grade_trace(exercise: Exercise, answer: str) -> Grade:
     simulator = build_simulator(exercise)
     roomy = Simulator(raise_capacity(simulator.model, exercise.constants))  # same capacity as in the explorer
     wanted = _is_goal_wanted(exercise, simulator)
-    states = parse_answer_trace(roomy, answer)
+    states = parse_answer_trace(roomy, answer, lambda each: each.truth.get(exercise.goal) is wanted)
     declaration = roomy.system.declaration
     goal_step = next((n for n, each in enumerate(states) if each.truth.get(exercise.goal) is wanted), None)
     trace = trace_of(declaration, [each.move for each in states], "behaviour")

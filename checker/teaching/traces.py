@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import re
-from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
+from itertools import islice
 
 from checker.checking.drawn_trace import trace_of
 from checker.engine.search.system import State
@@ -17,10 +18,8 @@ from checker.files.text import read_text
 from checker.frontend.display.process_view import strip_locations
 from checker.frontend.display.show import show
 from checker.lang.errors import CallError, nearest
-from checker.lang.type_parts import all_parts
-from checker.lang.types import SortType
+from checker.lang.guesses import restart_if_outgrown
 from checker.library.constants import instantiate_recorded
-from checker.library.discovery import find
 from checker.result.trace import Trace
 from checker.teaching.exercise import Exercise
 from checker.teaching.notation import QUOTES
@@ -39,12 +38,13 @@ _ONE_STEP_PER_LINE = "Write a step on each line, as in `rm_prepares(rm1)` or `n1
 MAX_LISTED_STEPS = 6
 MAX_ANSWER_BYTES = 4 << 20
 MAX_ANSWER_STEPS = 1000
+MAX_NEARBY_STATES = 200
 
 
 def build_simulator(exercise: Exercise) -> Simulator:
     """Return a simulator for the exercise's model, with the constants of its saved trace."""
     constants = read_exercise_trace(exercise).constants if exercise.trace else {}
-    return Simulator(instantiate_recorded(find(exercise.spec), constants, exercise.assignments))
+    return Simulator(instantiate_recorded(exercise.model_class, constants, exercise.assignments))
 
 
 def read_exercise_trace(exercise: Exercise) -> RecordedTrace:
@@ -68,6 +68,7 @@ def build_given_trace(exercise: Exercise, simulator: Simulator) -> tuple[TraceSt
     return _follow(simulator, steps)
 
 
+@restart_if_outgrown
 def build_shown_trace(exercise: Exercise) -> Trace | None:
     """Return the trace shown with the question, or None if the exercise has none or the trace is the answer."""
     if exercise.kind in ("reach", "fix", "assumptions", "lab"):
@@ -85,22 +86,20 @@ def parse_steps(
     With `after`, the steps continue that trace, and the result starts with its steps.
     """
     states = list(after or simulator.follow(()).states)
-    heads = _list_heads(simulator)
     for number, text in enumerate(texts, start=1):
         enabled = _label_steps(simulator, states[-1].state)
-        heads.update(_read_head(name) for names, _ in enabled for name in names)
         matches = _match_steps(text, enabled, _normalise) or _match_steps(text, enabled, _normalise_loosely)
         if not matches:
-            # A disabled step is a wrong answer. Prose such as "Name: Ada", or two steps on a line, is only unreadable.
-            found = Counter(head[-1] for head in _find_heads(text, heads))  # a label may contain a call
-            is_step = _read_head(text) in heads and max(found.values(), default=0) <= 1
+            is_step = _is_known_step(simulator, text, states)
+            spellings = [name.replace("`", "") for names, _ in enabled for name in names]
+            listed = ", ".join(f"`{names[0]}`" for names, _ in enabled[:MAX_LISTED_STEPS])
             raise CallError(
                 "exercise/no-step" if is_step else "exercise/no-run",
                 f"step {number}, `{text}`, {'is not possible there' if is_step else 'cannot be read as one step'}",
-                why="The enabled steps include "
-                + ", ".join(f"`{names[0]}`" for names, _ in enabled[:MAX_LISTED_STEPS])
-                + ".",
-                instead=f"Check the step: {nearest(text, [name for names, _ in enabled for name in names])}",
+                why=f"The enabled steps include {listed}." if enabled else "No step is enabled.",
+                instead=f"Check the step: {nearest(text, spellings)}"
+                if enabled
+                else "Check the earlier steps.",
             )
         try:
             first, *others = (simulator.take(states[-1], step) for _, step in matches)
@@ -142,22 +141,32 @@ def _match_steps(
     return [(names, step) for names, step in steps if answer in map(normalise, names)]
 
 
-def _read_head(text: str) -> str:
-    """Return the action or the actor that a step begins with, as in `rm_prepares(` or `n1:`."""
-    return re.sub("(?<=[(:]).*", "", _normalise_loosely(text))
+def _is_known_step(simulator: Simulator, text: str, states: Sequence[TraceState]) -> bool:
+    """True if a text that matches no enabled step names a disabled one, and is not an unknown spelling of an enabled one.
+
+    That is so if it calls an action that is disabled for all arguments, or if it matches a step in a state near the trace.
+    """
+    calls = _find_calls(simulator, text)
+    enabled = {choice.taken[0].lower() for choice in simulator.choices(states[-1].state)}
+    if len(calls) == 1 and text.lower().startswith(calls[0]) and calls[0] not in enabled:
+        return True
+    pending, seen = list(reversed(states)), {each.state for each in states}
+    for before in islice(pending, MAX_NEARBY_STATES):
+        steps = _label_steps(simulator, before.state)
+        if _match_steps(text, steps, _normalise_loosely):
+            return True
+        for _, step in steps if len(pending) < MAX_NEARBY_STATES else ():
+            with suppress(StepRefused):
+                if (after := simulator.take(before, step)).state not in seen:
+                    seen.add(after.state)
+                    pending.append(after)
+    return False
 
 
-def _list_heads(simulator: Simulator) -> set[str]:
-    """Return the heads of the model's actions, and of the members of its sorts, any of which may be an actor."""
-    sorts = (kind for kind in all_parts(simulator.system.declaration.state) if isinstance(kind, SortType))
-    actors = {f"{show(member).lower()}:" for sort in sorts for member in sort.members()}
-    return actors | {f"{name.lower()}(" for name in simulator.system.action_names}
-
-
-def _find_heads(text: str, heads: set[str]) -> list[str]:
-    """Return the occurrences of these heads in a text, other than the keys of a map."""
-    text = re.sub(r"(?<=[{])[^}]*+", lambda entries: entries[0].replace(":", "="), text.lower())
-    return [head for head in map("".join, re.findall(r"\b(\w++)[\s*]*+([(:])", text)) if head in heads]
+def _find_calls(simulator: Simulator, text: str) -> list[str]:
+    """Return the model's actions that a text calls, in lower case."""
+    names = re.findall(r"\b(\w++)\s*+\(", text.lower())
+    return [name for name in names if name in map(str.lower, simulator.system.action_names)]
 
 
 def _normalise(text: str) -> str:
@@ -168,8 +177,13 @@ def _normalise_loosely(text: str) -> str:
     return re.sub(f"[{QUOTES}]", "", _normalise(text)).rstrip(".,;").lower()
 
 
-def parse_answer_trace(simulator: Simulator, answer: str) -> tuple[TraceState, ...]:
-    """Return the trace of an answer, which is an explorer link, a saved trace, or a file with one step per line."""
+def parse_answer_trace(
+    simulator: Simulator, answer: str, is_goal: Callable[[TraceState], bool] = lambda _: True
+) -> tuple[TraceState, ...]:
+    """Return the trace of an answer, which is an explorer link, a saved trace, or a file with one step per line.
+
+    A file may have other lines only if its steps reach the goal without them, since any of them may be meant as a step.
+    """
     is_file = os.path.isfile(answer)
     advice = "Give a saved trace, or a file with a step on each line."
     text = read_text(answer, "exercise/no-run", advice, limit=MAX_ANSWER_BYTES) if is_file else answer
@@ -193,29 +207,37 @@ def parse_answer_trace(simulator: Simulator, answer: str) -> tuple[TraceState, .
                 instead="Save the trace again.",
             ) from error
         return _follow(simulator, steps_of_file(simulator, read_trace(data)))
-    steps = list(_read_steps(simulator, text))
+    steps, skipped = _read_steps(simulator, text)
     if not 0 < len(steps) <= MAX_ANSWER_STEPS:
         raise CallError(
             "exercise/no-run" if text.strip() else "exercise/no-answer",
             f"the file `{answer}` contains {f'more than {MAX_ANSWER_STEPS:,}' if steps else 'no'} steps",
             instead=_ONE_STEP_PER_LINE,
         )
-    return _follow(simulator, parse_steps(simulator, steps))
+    if skipped is None:
+        return _follow(simulator, parse_steps(simulator, steps))
+    with suppress(CallError):
+        if any(map(is_goal, states := _follow(simulator, parse_steps(simulator, steps)))):
+            return states
+    raise skipped
 
 
-def _read_steps(simulator: Simulator, text: str) -> Iterator[str]:
-    """Yield the steps in a text, and skip other lines, such as headings and comments.
+def _read_steps(simulator: Simulator, text: str) -> tuple[list[str], CallError | None]:
+    """Return the steps in a text, and an error for the first line that is neither a step nor a comment.
 
-    Raises CallError rather than skip a line that may hold a step: without it, the trace could get another grade.
+    Raises that error if a line calls an action, which is surely meant as a step.
     """
-    heads = _list_heads(simulator)
+    steps, skipped = [], None
     for number, line in enumerate(text.replace("`", "").splitlines(), start=1):
         code = re.sub(r"(?:^|\s)#(?!\d).*", "", line)
         if step := STEP.fullmatch(code):
-            yield step[1]
-        elif _find_heads(code, heads):
+            steps.append(step[1])
+        elif (calls := _find_calls(simulator, code)) or (skipped is None and re.search(r"\w", code)):
             problem = f"line {number}, `{code.strip()[:60]}`, cannot be read as one step"
-            raise CallError("exercise/no-run", problem, instead=_ONE_STEP_PER_LINE)
+            skipped = CallError("exercise/no-run", problem, instead=_ONE_STEP_PER_LINE)
+            if calls:
+                raise skipped
+    return steps, skipped
 
 
 def _follow(simulator: Simulator, steps: Sequence[NamedStep]) -> tuple[TraceState, ...]:

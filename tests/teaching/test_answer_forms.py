@@ -96,6 +96,7 @@ def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
         "short": [f"- {step}" for step in steps[:-1]],
         "prose": ["both clients read, and then both write"],
         "blank": [""],
+        "heading": ["Steps for c1 and c2:", *steps],
         "comments": [f"# not {steps[0]}", *steps[:-1], f"`{steps[-1]}`  # lost"],
         "disabled": [f"{steps[-1]}  # too early", *steps],
         "joined": [" -> ".join(steps)],
@@ -116,7 +117,9 @@ def test_a_trace_is_read_as_a_list_or_not_graded(tmp_path):
     ("line", "code"),
     [
         ("n1: restarts", "exercise/no-step"),
-        ("terms = {n1: 0, n2: 0}\nn1: restarts", "exercise/no-step"),
+        ("n1: times out", "exercise/no-run"),
+        ("timer_fires(n1)", "exercise/no-run"),
+        ("n1: election timeout\nn2 - election timeout", "exercise/no-run"),
         ("n1: election timeout, n2: election timeout", "exercise/no-run"),
         ("n1: election timeout\nand then n2: election timeout", "exercise/no-run"),
         ("n1: election timeout\n**n2**: election timeout", "exercise/no-run"),

@@ -13,6 +13,7 @@ from checker.lang.errors import CallError
 from checker.teaching.exercise import read_exercise
 from checker.teaching.grading import grade_answer, validate_exercise
 from checker.teaching.notation import read_value
+from tests.teaching.manual import quorate
 
 SPEC = """
 from dataclasses import dataclass
@@ -29,6 +30,8 @@ class State(Shared):
     seen: set[int]
     entries: dict[str, Entry]
     mail: Annotated[Bag[bool], Capacity(3)] = Bag()
+    notes: dict[int, str]
+    tags: set[str]
     phase: str = "idle"
 
 @frozen
@@ -38,6 +41,8 @@ class Draft(Model[State]):
         s.log = [1, 2]
         s.entries["a"] = Entry(1, True)
         s.mail = Bag([False, True, True])
+        s.notes[1] = "absent"
+        s.tags = {"a", "A"}
         s.phase = "busy"
 """
 
@@ -57,11 +62,13 @@ ANSWERS = {
         ["[2, 1]", "[12]", "[]"],
         ["[1 2]", "[1.0, 2]", "[one, two]"],
     ),
-    "seen": (["{}"], ["{0}"], ["none", "set()", "empty"]),
+    "seen": (["{}", "set()"], ["{0}"], ["none", "empty", "{1,000}", "{0, 0}"]),
     "entries": (["{a: Entry(1, true)}", "{'a': Entry(done=True, term=1)}"], ["{}"], ["{a: Entry(1, 1)}"]),
-    "entries['a'].done": (["true"], ["False"], ["yes", "1", "T"]),
+    "entries['a'].done": (["true", "done = True"], ["False"], ["yes", "1", "T"]),
     "mail": (["[True x2, False]", "[True, False, True]"], ["[False, True]"], ["[False, 2 True]"]),
-    "phase": (["busy", "'busy'"], ["idle"], ["not idle"]),
+    "phase": (["busy", "'Busy'"], ["idle", "'done'", "''"], ["not idle"]),
+    "notes": (["{1: absent}"], ["{}"], []),
+    "tags": (["{a, A}"], ["{'a'}"], ["{'a, A'}"]),
 }
 
 
@@ -84,6 +91,59 @@ def test_a_prediction_about_a_plain_spec(asks, folder):
             grade_answer(exercise, answer)
 
 
+QUEUED = """
+import asyncio
+from quorate import Model, Shared, frozen, process
+
+class State(Shared):
+    done: bool = False
+
+@frozen
+class Queued(Model[State]):
+    @process
+    async def work(self, s: State) -> None:
+        s.done = asyncio.Queue().empty()
+"""
+
+GROWING = """
+from quorate import Model, Shared, action, frozen
+
+class State(Shared):
+    total: int = 0
+    phase: str = "idle"
+
+@frozen
+class Growing(Model[State]):
+    @action
+    def work(self, s: State, odd: bool) -> None:
+        s.total = (2 * s.total + odd) % 2**20
+        if s.total == 2**20 - 1:
+            s.phase = s.phase.upper()
+"""
+
+
+def test_a_prediction_about_coroutines_that_are_run(tmp_path):
+    (tmp_path / "predicted.py").write_text(QUEUED)
+    (tmp_path / "own.toml").write_text(EXERCISE.replace("work()", "work: starts") + 'asks = "done"')
+    exercise = read_exercise(tmp_path / "own.toml")
+    assert [grade_answer(exercise, answer).right for answer in ("True", "False")] == [True, False]
+    with pytest.raises(CallError, match="cannot be read"):
+        grade_answer(exercise, "1")
+
+
+@pytest.mark.parametrize(
+    ("command", "output"),
+    [(["exercise"], "next: work"), (["exercise", "'IDLE'"], "is right"), (["grade", "ada.txt"], "1/1")],
+)
+def test_a_trace_may_outgrow_a_guessed_type(command, output, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    text = f'{EXERCISE}asks = "phase"\nsteps = {["work(True)"] * 20}'
+    (tmp_path / "predicted.py").write_text(GROWING)
+    (tmp_path / "own.toml").write_text(text.replace("work()", "work(False)"))
+    (tmp_path / "ada.txt").write_text("IDLE")
+    assert output in quorate(command[0], "own.toml", *command[1:]).stdout
+
+
 class Node(Sort):
     pass
 
@@ -96,7 +156,7 @@ class Stamp:
 
 
 NUMBER, NODE = types.IntType(-1, 1), types.SortType(Node, 2)
-VOTE = types.EnumType(Enum("Vote", "NO NO_2 NO2 X"))
+VOTE = types.EnumType(Enum("Vote", "NO NO_2 NO2 X x NONE"))
 ITEM = types.UnionType(
     (
         types.NoneType(),
@@ -111,7 +171,7 @@ KINDS = {
     "tuples": types.SeqType(types.TupleType((NUMBER, VOTE)), 2),
     "set": types.SetType(ITEM, 2),
     "bag": types.BagType(ITEM, 2, 2),
-    "map": types.MapType(NODE, types.SetType(VOTE)),
+    "map": types.MapType(NODE, types.SetType(VOTE, 2)),
 }
 
 
