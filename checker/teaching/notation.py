@@ -122,7 +122,7 @@ class _Reader:
             case TupleType():
                 return self.read_fields([(str(index), item) for index, item in enumerate(kind.items)])
             case RecordType():
-                return kind.cls, self.read_record(kind)
+                return kind.cls.__name__, self.read_record(kind)
         names = [partial(self.read_name, show(member)) for member in kind.members()]
         is_text = isinstance(kind, EnumType) and issubclass(kind.cls, Text)
         return self.choose([*names, self.read_new_string] if is_text else names)
