@@ -14,6 +14,8 @@ from contextlib import AbstractContextManager, contextmanager
 from attrs import evolve
 
 from checker.checking.task import Explored, Task, symmetry_of
+from checker.compiler.errors import order_error
+from checker.engine.native.audit import Mismatch
 from checker.engine.native.compiled_model import NativeModel, NativeSymmetry, compiled, with_optimised_library
 from checker.engine.native.engine import CannotStart, NativeSearch
 from checker.engine.native.escapes import explain_escapes
@@ -29,6 +31,7 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.search import Checks
 from checker.engine.search.stopwatch import timed
 from checker.engine.search.system import OutOfBudget
+from checker.engine.symmetry.named_members import order_dependent_choices
 from checker.engine.symmetry.reduction import Reduction
 from checker.engine.temporal.check import check_liveness
 from checker.engine.temporal.graph import Source, StateGraph
@@ -92,14 +95,21 @@ def search_by_native_code(task: Task) -> Explored:
                 exploration = check_liveness(exploration, task.liveness, graph_source, graph)
             exploration = search.finalise(exploration)
             notes = (*notes, *explain_escapes(task.declaration, search.host, exploration.distinct))
+    except Mismatch:
+        if model.warnings:
+            raise order_error(model.warnings[0].at) from None
+        raise
     except CannotStart:
         raise SpecError(
             "native/initial-states",
             f"the initial states of `{task.declaration.name}` cannot be computed by generated code",
-            why="An initial state needs a value that does not fit its storage, or raises an exception.",
-            instead="Run with --engine python to see where.",
+            why="An initial state needs a value that does not fit its storage, raises an exception, "
+            "or depends on the order of a set.",
+            instead="Run with --engine python, or iterate over sorted(...).",
         ) from None
-    return Explored(exploration, "native", reduction.sorts if reduction else (), notes)
+    is_reported = model.warnings and order_dependent_choices(task.declaration)  # by a check on any engine
+    warnings = () if is_reported else model.warnings
+    return Explored(exploration, "native", reduction.sorts if reduction else (), notes, warnings)
 
 
 def _compile_in_time(task: Task, reduction: Reduction | None) -> NativeModel:

@@ -39,11 +39,13 @@ def command(
 
     SPEC is an id that `quorate list` shows, or path/to/file.py[:ClassName].
     """
+    from attrs import evolve
+
     from checker.checking.lowered_only import require_lowered
     from checker.cli.output import Destination
-    from checker.compiler.compile_model import compile_model
     from checker.compiler.ir.passes.pipeline import optimise
     from checker.compiler.ir.printer import format_program
+    from checker.engine.native.search_program import compile_for_search
     from checker.frontend.lowering.lowered import lowering_of
     from checker.library.constants import instantiate
     from checker.library.discovery import find
@@ -59,7 +61,8 @@ def command(
         Destination().echo(lowering.source)
         return
     # Unlike a check, the IR includes the lemmas.
-    program = compile_model(declaration if what == "ir" else declaration.without_lemmas())
+    shown = declaration if what == "ir" else declaration.without_lemmas()
+    program, _ = compile_for_search(evolve(shown, refinements=()))
     if not plain:
         program = optimise(program)
     if what == "ir":

@@ -97,20 +97,23 @@ STATEMENTS: Mapping[type[ast.stmt], StatementHandler] = {
 }
 
 
-def compile_model(declaration: Declaration, letters: Labels | None = None) -> Program:
+def compile_model(
+    declaration: Declaration, letters: Labels | None = None, *, checks_order: bool = False
+) -> Program:
     """Compile a model to an IR program. `letters` holds the state and step labels that temporal properties use.
 
     Raises SpecError if the model uses Python that the compiler does not support.
     """
-    return ModelCompiler(declaration).program(letters)
+    return ModelCompiler(declaration, checks_order=checks_order).program(letters)
 
 
 class ModelCompiler:
     """Compiles the decorated methods of one model: initial states, actions and predicates."""
 
-    def __init__(self, declaration: Declaration):
+    def __init__(self, declaration: Declaration, *, checks_order: bool = False):
         self.declaration = declaration
         self.unit = Unit(declaration, EXPRESSIONS, STATEMENTS)
+        self.unit.checks_order = checks_order
         self.refused: list[Action | Property] = []
         errors = Errors()
         for part in all_parts(declaration.state):

@@ -28,6 +28,7 @@ from checker.lang.types import (
     RecordType,
     SeqType,
     SetType,
+    SortType,
     TupleType,
     UnionType,
 )
@@ -69,6 +70,9 @@ COMMUTING = "!"
 
 _MARKS = (UNORDERED, COMMUTING, UNCHECKED)
 
+_MIN_SET_SLOTS = 8
+"""The size of the smallest hash table of a set in CPython."""
+
 REITERABLE = (MUTABLE, RANGE, VIEW, ITEMS, MIXED, DICT, UNORDERED)
 """The collection classes that can be iterated repeatedly, have a length, and are truthy when not empty."""
 
@@ -108,6 +112,16 @@ def is_unordered(type_: FiniteType) -> bool:
     """True for a collection whose iteration order the compiler does not know."""
     is_dict = isinstance(type_, MapType) and type_.mutable
     return is_dict or isinstance(type_, SetType | BagType) or bool(disorder(type_))
+
+
+def may_differ_in_order(type_: FiniteType) -> bool:
+    """True for an unordered collection that CPython may not iterate over in canonical order.
+
+    It has that order for a set of a small sort: a member's hash is its number, and so is its slot.
+    """
+    if isinstance(type_, SetType) and isinstance(type_.item, SortType):
+        return type_.item.size >= _MIN_SET_SLOTS
+    return is_unordered(type_) and disorder(type_) != UNCHECKED
 
 
 def cached_by_identity(function: Callable[[FiniteType], T]) -> Callable[[FiniteType], T]:

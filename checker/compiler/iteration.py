@@ -27,6 +27,7 @@ from checker.compiler.flavours import (
     find_mismatch,
     flavour,
     is_unordered,
+    may_differ_in_order,
     with_flavour,
 )
 from checker.compiler.ir.nodes import (
@@ -58,13 +59,10 @@ from checker.lang.types import (
     RecordType,
     SeqType,
     SetType,
-    SortType,
     TupleType,
     UnionType,
 )
 from checker.lang.values import Bag, Map
-
-_MIN_SET_SLOTS = 8
 
 
 @frozen
@@ -196,14 +194,8 @@ def disorder_mark(ctx: Context, iteration: Domain) -> str:
 
 
 def must_hide_order(ctx: Context, domains: list[Expr]) -> bool:
-    """False if code may use these collections in canonical order.
-
-    CPython has that order for a frozenset of a small sort: a member's hash is its number, and so is its slot.
-    """
-    sets = [domain.type for domain in domains if isinstance(domain.type, SetType)]
-    is_hashed = ctx.unit.checks_order and any(
-        not isinstance(type_.item, SortType) or type_.item.size >= _MIN_SET_SLOTS for type_ in sets
-    )
+    """False if code may use these collections in canonical order."""
+    is_hashed = ctx.unit.checks_order and any(may_differ_in_order(domain.type) for domain in domains)
     return ctx.unit.plain or is_hashed or any(disorder(domain.type) == UNORDERED for domain in domains)
 
 

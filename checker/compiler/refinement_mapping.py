@@ -37,14 +37,18 @@ from checker.lang.types import (
 
 
 def compile_mapping(
-    declaration: Declaration, function: Callable[..., Any], abstract: Declaration
+    declaration: Declaration,
+    function: Callable[..., Any],
+    abstract: Declaration,
+    *,
+    checks_order: bool = False,
 ) -> tuple[Function, tuple[Function, ...], tuple[str, ...]]:
     """Compile a refinement mapping. Return it with the functions it calls and their source files.
 
     Raises SpecError `subset/...` if the mapping uses Python that the compiler does not support.
     """
     try:
-        return _compile(declaration, function, abstract)
+        return _compile(declaration, function, abstract, checks_order)
     except SpecError as error:
         problem = error.problem
         if problem.code.startswith("subset/"):
@@ -54,7 +58,7 @@ def compile_mapping(
 
 
 def _compile(
-    declaration: Declaration, function: Callable[..., Any], abstract: Declaration
+    declaration: Declaration, function: Callable[..., Any], abstract: Declaration, checks_order: bool
 ) -> tuple[Function, tuple[Function, ...], tuple[str, ...]]:
     if abstract.adapter is not None or declaration.adapter is not None:
         raise subset_error(
@@ -64,7 +68,7 @@ def _compile(
             "Check with --engine python.",
             locations.at_function(function),
         )
-    compiler = ModelCompiler(declaration)
+    compiler = ModelCompiler(declaration, checks_order=checks_order)
     unit = compiler.unit
     unit.types = TypeTable(_combined_resolver(declaration, abstract))
     compiler.state = unit.types.intern(declaration.state)  # type: ignore[assignment]

@@ -14,11 +14,12 @@ from checker.checking.caveats import declaration_warnings, format_missed
 from checker.checking.exactness import check_exactness
 from checker.checking.selection import names_of
 from checker.checking.verdicts import trace_of
-from checker.compiler.compile_model import ModelCompiler
+from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.rewriting import rewrite_program
 from checker.compiler.ir.program import Program
 from checker.compiler.ir.traversal import rewrite_bottom_up
 from checker.compiler.loop_summaries import in_every_order
+from checker.compiler.short_circuits import remove_short_circuits
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.refinement.explain import explain_refinement
@@ -162,17 +163,17 @@ def program_of(request: ProofRequest, *, checks_order: bool = True) -> Program:
     _reject_reserved_names(request.declaration)
     refined = request.refined
     own = request.declaration if refined is None else evolve(request.declaration, properties=refined.own)
-    compiler = ModelCompiler(own)
-    compiler.unit.checks_order = checks_order
-    program = compiler.program(None)
+    program = compile_model(own, checks_order=checks_order)
     if refined is not None:
-        program = with_refinements(program, own)
+        program = with_refinements(program, own, checks_order=checks_order)
     if not checks_order:
         return program
     strengthen = partial(
         in_every_order, functions={function.name: function for function in program.functions}
     )
-    return rewrite_program(program, lambda body, _: rewrite_bottom_up(body, strengthen))
+    return remove_short_circuits(
+        rewrite_program(program, lambda body, _: rewrite_bottom_up(body, strengthen))
+    )
 
 
 def _emit_and_recheck(request: ProofRequest, attempt: Attempt, session: Session) -> RecheckResults | None:

@@ -76,6 +76,7 @@ LIMIT_CODES = frozenset(
         WarningCode.FAULT_NOT_INJECTED,
         WarningCode.NOT_REPLAYED,
         WarningCode.MODEL_LIMIT,
+        WarningCode.ORDER_DEPENDENT_CHOICE,
         WarningCode.BOUNDED_NETWORK,
         WarningCode.EMPTY_NETWORK_FIELD,
         WarningCode.CLAIM_NOT_PROVED,

@@ -27,6 +27,10 @@ MAX_WALK_LENGTH = 60
 """Maximum number of states in one random walk."""
 
 
+class Mismatch(InternalError):
+    """Generated code and CPython disagree in a state."""
+
+
 class Audit:
     """Compares generated code with CPython, state by state."""
 
@@ -145,8 +149,8 @@ class Audit:
                     what = f"`{predicate.name}` of the step to {host.codec.decode(successor)!r}"
                     raise self._mismatch_error(state, what, native, python)
 
-    def _mismatch_error(self, state: State, what: str, native: object, python: object) -> InternalError:
-        return InternalError(
+    def _mismatch_error(self, state: State, what: str, native: object, python: object) -> Mismatch:
+        return Mismatch(
             f"generated code and CPython disagree on {what} in the state {state!r}: {native} against "
             f"{python}. Run with --engine python."
         )

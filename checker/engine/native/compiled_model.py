@@ -8,7 +8,6 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import RUNNING_MUTANT, Program
 from checker.engine.native import cache, flags
@@ -19,13 +18,14 @@ from checker.engine.native.host import Codec
 from checker.engine.native.library import Library
 from checker.engine.native.loading import copy_library
 from checker.engine.native.quick_build import model_unit
+from checker.engine.native.search_program import compile_for_search
 from checker.engine.search.system import Orbit, State, Symmetry
 from checker.engine.temporal.alphabet import Letters
-from checker.engine.temporal.refinement.program import with_refinements
 from checker.frontend.declared import Declaration
 from checker.lang.errors import InternalError
 from checker.lang.type_parts import all_parts
 from checker.lang.types import SortType
+from checker.result.diagnostics import Diagnostic
 
 
 @frozen
@@ -47,6 +47,7 @@ class NativeModel:
     constants: dict[str, str]
     guesses: Sequence[Any] = ()
     is_quick: bool = False
+    warnings: tuple[Diagnostic, ...] = ()
 
 
 def compiled(
@@ -72,8 +73,8 @@ def compiled(
     key = key and (key, letters is None)
     if key is not None and key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)
-    program = with_refinements(compile_model(declaration, letters), declaration, letters)
-    model = native_model(optimise(program), compiler, sorts, declaration.first)
+    program, warnings = compile_for_search(declaration, letters)
+    model = evolve(native_model(optimise(program), compiler, sorts, declaration.first), warnings=warnings)
     if key is not None:
         _last_mutant.clear()
         _last_mutant[key] = model

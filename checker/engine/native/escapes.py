@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from itertools import combinations
 from typing import Any
 
-from checker.compiler.compile_model import compile_model
 from checker.compiler.flavours import ITERATOR, flavour
 from checker.compiler.interpreter.evaluator import Environment, Evaluate, Evaluator
 from checker.compiler.interpreter.stuck import Stuck
@@ -19,6 +18,7 @@ from checker.compiler.ir.passes.pipeline import optimise
 from checker.compiler.ir.program import Choice, Program
 from checker.engine.native.host import Host
 from checker.engine.native.layout.layouts import Layouts
+from checker.engine.native.search_program import compile_for_search
 from checker.engine.search.system import State
 from checker.frontend.declared import Declaration
 from checker.frontend.owners import is_spec_file
@@ -37,7 +37,7 @@ def explain_escapes(declaration: Declaration, host: Host, states: int) -> tuple[
     if counts.total() < max(MIN_ESCAPES, states // STATES_PER_ESCAPE) or not host.examples:
         return ()
     name = max(sorted(host.examples), key=counts.__getitem__)
-    tracer = _Tracer(compile_model(declaration))
+    tracer = _Tracer(compile_for_search(declaration)[0])
     at, reason = tracer.find_escape(name, [host.codec.decode(words) for words in host.examples[name]])
     at = at and source.origin_of(at)
     line = f" at {at}, `{source.line_text(at.file, at.line).strip()}`" if at else ""

@@ -50,13 +50,15 @@ from checker.lang import source
 BEFORE, AFTER, HERE, THERE = "before", "after", "here__", "there__"
 
 
-def with_refinements(program: Program, declaration: Declaration, letters: Letters | None = None) -> Program:
+def with_refinements(
+    program: Program, declaration: Declaration, letters: Letters | None = None, *, checks_order: bool = False
+) -> Program:
     """Add a step property for each refinement of the model, named after its mapping.
 
     If `letters` is given, the atoms and marks for abstract fairness are compiled too.
     """
     for refinement in declaration.refinements:
-        program = _RefinementCompiler(program, declaration, refinement).program()
+        program = _RefinementCompiler(program, declaration, refinement, checks_order).program()
         if letters is not None:
             program = _with_abstract_letters(program, refinement, letters)
     return program
@@ -136,8 +138,11 @@ def initially(program: Program, refinement: str) -> Predicate:
 class _RefinementCompiler:
     """Compiles one refinement into a program."""
 
-    def __init__(self, program: Program, declaration: Declaration, refinement: Refinement) -> None:
+    def __init__(
+        self, program: Program, declaration: Declaration, refinement: Refinement, checks_order: bool
+    ) -> None:
         self._program = program
+        self._checks_order = checks_order
         self._declaration = declaration
         self._refinement = refinement
         self._abstract = abstract_of(declaration, refinement)
@@ -146,7 +151,9 @@ class _RefinementCompiler:
         self._inside = BoundsTest("part__")
 
     def program(self) -> Program:
-        mapping, called, files = compile_mapping(self._declaration, self._refinement.function, self._abstract)
+        mapping, called, files = compile_mapping(
+            self._declaration, self._refinement.function, self._abstract, checks_order=self._checks_order
+        )
         abstract = self._abstract_program()
         steps = Steps(abstract, f"{self._prefix}takes_")
         taken = tuple(steps.functions())
@@ -199,7 +206,7 @@ class _RefinementCompiler:
     def _abstract_program(self) -> Program:
         """Compile the abstract model, with prefixed function names, inlined constants and hoisted guards."""
         kept = evolve(self._abstract, properties=(), lemmas=(), final=(), boundary=(), refinements=())
-        program = compile_model(kept)
+        program = compile_model(kept, checks_order=self._checks_order)
         constants = {name: (kind, value) for name, kind, value in program.constants}
 
         def change(node: Expr) -> Expr:

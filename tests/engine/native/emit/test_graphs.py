@@ -14,12 +14,13 @@ from typing import Any
 from unittest.mock import patch
 
 import pytest
+from attrs import evolve
 
-from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
 from checker.engine.native.generate import Generated, generate_code
 from checker.engine.native.host import bound_text
 from checker.engine.native.library import Kind, Library
+from checker.engine.native.search_program import compile_for_search
 from checker.frontend.declared import Declaration
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.resolve import Resolver
@@ -117,7 +118,7 @@ def differences(
     In others it may, or CPython may raise alone: which member of a set decides a quantifier before
     another raises depends on the order in which they come.
     """
-    made = generate_code(optimise(compile_model(declaration)))
+    made = generate_code(optimise(compile_for_search(evolve(declaration, refinements=()))[0]))
     reached = reachable(declaration, number)
     states = [*reached, *sampled(declaration, number if anywhere else 0)]
     pairs = list(zip(states, states[1:] + states[:1], strict=True))
