@@ -30,11 +30,11 @@ def compile_for_search(
         program = with_refinements(program, declaration, letters, checks_order=checks_order)
         return remove_short_circuits(program) if checks_order else program
 
-    if declaration.plain:  # it can never show the order
-        return attempt(checks_order=False), ()
     try:
         return attempt(checks_order=True), ()
     except SpecError as error:
+        if declaration.plain:  # its order is hidden either way
+            raise
         at = error.problem.at
     text = (
         f"{at or declaration.name} may depend on the order of a set: only one order was explored, and CPython's may "

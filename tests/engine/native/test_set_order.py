@@ -1,5 +1,6 @@
 """Where the order of a frozenset shows, the native engine agrees with CPython or warns."""
 
+from dataclasses import dataclass, field
 from typing import Annotated
 
 import pytest
@@ -124,6 +125,20 @@ class PositionInInvariant(Largest):
         return list(s.items)[-1] > 0
 
 
+@dataclass
+class PlainState:
+    items: set[Digit] = field(default_factory=lambda: {1, 8})
+    steps: Annotated[int, Between(0, 3000)] = 0
+
+
+@frozen
+class PlainRaises(Model[PlainState]):
+    @action
+    def count(self, s: PlainState):
+        if s.steps != 2345 or any(7 // (8 - item) == 1 for item in s.items):
+            s.steps = (s.steps + 1) % 3000
+
+
 def order_warnings(result):
     return [warning for warning in result.warnings if warning.code is WarningCode.ORDER_DEPENDENT_CHOICE]
 
@@ -152,7 +167,7 @@ def test_a_position_on_which_the_engines_differ_is_an_error_in_the_spec():
         check_model(LastPosition(), engine="native")
 
 
-@pytest.mark.parametrize("spec", [AllRaises, AnyRaises, NegatedAllRaises])
+@pytest.mark.parametrize("spec", [AllRaises, AnyRaises, NegatedAllRaises, PlainRaises])
 def test_a_short_circuit_hides_no_exception(spec, monkeypatch):
     monkeypatch.setattr("checker.engine.native.audit.Audit.check_next", lambda _: False)  # it only samples
     for engine in ("python", "native"):
