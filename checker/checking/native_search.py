@@ -31,7 +31,6 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.search import Checks
 from checker.engine.search.stopwatch import timed
 from checker.engine.search.system import OutOfBudget
-from checker.engine.symmetry.named_members import order_dependent_choices
 from checker.engine.symmetry.reduction import Reduction
 from checker.engine.temporal.check import check_liveness
 from checker.engine.temporal.graph import Source, StateGraph
@@ -52,7 +51,7 @@ RESTARTED = (
 )
 
 
-def search_by_native_code(task: Task) -> Explored:
+def search_by_native_code(task: Task, *, checks_order: bool = True) -> Explored:
     """Run a search or a simulation in generated code.
 
     Raises SpecError `subset/...` or `native/...` if the spec cannot be compiled, and CallError `native/...`
@@ -67,7 +66,7 @@ def search_by_native_code(task: Task) -> Explored:
     system = ReferenceSystem(task.declaration)
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
-    model = _compile_in_time(task, reduction)
+    model = _compile_in_time(task, reduction, checks_order)
     if adapter is not None and disk is not None:
         model = evolve(model, guesses=adapter.table.to_json())
     if disk is not None and disk.resume:
@@ -100,6 +99,10 @@ def search_by_native_code(task: Task) -> Explored:
             raise order_error(model.warnings[0].at) from None
         raise
     except CannotStart:
+        # Initial states cannot escape to CPython. If it may not take over either, canonical order is used, with a warning.
+        must_be_native = task.options.engine == "native" or task.options.is_large
+        if checks_order and must_be_native and not task.declaration.plain:
+            return search_by_native_code(task, checks_order=False)
         raise SpecError(
             "native/initial-states",
             f"the initial states of `{task.declaration.name}` cannot be computed by generated code",
@@ -107,19 +110,19 @@ def search_by_native_code(task: Task) -> Explored:
             "or depends on the order of a set.",
             instead="Run with --engine python, or iterate over sorted(...).",
         ) from None
-    is_reported = model.warnings and order_dependent_choices(task.declaration)  # by a check on any engine
-    warnings = () if is_reported else model.warnings
-    return Explored(exploration, "native", reduction.sorts if reduction else (), notes, warnings)
+    return Explored(exploration, "native", reduction.sorts if reduction else (), notes, model.warnings)
 
 
-def _compile_in_time(task: Task, reduction: Reduction | None) -> NativeModel:
+def _compile_in_time(task: Task, reduction: Reduction | None, checks_order: bool) -> NativeModel:
     """Compile the model. If time runs out first, the stop reason says that the native engine never ran."""
     sorts = reduction.group.sorts if reduction else ()
     letters = None if task.liveness is None else task.liveness.letters
     options, poll = task.options, task.meter.report_compiling
     try:
         with timed("compiling"), task.meter.ending_within(1.0):  # stopping a compilation loses no results
-            model = compiled(task.declaration, sorts, letters, poll, not options.is_large)
+            model = compiled(
+                task.declaration, sorts, letters, poll, not options.is_large, checks_order=checks_order
+            )
             if model.is_quick and is_worth_waiting_for(model.source):
                 path = build_optimised(model.source, poll)
                 return model if path is None else with_optimised_library(model, path, task.declaration)

@@ -157,10 +157,9 @@ def _check(
     *notes: Diagnostic,
     may_tabulate: bool = False,
 ) -> Result:
-    warnings = (
-        *lint_warnings(declaration),
-        *(() if declaration.tabulation else list_order_warnings(declaration)),
-    )
+    lints = lint_warnings(declaration)
+    orders = () if declaration.tabulation else list_order_warnings(declaration)
+    warnings = (*lints, *orders)
     chosen = select_checkable(declaration, options)
     meter = start_meter()
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
@@ -200,6 +199,8 @@ def _check(
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
         warnings += tuple(warn_of_service_limits(declaration))
+    reported = {warning.code for warning in orders}  # the native engine warns of the same choice
+    warnings += tuple(warning for warning in explored.warnings if warning.code not in reported)
     return build_result(
         declaration,
         [*chosen.properties, *chosen.temporal, *refined.mappings],
@@ -209,7 +210,7 @@ def _check(
         mode="check",
         deadlock=chosen.deadlock,
         notes=(*notes, *chosen.notes, *explored.notes),
-        warnings=(*warnings, *explored.warnings, *limits, *warn_of_unreached(guards, explored.exploration)),
+        warnings=(*warnings, *limits, *warn_of_unreached(guards, explored.exploration)),
         not_native=explored.not_native,
         sorts=explored.sorts,
         advice=options.advice,

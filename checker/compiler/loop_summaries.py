@@ -10,6 +10,7 @@ an iteration after a `break` would be, or if two iterations store different valu
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from functools import partial
 from itertools import combinations, count
 from typing import cast
 
@@ -31,7 +32,8 @@ from checker.compiler.ir.loop_effects import (
     may_overlap,
 )
 from checker.compiler.ir.nodes import BOOL, INT, Expr, Fold, For, Literal, Local, Qualifier, Where, With
-from checker.compiler.ir.program import Function
+from checker.compiler.ir.passes.rewriting import rewrite_program
+from checker.compiler.ir.program import Function, Program
 from checker.compiler.ir.scopes import free_variables, item_type_of
 from checker.compiler.ir.traversal import rewrite_bottom_up
 from checker.compiler.loops import without_order_check
@@ -53,16 +55,36 @@ def summarise_loop(fold: Fold, functions: Mapping[str, Function], *, is_indexed:
 
     The caller binds `DOMAIN`, and the accumulators to their values so far.
     """
-    taken = {*free_variables(fold.body), *fold.accumulators, fold.name}
-    plain = make_names_unique(rewrite_bottom_up(fold.body, without_order_check), taken)
-    plain = rewrite_bottom_up(fuse_updates(plain), _as_extreme)
     try:
-        return _Summary(evolve(fold, body=plain), functions).build(is_indexed=is_indexed)
+        return _Summary(_normalise(fold), functions).build(is_indexed=is_indexed)
     except _Dependent:
         return None
 
 
-def in_every_order(node: Expr, functions: Mapping[str, Function]) -> Expr:
+def _normalise(fold: Fold) -> Fold:
+    taken = {*free_variables(fold.body), *fold.accumulators, fold.name}
+    body = make_names_unique(rewrite_bottom_up(fold.body, without_order_check), taken)
+    return evolve(fold, body=rewrite_bottom_up(fuse_updates(body), _as_extreme))
+
+
+def _is_always_independent(fold: Fold, functions: Mapping[str, Function]) -> bool:
+    """True if a loop's iterations are independent for all items. A summary may test that only at run time."""
+    try:
+        summary = _Summary(_normalise(fold), functions)
+        summary.build(is_indexed=False)
+    except _Dependent:
+        return False
+    # An exit keeps the writes of the iterations before it, which may be any subset.
+    return not summary.may_conflict and (fold.until is None or not summary.targets)
+
+
+def in_every_order(program: Program) -> Program:
+    """Make each loop over a set stuck unless all orders are known to give the same result."""
+    compare = partial(_compare_orders, functions={function.name: function for function in program.functions})
+    return rewrite_program(program, lambda body, _: rewrite_bottom_up(body, compare))
+
+
+def _compare_orders(node: Expr, functions: Mapping[str, Function]) -> Expr:
     """Make a loop that is compared in four orders stuck unless all orders agree. Other nodes stay unchanged.
 
     Up to three items are tried in every permutation. With independent iterations, only the first exit and the last
@@ -71,8 +93,9 @@ def in_every_order(node: Expr, functions: Mapping[str, Function]) -> Expr:
     match node, without_order_check(node):
         case Fold() as check, nodes.MakeTuple([Fold() as loop]):
             size, three = nodes.Length(loop.domain, type=INT), build.number(3)
-            is_independent = summarise_loop(loop, functions, is_indexed=False) is not None
-            orders = nodes.Arithmetic("+", size, build.number(1), type=INT) if is_independent else _stuck(INT)
+            orders: Expr = nodes.Arithmetic("+", size, build.number(1), type=INT)
+            if not _is_always_independent(loop, functions):
+                orders = nodes.Stuck("the result may depend on the order of the items", type=INT, at=loop.at)
             orders = build.conditional(build.equal(size, three), build.number(6), orders)
             orders = build.conditional(nodes.Less(size, three, True, type=BOOL), size, orders)
             return evolve(check, domain=nodes.Range(build.number(0), orders, type=check.domain.type))
@@ -99,6 +122,7 @@ class _Summary:
         self.domain = Local(DOMAIN, type=fold.domain.type)
         self.each: tuple[Qualifier, ...] = (For(fold.name, self.domain),)
         self.effects = Effects(fold, functions)
+        self.may_conflict = False  # `build` sets it if an iteration may see what another stored under its key
         self.targets: dict[Path, list[Write]] = {}
         for write in self._continuing_writes():
             self.targets.setdefault(self._target(write), []).append(write)
@@ -198,6 +222,8 @@ class _Summary:
         result = self._by_key(old, new, key.value)
         if is_last_decisive or self._is_distinct(key.value):
             return result
+        commutes = not reads and len(changes) == 1 and Change.APPEND not in changes
+        self.may_conflict |= not (is_idempotent or commutes)
         own, outcome = _fresh(key.value.type), _entry(new, key.value)
         rivals = (*self.each, Where(build.equal(key.value, own)))
         is_alone = nodes.Less(

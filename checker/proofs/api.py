@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import partial
 from pathlib import Path
 
 from attrs import evolve, frozen
@@ -15,9 +14,7 @@ from checker.checking.exactness import check_exactness
 from checker.checking.selection import names_of
 from checker.checking.verdicts import trace_of
 from checker.compiler.compile_model import compile_model
-from checker.compiler.ir.passes.rewriting import rewrite_program
 from checker.compiler.ir.program import Program
-from checker.compiler.ir.traversal import rewrite_bottom_up
 from checker.compiler.loop_summaries import in_every_order
 from checker.compiler.short_circuits import remove_short_circuits
 from checker.engine.search.options import CheckOptions
@@ -166,14 +163,7 @@ def program_of(request: ProofRequest, *, checks_order: bool = True) -> Program:
     program = compile_model(own, checks_order=checks_order)
     if refined is not None:
         program = with_refinements(program, own, checks_order=checks_order)
-    if not checks_order:
-        return program
-    strengthen = partial(
-        in_every_order, functions={function.name: function for function in program.functions}
-    )
-    return remove_short_circuits(
-        rewrite_program(program, lambda body, _: rewrite_bottom_up(body, strengthen))
-    )
+    return remove_short_circuits(in_every_order(program)) if checks_order else program
 
 
 def _emit_and_recheck(request: ProofRequest, attempt: Attempt, session: Session) -> RecheckResults | None:

@@ -67,11 +67,10 @@ class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
     def last_writes(self, w: State, executed: History) -> frozenset[Put[Value]]:
         """The last write to each key among these transactions."""
         copies: frozenset[Put[Value]] = frozenset()
+        commands = frozenset(call.command for call in w.history.calls)
         for transaction in executed:
-            for call in w.history.calls:
-                command = call.command
-                if isinstance(command, Put) and command.id == transaction.value:
-                    copies = frozenset(put for put in copies if put.key != command.key) | {command}
+            for write in frozenset(c for c in commands if isinstance(c, Put) and c.id == transaction.value):
+                copies = frozenset(put for put in copies if put.key != write.key) | {write}
         return copies
 
     @sometimes

@@ -190,8 +190,7 @@ def test_a_cluster_that_observes_the_order_of_a_broadcast_is_stuck(tmp_path: Pat
 def test_a_proof_refuses_a_tuple_of_timers_in_the_order_of_a_set(tmp_path: Path) -> None:
     body = "out = [SetTimer(t) if node.heard else CancelTimer(t) for t in self.every(Timer)]"
     text = MIXED.format(body=indent(body, " " * 8), **RECORDS)
-    compiler = ModelCompiler(declare(load(text, tmp_path).Pings()))
-    compiler.unit.checks_order = True
+    compiler = ModelCompiler(declare(load(text, tmp_path).Pings()), checks_order=True)
     with pytest.raises(SpecError, match="no order"):
         compiler.program(None)
 

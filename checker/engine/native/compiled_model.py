@@ -56,6 +56,8 @@ def compiled(
     letters: Letters | None = None,
     poll: Callable[[], None] = lambda: None,
     quick: bool = False,
+    *,
+    checks_order: bool = True,
 ) -> NativeModel:
     """Compile and load a model, using the cache if possible.
 
@@ -70,10 +72,10 @@ def compiled(
         cache.build_ahead(LASSO_SEARCH, evolve(compiler, quick=False))
     is_shared = declaration.first is None and (letters is None or not declaration.temporal)
     key = _mutant_key(declaration, sorts, compiler) if is_shared else None
-    key = key and (key, letters is None)
+    key = key and (key, letters is None, checks_order)
     if key is not None and key in _last_mutant:
         return _select_mutant(_last_mutant[key], declaration)
-    program, warnings = compile_for_search(declaration, letters)
+    program, warnings = compile_for_search(declaration, letters, checks_order=checks_order)
     model = evolve(native_model(optimise(program), compiler, sorts, declaration.first), warnings=warnings)
     if key is not None:
         _last_mutant.clear()

@@ -1,8 +1,8 @@
 """Compiles the program that a native search runs, so that it agrees with CPython on the order of sets.
 
 CPython iterates over `frozenset({1, 8})` as 8, 1, and generated code as 1, 8. So a loop or a dict comprehension whose
-result depends on the order is compiled to be stuck, and the search leaves that step to CPython. This assumes that the
-four orders which `checker.compiler.loops` compares reveal the dependence.
+result may depend on the order is compiled to be stuck, and the search leaves that step to CPython. A plain spec keeps
+the four orders of `checker.compiler.loops`: the reference engine also samples its orders, so it could not decide the step.
 
 A position, as in `list(items)[-1]`, has no such test. Released specs with immutable types may use one, so they run in
 canonical order, with a warning. `tests/engine/native/test_set_order.py` compares the engines.
@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
+from checker.compiler.loop_summaries import in_every_order
 from checker.compiler.short_circuits import remove_short_circuits
 from checker.engine.temporal.alphabet import Letters
 from checker.engine.temporal.refinement.program import with_refinements
@@ -21,17 +22,21 @@ from checker.result.diagnostics import Diagnostic, WarningCode
 
 
 def compile_for_search(
-    declaration: Declaration, letters: Letters | None = None
+    declaration: Declaration, letters: Letters | None = None, *, checks_order: bool = True
 ) -> tuple[Program, tuple[Diagnostic, ...]]:
     """Compile a model with its refinements. Return the program, and a warning if it may differ from CPython."""
 
     def attempt(*, checks_order: bool) -> Program:
         program = compile_model(declaration, letters, checks_order=checks_order)
         program = with_refinements(program, declaration, letters, checks_order=checks_order)
-        return remove_short_circuits(program) if checks_order else program
+        if not checks_order:
+            return program
+        return remove_short_circuits(program if declaration.plain else in_every_order(program))
 
+    at = None
     try:
-        return attempt(checks_order=True), ()
+        if checks_order:
+            return attempt(checks_order=True), ()
     except SpecError as error:
         if declaration.plain:  # its order is hidden either way
             raise

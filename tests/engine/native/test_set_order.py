@@ -4,9 +4,22 @@ from dataclasses import dataclass, field
 from typing import Annotated
 
 import pytest
-from quorate import Bag, Between, Capacity, Model, action, always, evolve, frozen, initial, refines
+from quorate import (
+    Bag,
+    Between,
+    Capacity,
+    Map,
+    Model,
+    action,
+    always,
+    boundary,
+    evolve,
+    frozen,
+    initial,
+    refines,
+)
 
-from checker.api import check_model, prove_model
+from checker.api import check_model, prove_model, simulate
 from checker.lang.errors import SpecError
 from checker.result.diagnostics import LIMIT_CODES, WarningCode
 
@@ -70,6 +83,62 @@ class LoopOverBag(Largest):
             if item > 0:
                 found = item
         return found
+
+
+@frozen
+class OneOrderOfMany(Largest):
+    """Only CPython's own order gives 1. It is neither the reversal nor a rotation of the canonical one."""
+
+    members: tuple[int, ...] = (0, 9, 2, 3)
+
+    def last(self, items: frozenset[int]) -> int:
+        matched = 0
+        for item in frozenset(member for member in self.members if member not in items):
+            if item == self.members[matched]:
+                matched += 1
+            else:
+                matched = 0
+                break
+        return min(matched, 1)
+
+
+@frozen
+class OneOrderOfThree(OneOrderOfMany):
+    members: tuple[int, ...] = (0, 9, 2)
+
+
+@frozen
+class WriteBeforeBreak(OneOrderOfMany):
+    def last(self, items: frozenset[int]) -> int:
+        found = 0
+        for item in frozenset(member for member in self.members if member not in items):
+            if item == 9:
+                break
+            found = 1 if item == 0 else 0
+        return found
+
+
+@frozen
+class CollidingKeys(OneOrderOfMany):
+    def last(self, items: frozenset[int]) -> int:
+        matched = Map(dict.fromkeys(self.every(Digit), 0))
+        for item in frozenset(member for member in self.members if member not in items):
+            key = item // 10
+            matched = matched.set(
+                key, matched[key] + 1 if matched[key] < 4 and item == self.members[matched[key]] else 9
+            )
+        return 1 if matched[0] == 4 else 0
+
+
+@frozen
+class InBoundary(Loop):
+    @boundary
+    def is_positive(self, s: State) -> bool:
+        return self.last(s.items) > 0
+
+    @action
+    def pick(self, s: State) -> State:
+        return evolve(s, picked=max(s.items))
 
 
 @frozen
@@ -151,6 +220,23 @@ def test_the_engines_agree_on_the_order_of_a_set(spec):
         result = check_model(spec(), engine=engine)
         assert bool(result.violated) == (spec is not Largest)
         assert not order_warnings(result)
+
+
+@pytest.mark.parametrize("spec", [OneOrderOfThree, OneOrderOfMany, WriteBeforeBreak, CollidingKeys])
+def test_a_loop_is_not_judged_by_a_sample_of_orders(spec):
+    for engine in ("python", "native"):
+        assert check_model(spec(), engine=engine).violated
+    assert not prove_model(spec()).holds
+
+
+def test_a_native_search_that_cannot_start_in_every_order_warns():
+    result = check_model(InBoundary(), engine="native")
+    assert result.holds
+    assert len(order_warnings(result)) == 1
+
+
+def test_a_simulation_warns_of_a_position_in_a_set():
+    assert len(order_warnings(simulate(Position(), engine="native"))) == 1
 
 
 @pytest.mark.parametrize("spec", [Position, PositionInInvariant])
