@@ -213,7 +213,7 @@ MISTAKES = [
          'self.votes = {self.me}',
          'self.votes.add(self.me)',
         ),
-        ("heartbeat clears vote", 0, FAILS,
+        ("heartbeat clears vote", 1, FAILS,
          '            self.role = Role.FOLLOWER\n        self.send',
          '            self.role, self.voted_for = Role.FOLLOWER, None\n        self.send',
         ),
