@@ -73,7 +73,7 @@ def test_of_a_long_way_the_end_is_shown() -> None:
 def test_code_that_was_not_ready_in_time_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     """Or nobody knows why the quick engine was not used."""
 
-    def late(*_: Any) -> NoReturn:
+    def late(*_: Any, **__: Any) -> NoReturn:
         raise OutOfBudget("the time budget of 6 s ran out")
 
     monkeypatch.setattr(native_search, "compiled", late)
