@@ -34,7 +34,7 @@ from checker.engine.search.system import OutOfBudget
 from checker.engine.symmetry.reduction import Reduction
 from checker.engine.temporal.check import check_liveness
 from checker.engine.temporal.graph import Source, StateGraph
-from checker.lang.errors import SpecError
+from checker.lang.errors import CallError, SpecError
 from checker.lang.model import identify
 from checker.result.diagnostics import Diagnostic, NoteCode, StopReason
 from checker.result.exploration import Exploration
@@ -67,6 +67,9 @@ def search_by_native_code(task: Task, *, checks_order: bool = True) -> Explored:
     checks = task.checks(system)
     reduction, notes = symmetry_of(task, system, checks)
     model = _compile_in_time(task, reduction, checks_order)
+    is_canonical = bool(model.warnings) and not task.declaration.plain
+    must_be_native = task.options.engine == "native" or task.options.is_large
+    may_be_canonical = must_be_native and not (is_canonical or task.declaration.plain)
     if adapter is not None and disk is not None:
         model = evolve(model, guesses=adapter.table.to_json())
     if disk is not None and disk.resume:
@@ -93,15 +96,16 @@ def search_by_native_code(task: Task, *, checks_order: bool = True) -> Explored:
                     )
                 exploration = check_liveness(exploration, task.liveness, graph_source, graph)
             exploration = search.finalise(exploration)
-            notes = (*notes, *explain_escapes(task.declaration, search.host, exploration.distinct))
+            notes += explain_escapes(
+                task.declaration, search.host, exploration.distinct, checks_order=not is_canonical
+            )
     except Mismatch:
-        if model.warnings:
+        if is_canonical:
             raise order_error(model.warnings[0].at) from None
         raise
     except CannotStart:
         # Initial states cannot escape to CPython. If it may not take over either, canonical order is used, with a warning.
-        must_be_native = task.options.engine == "native" or task.options.is_large
-        if checks_order and must_be_native and not task.declaration.plain:
+        if may_be_canonical:
             return search_by_native_code(task, checks_order=False)
         raise SpecError(
             "native/initial-states",
@@ -110,6 +114,11 @@ def search_by_native_code(task: Task, *, checks_order: bool = True) -> Explored:
             "or depends on the order of a set.",
             instead="Run with --engine python, or iterate over sorted(...).",
         ) from None
+    except CallError as error:
+        # The saved search may have fallen back to canonical order. If not, its code still differs, and it is refused.
+        if may_be_canonical and error.problem.code == "disk/another-version":
+            return search_by_native_code(task, checks_order=False)
+        raise
     return Explored(exploration, "native", reduction.sorts if reduction else (), notes, model.warnings)
 
 

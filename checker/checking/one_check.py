@@ -35,6 +35,7 @@ from checker.checking.widening import search_with_widening
 from checker.engine.declare import declare, declare_tabulated, redeclare
 from checker.engine.reference.clocks import CLOCK, service_types
 from checker.engine.reference.hangs import list_hidden_properties
+from checker.engine.reference.sampled_orders import warn_of_sampled_orders
 from checker.engine.search.budget import Meter
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import DEADLOCK
@@ -199,7 +200,10 @@ def _check(
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
         warnings += tuple(warn_of_service_limits(declaration))
-    reported = {warning.code for warning in orders}  # the native engine warns of the same choice
+        if explored.engine == "python":
+            warnings += warn_of_sampled_orders(declaration)
+    # With immutable types, the native engine warns of the same choice.
+    reported = () if declaration.plain else {warning.code for warning in orders}
     warnings += tuple(warning for warning in explored.warnings if warning.code not in reported)
     return build_result(
         declaration,

@@ -67,9 +67,16 @@ def list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]
         yield Diagnostic(WarningCode.SAMPLED if is_limit else note, texts[how].format(", ".join(names)))
 
 
-def list_warnings(tables: Tables, exploration: Exploration) -> Iterator[Diagnostic]:
+def list_warnings(tabulation: Tabulation, exploration: Exploration) -> Iterator[Diagnostic]:
     """Yield the limits that can hide a bug."""
+    tables = tabulation.tables
     context, mover = tables.context, tables.mover
+    for obstacle in tabulation.obstacles if context.has_sampled_order else ():
+        is_reported = any(
+            each.code is WarningCode.ORDER_DEPENDENT_CHOICE for each in context.warnings.values()
+        )
+        if obstacle.code == "action/order-dependent" and obstacle.at and not is_reported:
+            context.warn_of_order(obstacle.at)  # the lowered model has tried more orders, and one differed
     yield from context.warnings.values()
     yield from (Diagnostic(WarningCode.MODEL_LIMIT, text) for text in context.statics.limits)
     if (

@@ -68,7 +68,7 @@ def search_tables(task: Task) -> Explored:
         return Explored(
             exploration, "tables", (), (*notes, *list_replacements(tabulation.tables, as_notes=True))
         )
-    warnings += dict.fromkeys(list_warnings(tabulation.tables, exploration))
+    warnings += dict.fromkeys(list_warnings(tabulation, exploration))
     replacements = list(list_replacements(tabulation.tables, as_notes=False))
     notes += (each for each in replacements if isinstance(each.code, NoteCode))
     warnings += (each for each in replacements if isinstance(each.code, WarningCode))

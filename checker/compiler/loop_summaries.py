@@ -10,7 +10,6 @@ an iteration after a `break` would be, or if two iterations store different valu
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import partial
 from itertools import combinations, count
 from typing import cast
 
@@ -32,8 +31,7 @@ from checker.compiler.ir.loop_effects import (
     may_overlap,
 )
 from checker.compiler.ir.nodes import BOOL, INT, Expr, Fold, For, Literal, Local, Qualifier, Where, With
-from checker.compiler.ir.passes.rewriting import rewrite_program
-from checker.compiler.ir.program import Function, Program
+from checker.compiler.ir.program import Function
 from checker.compiler.ir.scopes import free_variables, item_type_of
 from checker.compiler.ir.traversal import rewrite_bottom_up
 from checker.compiler.loops import without_order_check
@@ -56,7 +54,7 @@ def summarise_loop(fold: Fold, functions: Mapping[str, Function], *, is_indexed:
     The caller binds `DOMAIN`, and the accumulators to their values so far.
     """
     try:
-        return _Summary(_normalise(fold), functions).build(is_indexed=is_indexed)
+        return _Summary(fold, functions).build(is_indexed=is_indexed)
     except _Dependent:
         return None
 
@@ -67,39 +65,15 @@ def _normalise(fold: Fold) -> Fold:
     return evolve(fold, body=rewrite_bottom_up(fuse_updates(body), _as_extreme))
 
 
-def _is_always_independent(fold: Fold, functions: Mapping[str, Function]) -> bool:
+def is_always_independent(fold: Fold, functions: Mapping[str, Function]) -> bool:
     """True if a loop's iterations are independent for all items. A summary may test that only at run time."""
     try:
-        summary = _Summary(_normalise(fold), functions)
+        summary = _Summary(fold, functions)
         summary.build(is_indexed=False)
     except _Dependent:
         return False
     # An exit keeps the writes of the iterations before it, which may be any subset.
     return not summary.may_conflict and (fold.until is None or not summary.targets)
-
-
-def in_every_order(program: Program) -> Program:
-    """Make each loop over a set stuck unless all orders are known to give the same result."""
-    compare = partial(_compare_orders, functions={function.name: function for function in program.functions})
-    return rewrite_program(program, lambda body, _: rewrite_bottom_up(body, compare))
-
-
-def _compare_orders(node: Expr, functions: Mapping[str, Function]) -> Expr:
-    """Make a loop that is compared in four orders stuck unless all orders agree. Other nodes stay unchanged.
-
-    Up to three items are tried in every permutation. With independent iterations, only the first exit and the last
-    write can matter, and the rotations put each item first and last. Any other loop over more items is stuck.
-    """
-    match node, without_order_check(node):
-        case Fold() as check, nodes.MakeTuple([Fold() as loop]):
-            size, three = nodes.Length(loop.domain, type=INT), build.number(3)
-            orders: Expr = nodes.Arithmetic("+", size, build.number(1), type=INT)
-            if not _is_always_independent(loop, functions):
-                orders = nodes.Stuck("the result may depend on the order of the items", type=INT, at=loop.at)
-            orders = build.conditional(build.equal(size, three), build.number(6), orders)
-            orders = build.conditional(nodes.Less(size, three, True, type=BOOL), size, orders)
-            return evolve(check, domain=nodes.Range(build.number(0), orders, type=check.domain.type))
-    return node
 
 
 def summarise_map(node: nodes.MapComprehension) -> Expr:
@@ -115,7 +89,7 @@ class _Summary:
     """Builds the summary of one loop. In it, the accumulators' names stand for their initial values."""
 
     def __init__(self, fold: Fold, functions: Mapping[str, Function]) -> None:
-        self.fold = fold
+        self.fold = fold = _normalise(fold)
         types = cast(TupleType, fold.type).items
         self.before = {name: Local(name, type=t) for name, t in zip(fold.accumulators, types, strict=True)}
         self.item = Local(fold.name, type=cast(FiniteType, item_type_of(fold.domain.type)))

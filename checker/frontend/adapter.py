@@ -35,7 +35,7 @@ from checker.lang.model import Model, constants_of
 from checker.lang.node_steps import STEPS, accept_step, copy_value, without_order
 from checker.lang.plain import has_mutable_part, is_mutable_value, python_class
 from checker.lang.resolve import Resolver
-from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, seal
+from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, Site, rotate, seal
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, MapType, RecordType, SetType
 from checker.lang.values import Map, order
@@ -56,7 +56,8 @@ class Adapter:
 
     Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
     any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places,
-    one of which may be a global or a constant.
+    one of which may be a global or a constant. `sampled_site` is the first place that has iterated over more than three
+    items, which are not tried in every order.
     """
 
     def __init__(
@@ -75,6 +76,7 @@ class Adapter:
         self._lowering = lowering_of(model)
         self._may_widen = True
         self.sharing_step: Function | None = None
+        self.sampled_site: Site | None = None
         self.memo = Memo()
         self._replayed: Collection[Function] = ()
         self._is_probing = self._has_mutable_parameter = False
@@ -451,6 +453,7 @@ class Adapter:
         result = attempt(first)
         self._guard.compare(function, lambda: attempt(Iteration(is_tied=is_tied)), result)
         sites = list(first.sites)
+        self.sampled_site = self.sampled_site or next((s for s in sites if first.sites[s] > 3), None)
         orders = list(_other_orders(first)) if sites else []
         for arrange, parts in orders:
             if attempt(Iteration(arrange, only_in=parts, is_tied=is_tied)) == result:
@@ -605,6 +608,8 @@ def _other_orders(first: Iteration) -> Iterator[tuple[Arrange, set[int] | None]]
     largest = max(first.sites.values())
     for arrange in OTHER_ORDERS[: 1 if largest == 2 else largest]:  # two items have only one other order
         yield arrange, None
+    for steps in range(2, largest - 1):  # the other rotations, so that each item comes first and last
+        yield partial(rotate, steps), None
     if any(part.size > 2 for part in first.parts):
         yield from ((arrange, None) for arrange in SWAPS)
     # Any two numbers differ in some bit, so any two collections get opposite orders. The tied ones are number 0.

@@ -35,6 +35,11 @@ SWAPS: tuple[Arrange, ...] = (
 """The two remaining orders of three items."""
 
 
+def rotate(steps: int, items: list[Any]) -> list[Any]:
+    """Move the first `steps` items to the end."""
+    return items[steps:] + items[:steps]
+
+
 class Iteration:
     """The order of the dicts and sets in one call of a spec's function, and the `sites` that have read it.
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -15,7 +15,7 @@ from checker.checking.selection import names_of
 from checker.checking.verdicts import trace_of
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
-from checker.compiler.loop_summaries import in_every_order
+from checker.compiler.loop_orders import in_every_order
 from checker.compiler.short_circuits import remove_short_circuits
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import DEADLOCK
@@ -33,8 +33,8 @@ from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
 from checker.proofs.solvers.z3_library import version
 from checker.proofs.theory import INITIAL
-from checker.proofs.verdicts import Verdicts, overall
-from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.proofs.verdicts import SEARCHED, Verdicts, overall
+from checker.result.diagnostics import LIMIT_CODES, Diagnostic, NoteCode, WarningCode
 from checker.result.places import locate, places_of
 from checker.result.proof import WELL_DEFINED, Obligation, Proof
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
@@ -263,6 +263,14 @@ def _apply_initial_violation(
     return evolve(result, verdict=Verdict(Evidence.VIOLATED), evidence=evidence, why=why, trace=trace)
 
 
+def _limits_of_search(attempt: Attempt, results: Sequence[PropertyResult]) -> tuple[Diagnostic, ...]:
+    """Return the limits that may hide a bug from the search, if a property holds only by that search."""
+    is_used = any(prop.kind != "sometimes" and prop.verdict.evidence in SEARCHED for prop in results)
+    if attempt.searched is None or not is_used:
+        return ()
+    return tuple(warning for warning in attempt.searched.warnings if warning.code in LIMIT_CODES)
+
+
 def _result(
     request: ProofRequest, attempt: Attempt, session: Session, second: RecheckResults | None
 ) -> Result:
@@ -280,10 +288,8 @@ def _result(
         )
         failures = tuple(map(request.refined.add_abstract_trace, failures))
     places = places_of(declaration, (prop.name for prop in results))
-    warnings = locate(
-        (*declaration_warnings(declaration), *attempt.warnings, *never_taken(attempt.idle, declaration)),
-        places,
-    )
+    own = (*declaration_warnings(declaration), *attempt.warnings, *never_taken(attempt.idle, declaration))
+    warnings = tuple(dict.fromkeys((*locate(own, places), *_limits_of_search(attempt, results))))
     first = f"Z3 {version()}"
     proof = Proof(
         method=attempt.method,

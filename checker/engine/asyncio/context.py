@@ -67,6 +67,8 @@ class Context:
     moved: set[Path] = field(factory=set)
     """The objects of the state that a blocking process has kept across a wait, and those that any step has replaced."""
     has_object_sets: bool = False
+    has_sampled_order: bool = False
+    """True once a step has iterated over a set that has more orders than the two that are explored."""
     labels: set[str] = field(factory=set)
     tested_labels: dict[str, None] = field(factory=dict)
 

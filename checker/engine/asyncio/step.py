@@ -380,6 +380,7 @@ class ProcessStep:
             self.notes += ["iterating over a set in reverse"] * self._reverses
         if self._reverses and len(members) > 2:
             self.order_site = locate(frame)
+            self.context.has_sampled_order = True
         return members[::-1] if self._reverses else members
 
     def _refuse_labels(self, who: object, label: str | None) -> bool:

@@ -31,13 +31,15 @@ MIN_ESCAPES, STATES_PER_ESCAPE = 100, 100
 """Escapes dominate a search from this number on, if there is one for this many states. Each costs far more."""
 
 
-def explain_escapes(declaration: Declaration, host: Host, states: int) -> tuple[Diagnostic, ...]:
+def explain_escapes(
+    declaration: Declaration, host: Host, states: int, *, checks_order: bool
+) -> tuple[Diagnostic, ...]:
     """Return a note for the action or predicate with the most escapes, if they dominate a search of `states`."""
     counts = host.escaped + host.queried
     if counts.total() < max(MIN_ESCAPES, states // STATES_PER_ESCAPE) or not host.examples:
         return ()
     name = max(sorted(host.examples), key=counts.__getitem__)
-    tracer = _Tracer(compile_for_search(declaration)[0])
+    tracer = _Tracer(compile_for_search(declaration, checks_order=checks_order)[0])
     at, reason = tracer.find_escape(name, [host.codec.decode(words) for words in host.examples[name]])
     at = at and source.origin_of(at)
     line = f" at {at}, `{source.line_text(at.file, at.line).strip()}`" if at else ""

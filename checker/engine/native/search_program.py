@@ -1,8 +1,8 @@
 """Compiles the program that a native search runs, so that it agrees with CPython on the order of sets.
 
 CPython iterates over `frozenset({1, 8})` as 8, 1, and generated code as 1, 8. So a loop or a dict comprehension whose
-result may depend on the order is compiled to be stuck, and the search leaves that step to CPython. A plain spec keeps
-the four orders of `checker.compiler.loops`: the reference engine also samples its orders, so it could not decide the step.
+result may depend on the order is compiled to be stuck, and the search leaves that step to CPython. In a plain spec the
+reference engine compares the same orders and could not decide more, so such a loop stays native and gets a warning.
 
 A position, as in `list(items)[-1]`, has no such test. Released specs with immutable types may use one, so they run in
 canonical order, with a warning. `tests/engine/native/test_set_order.py` compares the engines.
@@ -12,8 +12,9 @@ from __future__ import annotations
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
-from checker.compiler.loop_summaries import in_every_order
+from checker.compiler.loop_orders import in_every_order, list_sampled_loops
 from checker.compiler.short_circuits import remove_short_circuits
+from checker.engine.reference.sampled_orders import warn_of_sampled_loops
 from checker.engine.temporal.alphabet import Letters
 from checker.engine.temporal.refinement.program import with_refinements
 from checker.frontend.declared import Declaration
@@ -28,18 +29,16 @@ def compile_for_search(
 
     def attempt(*, checks_order: bool) -> Program:
         program = compile_model(declaration, letters, checks_order=checks_order)
-        program = with_refinements(program, declaration, letters, checks_order=checks_order)
-        if not checks_order:
-            return program
-        return remove_short_circuits(program if declaration.plain else in_every_order(program))
+        return with_refinements(program, declaration, letters, checks_order=checks_order)
 
+    if declaration.plain:
+        program = attempt(checks_order=True)
+        return remove_short_circuits(program), warn_of_sampled_loops(list_sampled_loops(program))
     at = None
     try:
         if checks_order:
-            return attempt(checks_order=True), ()
+            return remove_short_circuits(in_every_order(attempt(checks_order=True))), ()
     except SpecError as error:
-        if declaration.plain:  # its order is hidden either way
-            raise
         at = error.problem.at
     text = (
         f"{at or declaration.name} may depend on the order of a set: only one order was explored, and CPython's may "

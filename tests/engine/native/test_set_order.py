@@ -20,7 +20,8 @@ from quorate import (
 )
 
 from checker.api import check_model, prove_model, simulate
-from checker.lang.errors import SpecError
+from checker.engine.search.storage import DiskOptions
+from checker.lang.errors import CallError, SpecError
 from checker.result.diagnostics import LIMIT_CODES, WarningCode
 
 Digit = Annotated[int, Between(0, 9)]
@@ -142,6 +143,15 @@ class InBoundary(Loop):
 
 
 @frozen
+class LongInBoundary(InBoundary):
+    limit: int = 9
+
+    @action
+    def pick(self, s: State) -> State:
+        return evolve(s, picked=s.picked + 1 if 0 < s.picked < self.limit else 2)
+
+
+@frozen
 class AllRaises(Largest):
     def last(self, items: frozenset[int]) -> int:
         return 2 if all((0, 0)[item] > 0 for item in items) else 0
@@ -232,6 +242,17 @@ def test_a_loop_is_not_judged_by_a_sample_of_orders(spec):
 def test_a_native_search_that_cannot_start_in_every_order_warns():
     result = check_model(InBoundary(), engine="native")
     assert result.holds
+    assert len(order_warnings(result)) == 1
+
+
+def test_a_search_that_started_in_canonical_order_resumes_with_its_warning(tmp_path):
+    assert check_model(LongInBoundary(), disk=tmp_path, max_states=3).stopped
+    resume = DiskOptions(tmp_path, resume=True)
+    with pytest.raises(CallError, match="another version"):
+        check_model(LongInBoundary(limit=8), disk=resume)
+    result = check_model(LongInBoundary(), disk=resume)
+    assert result.holds
+    assert result.states.distinct == 9
     assert len(order_warnings(result)) == 1
 
 

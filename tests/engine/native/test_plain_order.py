@@ -1,0 +1,234 @@
+"""A loop over a plain set that depends on its order is an error, or the result says that only some were tried."""
+
+from dataclasses import dataclass, field
+from itertools import permutations
+
+import pytest
+from quorate import Model, Size, Sort, action, always, final, frozen, process
+
+from checker.api import check_model, prove_model
+from checker.lang.errors import SpecError
+from checker.result.diagnostics import WarningCode
+
+ENGINES = ["python", "native"]
+
+
+@dataclass
+class State:
+    items: set[int] = field(default_factory=lambda: {0, 1, 2, 3, 4})
+    picked: int = 0
+
+
+@frozen
+class Picks(Model[State]):
+    def choose(self, items: set[int]) -> int:
+        for item in items:
+            if item > 2:
+                return 2
+        return 0
+
+    @action
+    def pick(self, s: State) -> None:
+        s.picked = self.choose(s.items)
+
+    @always
+    def never_one(self, s: State) -> bool:
+        return s.picked != 1
+
+    @final
+    def may_stop(self, s: State) -> bool:
+        return True
+
+
+@frozen
+class MiddleFirst(Picks):
+    """The reversal and the rotations by one all meet 1 or 3 before 2."""
+
+    def choose(self, items: set[int]) -> int:
+        for item in items:
+            if 0 < item < 4:
+                return 1 if item == 2 else 2
+        return 0
+
+
+@frozen
+class MiddleLast(Picks):
+    def choose(self, items: set[int]) -> int:
+        last = 0
+        for item in items:
+            if 0 < item < 4:
+                last = 1 if item == 2 else 2
+        return last
+
+
+@frozen
+class OneOrder(Picks):
+    """Gives 1 only if the members of `wanted` come in that order."""
+
+    wanted: tuple[int, ...] = (0, 3, 1, 2)
+
+    def choose(self, items: set[int]) -> int:
+        matched = 0
+        for item in [item for item in items if item in self.wanted]:
+            if item != self.wanted[matched]:
+                return 2
+            matched = matched + 1
+        return 1
+
+
+@frozen
+class OneOrderOfThree(OneOrder):
+    @action
+    def pick(self, s: State) -> None:
+        s.picked = self.choose(s.items - {3, 4})
+
+
+@frozen
+class OutsideTheSubset(OneOrder):
+    @action
+    def pick(self, s: State) -> None:
+        s.picked = int(format(self.choose(s.items), "x"), 16)
+
+
+@frozen
+class Sorted(OneOrder):
+    def choose(self, items: set[int]) -> int:
+        matched = 0
+        for item in sorted(items):
+            if item != self.wanted[matched]:
+                return 2
+            matched = matched + 1
+        return 1
+
+
+class Node(Sort):
+    pass
+
+
+@dataclass
+class Votes:
+    votes: dict[Node, int] = field(default_factory=dict)
+    best: int = 0
+
+
+@frozen
+class Tally(Model[Votes]):
+    nodes: Size[Node] = 3
+
+    @action
+    def vote(self, s: Votes, node: Node, value: bool) -> None:
+        s.votes[node] = int(value)
+        counts = {}
+        for vote in s.votes.values():
+            counts[vote] = counts.get(vote, 0) + 1
+        s.best = max(counts.values())
+
+    @always
+    def has_no_extra_votes(self, s: Votes) -> bool:
+        return s.best <= len(s.votes)
+
+
+@dataclass
+class Leases:
+    left: dict[int, int] = field(default_factory=lambda: {0: 1, 1: 1, 2: 2, 3: 3})
+
+
+@frozen
+class OwnKeys(Model[Leases]):
+    @action
+    def tick(self, s: Leases) -> None:
+        for key in list(s.left):
+            if s.left[key] > 1:
+                s.left[key] -= 1
+            else:
+                del s.left[key]
+
+    @always
+    def all_are_live(self, s: Leases) -> bool:
+        return 0 not in s.left.values()
+
+    @final
+    def all_have_expired(self, s: Leases) -> bool:
+        return not s.left
+
+
+@frozen
+class OtherKeys(OwnKeys):
+    @action
+    def tick(self, s: Leases) -> None:
+        for key in list(s.left):
+            if s.left.get(3 - key, 1) == 0:
+                s.left[key] = 0
+        s.left.clear()
+
+
+@frozen
+class InProcess(Model[State]):
+    """The lowered process depends on the order, so the asyncio engine takes over. It tries two orders."""
+
+    @process
+    async def pick(self, s: State) -> None:
+        for item in s.items:
+            if 0 < item < 4:
+                s.picked = 1 if item == 2 else 2
+                break
+
+    @always
+    def never_one(self, s: State) -> bool:
+        return s.picked != 1
+
+
+@pytest.fixture(autouse=True)
+def _without_audit(monkeypatch):
+    monkeypatch.setattr("checker.engine.native.audit.Audit.check_next", lambda _: False)  # it only samples
+
+
+def order_warnings(result):
+    return [warning for warning in result.warnings if warning.code is WarningCode.ORDER_DEPENDENT_CHOICE]
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("spec", [MiddleFirst, MiddleLast])
+def test_each_member_comes_first_and_last(spec, engine):
+    with pytest.raises(SpecError, match="depends on the order"):
+        check_model(spec(), engine=engine)
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_three_members_are_tried_in_every_order(engine):
+    for wanted in permutations(range(3)):
+        with pytest.raises(SpecError, match="depends on the order"):
+            check_model(OneOrderOfThree(wanted), engine=engine)
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_dependent_loop_over_more_members_warns_at_its_line(engine):
+    (warning,) = order_warnings(check_model(OneOrder(), engine=engine))
+    assert warning.at.line == OneOrder.choose.__code__.co_firstlineno + 2
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+def test_a_loop_that_reads_under_another_key_warns(engine):
+    assert len(order_warnings(check_model(OtherKeys(), engine=engine))) == 1
+
+
+def test_the_asyncio_engine_does_not_hide_what_the_lowered_process_has_shown():
+    assert len(order_warnings(check_model(InProcess()))) == 1
+
+
+def test_a_spec_outside_the_subset_warns_too():
+    with pytest.raises(SpecError, match="subset"):
+        check_model(OutsideTheSubset(), engine="native")
+    assert len(order_warnings(check_model(OutsideTheSubset()))) == 1
+
+
+def test_a_proof_that_depends_on_a_search_repeats_its_warning():
+    assert len(order_warnings(prove_model(OneOrder()))) == 1
+
+
+@pytest.mark.parametrize("engine", ENGINES)
+@pytest.mark.parametrize("spec", [Picks, Sorted, Tally, OwnKeys])
+def test_a_loop_that_is_covered_in_every_order_gets_no_warning(spec, engine):
+    result = check_model(spec(), engine=engine)
+    assert result.holds
+    assert not order_warnings(result)
