@@ -30,22 +30,26 @@ from checker.lang.errors import Location
 from checker.lang.types import BoolType, EnumType, MapType, SetType, SortType
 
 
-def in_every_order(program: Program) -> Program:
-    """Make each loop over a set stuck unless all orders are known to give the same result."""
+def in_every_order(program: Program, *, may_sample: bool = False) -> Program:
+    """Make each loop over a set stuck unless all orders are known to give the same result.
+
+    With `may_sample`, the reversal and the rotations are enough for any loop; report `list_sampled_loops` then.
+    """
     functions = {function.name: function for function in program.functions}
 
-    def restrict(node: Expr) -> Expr:
-        loop = _find_compared_loop(node)
-        if loop is None or is_always_independent(loop, functions):
+    def compare_more(node: Expr) -> Expr:
+        if (loop := _find_compared_loop(node)) is None:
             return node
         assert isinstance(node, Fold)
         size, three = nodes.Length(loop.domain, type=INT), build.number(3)
-        stuck = nodes.Stuck("the result may depend on the order of the items", type=INT, at=loop.at)
-        orders = build.conditional(build.equal(size, three), build.number(6), stuck)
+        orders: Expr = nodes.Arithmetic("+", size, build.number(1), type=INT)
+        if not (may_sample or is_always_independent(loop, functions)):
+            orders = nodes.Stuck("the result may depend on the order of the items", type=INT, at=loop.at)
+        orders = build.conditional(build.equal(size, three), build.number(6), orders)
         orders = build.conditional(nodes.Less(size, three, True, type=BOOL), size, orders)
         return evolve(node, domain=nodes.Range(build.number(0), orders, type=node.domain.type))
 
-    return rewrite_program(program, lambda body, _: rewrite_bottom_up(body, restrict))
+    return rewrite_program(program, lambda body, _: rewrite_bottom_up(body, compare_more))
 
 
 def list_sampled_loops(program: Program) -> list[Location | None]:

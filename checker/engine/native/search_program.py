@@ -33,7 +33,8 @@ def compile_for_search(
 
     if declaration.plain:
         program = attempt(checks_order=True)
-        return remove_short_circuits(program), warn_of_sampled_loops(list_sampled_loops(program))
+        warnings = warn_of_sampled_loops(list_sampled_loops(program))
+        return remove_short_circuits(in_every_order(program, may_sample=True)), warnings
     at = None
     try:
         if checks_order:
