@@ -16,7 +16,7 @@ from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.page import ROOT
 from tests.benchmarks.table import head, row
 
-RELEASED = "1e4bb2c7"
+RELEASED = "73e5682e"
 PACKAGES = ("checker", "specs", "impl")
 
 TOLERANCE = 1.25

@@ -1,4 +1,4 @@
-"""Today's commands and nodes read the files that commits 3cd727d6 and 1e4bb2c7 wrote."""
+"""Today's commands and nodes read the files that commits 3cd727d6, 1e4bb2c7 and 73e5682e wrote."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from impl.cluster.client import Client
 from impl.services.store.export_file import read
 from tests.released.test_stored import has_all_routes, quorate
 
-RELEASES = ("3cd727d6", "1e4bb2c7")
+RELEASES = ("3cd727d6", "1e4bb2c7", "73e5682e")
 
 GET = ("kv get greeting", "hello")
 BALANCES = ("transfer", "30")
@@ -36,15 +36,31 @@ SERVICES = {
     "two-phase-bank": ("two-phase-commit-sites", *BALANCES),
     "three-phase-bank": ("three-phase-commit-sites", *BALANCES),
     "auction": ("auction.py", "cluster state n1", "40"),
+    "bidding": ("bidding.py:Auction", "cluster state n1", "40"),
 }
 """For each service: the spec of its journals, a command that reads the stored data, and part of its output."""
+
+USER_SERVICES = {"auction": ("auction.py", "-c", "limit=1000"), "bidding": ("bidding.py:Auction",)}
+FIRST_RELEASE = {"bidding": "73e5682e"}
+
+each_cluster = pytest.mark.parametrize(
+    ("release", "service"),
+    [
+        (commit, name)
+        for name in SERVICES
+        for commit in RELEASES[RELEASES.index(FIRST_RELEASE.get(name, RELEASES[0])) :]
+    ],
+    indirect=["release"],
+)
 
 
 @pytest.fixture(autouse=True, params=RELEASES)
 def release(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Work in a copy of a release's files, with the specs of the first release."""
+    """Work in a copy of a release's files, with the specs and adapter of earlier releases unless it has its own."""
     here = Path(__file__).parent
-    for file in (*(here / RELEASES[0]).glob("*.py"), *(here / request.param).glob("*.*")):
+    earlier = RELEASES[: RELEASES.index(request.param)]
+    sources = [file for commit in earlier for file in (here / commit).glob("*.py")]
+    for file in (*sources, *(here / request.param).glob("*.*")):
         shutil.copy(file, tmp_path)
     monkeypatch.chdir(tmp_path)
 
@@ -60,14 +76,10 @@ def succeed(*arguments: object) -> str:
     return output
 
 
-@pytest.mark.parametrize(
-    ("release", "service"),
-    [(commit, name) for commit in RELEASES for name in SERVICES],
-    indirect=["release"],
-)
+@each_cluster
 def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.MonkeyPatch) -> None:
     _, command, expected = SERVICES[service]
-    source = ("auction.py", "-c", "limit=1000") if service == "auction" else (service,)
+    source = USER_SERVICES.get(service, (service,))
     unpack(service, "old")
     # A database belongs to one cluster, so the new keys must certify the old identity.
     identity = certificates.identity(Path("old/authority.pem"))
@@ -86,7 +98,7 @@ def test_nodes_keep_their_data_and_routes(service: str, monkeypatch: pytest.Monk
         quorate("cluster", "stop")
 
 
-@pytest.mark.parametrize("service", SERVICES)
+@each_cluster
 def test_journals_validate(service: str) -> None:
     unpack(service)
     output = succeed("validate", SERVICES[service][0], "n1/journal.jsonl", "n2/journal.jsonl")
@@ -144,4 +156,12 @@ def test_suspended_search_finishes(name: str, code: int, expected: str) -> None:
 def test_trace_of_a_later_service_replays_to_its_violation(model: str, suffix: str) -> None:
     unpack("traces")
     output = succeed("replay", f"services.py:{model}", f"{model}.{suffix}.json")
+    assert "`safe` is false in the last state" in output
+
+
+@pytest.mark.parametrize("release", RELEASES[2:], indirect=True)
+@pytest.mark.parametrize("suffix", ["trace", "result", "itf", "run"])
+def test_trace_of_a_node_class_replays_to_its_violation(suffix: str) -> None:
+    unpack("traces")
+    output = succeed("replay", "bidding.py:Forgetful", f"Forgetful.{suffix}.json")
     assert "`safe` is false in the last state" in output
