@@ -200,8 +200,11 @@ def _check(
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
         warnings += tuple(warn_of_service_limits(declaration))
-        if explored.engine == "python":
-            warnings += warn_of_sampled_orders(declaration)
+        if explored.engine != "native":
+            letters = task.liveness.letters if task.liveness else None
+            warnings += warn_of_sampled_orders(
+                declaration, letters, [each.abstract for each in refined.mappings]
+            )
     # With immutable types, the native engine warns of the same choice.
     reported = () if declaration.plain else {warning.code for warning in orders}
     warnings += tuple(warning for warning in explored.warnings if warning.code not in reported)

@@ -56,8 +56,8 @@ class Adapter:
 
     Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
     any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places,
-    one of which may be a global or a constant. `sampled_site` is the first place that has iterated over more than three
-    items, which are not tried in every order.
+    one of which may be a global or a constant. `sampled_sites` are the places that have iterated over more than three
+    items, which are not tried in every order, each with the function that was called.
     """
 
     def __init__(
@@ -76,7 +76,7 @@ class Adapter:
         self._lowering = lowering_of(model)
         self._may_widen = True
         self.sharing_step: Function | None = None
-        self.sampled_site: Site | None = None
+        self.sampled_sites: dict[tuple[Function, Site], None] = {}
         self.memo = Memo()
         self._replayed: Collection[Function] = ()
         self._is_probing = self._has_mutable_parameter = False
@@ -453,7 +453,7 @@ class Adapter:
         result = attempt(first)
         self._guard.compare(function, lambda: attempt(Iteration(is_tied=is_tied)), result)
         sites = list(first.sites)
-        self.sampled_site = self.sampled_site or next((s for s in sites if first.sites[s] > 3), None)
+        self.sampled_sites.update(((function, site), None) for site in sites if first.sites[site] > 3)
         orders = list(_other_orders(first)) if sites else []
         for arrange, parts in orders:
             if attempt(Iteration(arrange, only_in=parts, is_tied=is_tied)) == result:

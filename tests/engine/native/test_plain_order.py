@@ -1,10 +1,27 @@
 """A loop over a plain set that depends on its order is an error, or the result says that only some were tried."""
 
+from collections import Counter
 from dataclasses import dataclass, field
-from itertools import permutations
+from functools import reduce
+from itertools import islice, permutations
 
 import pytest
-from quorate import Model, Size, Sort, action, always, final, frozen, process
+from quorate import (
+    Formula,
+    Model,
+    Size,
+    Sort,
+    action,
+    always,
+    eventually,
+    fairness,
+    final,
+    frozen,
+    process,
+    refines,
+    temporal,
+    weakly_fair,
+)
 
 from checker.api import check_model, prove_model
 from checker.lang.errors import SpecError
@@ -99,6 +116,90 @@ class Sorted(OneOrder):
                 return 2
             matched = matched + 1
         return 1
+
+
+@frozen
+class InFormula(OneOrder):
+    @action
+    def pick(self, s: State) -> None:
+        s.picked = 2
+
+    @fairness
+    def picks(self) -> Formula[State]:
+        return weakly_fair(self.pick)
+
+    @temporal
+    def agrees(self) -> Formula[State]:
+        return eventually(lambda s: s.picked == self.choose(s.items))
+
+
+@frozen
+class PicksTwo(Picks):
+    def choose(self, items: set[int]) -> int:
+        return 2
+
+
+@frozen
+class InAbstractModel(PicksTwo):
+    @refines(OneOrder)
+    def abstract(self, s: State) -> State:
+        return s
+
+
+@frozen
+class InMapping(OneOrder):
+    @action
+    def pick(self, s: State) -> None:
+        s.picked = 2
+
+    @refines(PicksTwo)
+    def abstract(self, s: State) -> State:
+        return State(set(s.items), s.picked and self.choose(s.items))
+
+
+@frozen
+class InBothModels(OneOrder):
+    @refines(OneOrder)
+    def abstract(self, s: State) -> State:
+        return s
+
+
+@frozen
+class RefinesWithIndependentLoop(Picks):
+    @refines(Picks)
+    def abstract(self, s: State) -> State:
+        return State({item for item in s.items if item < 9}, s.picked)
+
+
+@frozen
+class InStandardLibrary(Picks):
+    def choose(self, items: set[int]) -> int:
+        return 1 if list(Counter(items)) == [3, 0, 1, 4, 2] else 2
+
+
+@frozen
+class TakesTwo(Picks):
+    def choose(self, items: set[int]) -> int:
+        return 1 if set(islice(items, 2)) == {0, 2} else 2
+
+
+@frozen
+class Reduces(Picks):
+    def choose(self, items: set[int]) -> int:
+        return 1 if reduce(lambda number, item: 10 * number + item, items) == 30142 else 2
+
+
+@frozen
+class SumsOutsideTheSubset(Picks):
+    def choose(self, items: set[int]) -> int:
+        return int(format(sum(item for item in items if item), "x"), 16)
+
+
+@frozen
+class OverOwnSet(OneOrder):
+    @action
+    def pick(self, s: State) -> None:
+        s.picked = self.choose({item for item in s.items if item < 4})
 
 
 class Node(Sort):
@@ -220,6 +321,23 @@ def test_a_spec_outside_the_subset_warns_too():
     with pytest.raises(SpecError, match="subset"):
         check_model(OutsideTheSubset(), engine="native")
     assert len(order_warnings(check_model(OutsideTheSubset()))) == 1
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [InFormula, InMapping, InAbstractModel, TakesTwo, Reduces, OverOwnSet, InBothModels, InStandardLibrary],
+)
+def test_an_order_that_is_read_in_any_other_way_warns(spec):
+    result = check_model(spec(), engine="python")
+    assert result.holds
+    assert [warning.at.file for warning in order_warnings(result)] == [__file__]
+
+
+@pytest.mark.parametrize("spec", [SumsOutsideTheSubset, RefinesWithIndependentLoop])
+def test_uncompiled_code_that_discards_the_order_gets_no_warning(spec):
+    result = check_model(spec())
+    assert result.holds
+    assert not order_warnings(result)
 
 
 def test_a_proof_that_depends_on_a_search_repeats_its_warning():
