@@ -348,6 +348,11 @@ def _load_spec(name: str, cls: type[Any], constants: Sequence[str]) -> Target:
     )
 
 
+def _format_number(value: float) -> str:
+    """Format a number without rounding, since another value gives another schedule."""
+    return str(value).removesuffix(".0")
+
+
 def _format_options(faults: Faults, defaults: Faults) -> str:
     """Return the command-line options that reproduce these fault limits."""
     from attrs import fields
@@ -358,7 +363,8 @@ def _format_options(faults: Faults, defaults: Faults) -> str:
         if getattr(faults, field.name) != getattr(defaults, field.name)
     ]
     return "".join(
-        f" --{name.replace('_', '-')}" + ("" if name == "fifo" else f" {getattr(faults, name):g}")
+        f" --{name.replace('_', '-')}"
+        + ("" if name == "fifo" else f" {_format_number(getattr(faults, name))}")
         for name in names
     )
 
@@ -381,6 +387,6 @@ def _format_failure(
             f"the run, reduced {extent}: {counted(len(small.strikes), 'fault')}, {counted(len(small.work), 'request')}",
             *events[:SHOWN],
             *([f"  and {len(events) - SHOWN} more"] if len(events) > SHOWN else []),
-            f"to repeat the run: quorate cluster simulate {subject}{assignments} --seed {seed} --runs 1 --seconds {seconds:g}{_format_options(faults, target.faults)}",
+            f"to repeat the run: quorate cluster simulate {shlex.quote(subject)}{assignments} --seed {seed} --runs 1 --seconds {_format_number(seconds)}{_format_options(faults, target.faults)}",
         ]
     )

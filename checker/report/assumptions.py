@@ -54,7 +54,7 @@ def render(audit: Audit, *, given: Sequence[str] = (), width: int = WIDTH, colou
         cell = next(cell for cell in failing.cells if is_violated(cell))
         constant_options = "".join(f" -c {quote(text)}" for text in given)
         without_option = "" if failing is audit.as_it_is else f" --without {quote(failing.name)}"
-        hint = f"{label_hint(cell)}: quorate check {audit.spec}{constant_options}{without_option} --property {cell.property}"
+        hint = f"{label_hint(cell)}: quorate check {quote(audit.spec)}{constant_options}{without_option} --property {quote(cell.property)}"
         parts += [Text(), lines_of([line(hint)])]
     verdict = format_verdict_line(audit.exit_code, _summarise(audit))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)

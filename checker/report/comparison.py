@@ -59,7 +59,7 @@ def render(
     if failing is not None:
         model, cell = failing
         constant_options = "".join(f" -c {quote(text)}" for text in given if _has_constant(model, text))
-        hint = f"{label_hint(cell)}: quorate check {model.spec}{constant_options} --property {cell.property}"
+        hint = f"{label_hint(cell)}: quorate check {quote(model.spec)}{constant_options} --property {quote(cell.property)}"
         parts += [Text(), lines_of([line(hint)])]
     verdict = format_verdict_line(exit_code, _summarise(comparison, exit_code))
     return to_text([*parts, Text(), lines_of([line(verdict, "bold")])], width, colour)

@@ -24,6 +24,7 @@ from checker.report.larger import list_instances, suggest_command, table_lines
 from checker.report.layout import GAP, lines_of, table_of, to_text
 from checker.report.proof import brief_proof_lines, failures_of, next_lines, proof_parts
 from checker.report.trace import Line, line, wrapped
+from checker.report.unfinished import TO_RESUME
 from checker.result.result import Counts, Evidence, PropertyResult, Result
 from checker.result.trace import Trace
 
@@ -302,11 +303,14 @@ def _list_stop_reason(result: Result) -> list[tuple[str, str]]:
 
 def label_lines(notes: Iterable[tuple[str, str]], width: int) -> list[Line]:
     """Format (label, text) pairs as lines, with warnings in bold."""
-    return [
-        each
-        for label, text in notes
-        for each in wrapped(f"{label}: {text}", width, 0, "bold yellow" if label == "warning" else "yellow")
-    ]
+    lines: list[Line] = []
+    for label, text in notes:
+        style = "bold yellow" if label == "warning" else "yellow"
+        if label == TO_RESUME:  # not wrapped, so that it can be pasted
+            lines.append(line(escape(f"{label}: {text}"), style))
+        else:
+            lines += wrapped(f"{label}: {text}", width, 0, style)
+    return lines
 
 
 def _format_witness(prop: PropertyResult, trace: Trace, width: int, *, verbose: bool) -> list[Line]:

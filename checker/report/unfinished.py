@@ -18,6 +18,9 @@ MIN_NATIVE_STATES = 500
 
 PAGE = f"{MANUAL}/large-models.md"
 
+TO_RESUME = "to resume"
+"""The label of the command that continues a suspended search."""
+
 
 def outlook(result: Result) -> list[tuple[str, str]]:
     """Return the progress and the suggestions as (label, text) pairs; empty if the search finished."""
@@ -34,7 +37,7 @@ def outlook(result: Result) -> list[tuple[str, str]]:
             ("so far", f"{result.states.distinct:,} {_name_states(result)}, to depth {result.states.depth}.")
         )
     if progress.saved_in:
-        notes.append(("to resume", f"quorate check --resume {shlex.quote(progress.saved_in)}"))
+        notes.append((TO_RESUME, f"quorate check --resume {shlex.quote(progress.saved_in)}"))
     if suggestions := [*_suggest_constants(progress), *_suggest_options(result, progress)]:
         notes.append(("to try", f"{'; '.join(suggestions)}. See {PAGE}."))
     return notes

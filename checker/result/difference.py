@@ -252,6 +252,8 @@ class Difference(InNotebook):
     """The old and the new name of each renamed field, class and property."""
     arguments: tuple[str, ...] = ()
     """The two versions as the user named them, and the `-c` options."""
+    new_is_revision: bool = False
+    """True if the new version is a file in a git revision, which only `diff` can load."""
     places: tuple[tuple[str, Location], ...] = ()
     """Where the properties, constants and actions are defined. The empty name is the first changed line."""
     old_constants: tuple[tuple[str, Any], ...] = ()
@@ -374,6 +376,8 @@ class Difference(InNotebook):
         self, name: str, *options: str, constants: Iterable[tuple[str, Any]] = ()
     ) -> tuple[str, ...]:
         """Return the arguments of a command: `diff` with both versions, and any other with the new one."""
+        if name != "diff" and self.new_is_revision:
+            return self._command("diff", "--verbose", constants=constants)
         values = {key: value for key, value in constants if key.isidentifier()}
         given = (text for text in self.arguments[2:] if text.partition("=")[0] not in values)
         assignments = (*given, *(f"{key}={value}" for key, value in values.items()))

@@ -278,6 +278,7 @@ class _Comparison:
             old_stopped=old.stopped,
             renames=self.old.renames,
             arguments=(self.old.given, self.new.given, *self.request.constants),
+            new_is_revision=self.new.modules is not None and self.new.modules.snapshot is not None,
             old_constants=tuple(constants_of(self.original.model).items()),
         )
         if diff.still_failing and not diff.lost and not self._is_unchanged():

@@ -8,6 +8,7 @@ generated code hands back to CPython, so no other machine needs the spec.
 from __future__ import annotations
 
 import math
+import shlex
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -340,7 +341,7 @@ def _require_level_boundary(saved: Checkpoint, disk: DiskOptions) -> None:
         "disk/within-level",
         f"the search in {disk.folder} was suspended in the middle of a level",
         why="A distributed search can only resume at the start of a level.",
-        instead=f"Finish the level in one process: `quorate check --resume {disk.folder} --max-depth "
+        instead=f"Finish the level in one process: `quorate check --resume {shlex.quote(str(disk.folder))} --max-depth "
         f"{saved.depth + 1}`. Then resume the search with --ray.",
     )
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import cache
@@ -115,7 +116,7 @@ def _read_matching(disk: DiskOptions, model: NativeModel, spec: str, settings: d
         raise CallError(
             "disk/another-spec",
             f"{folder} holds a search of {saved.spec}, not of {spec}",
-            instead=f"Resume it with `quorate check --resume {folder}`, without a SPEC.",
+            instead=f"Resume it with `quorate check --resume {shlex.quote(str(folder))}`, without a SPEC.",
         )
     # Options come first: some of them also change the generated code, and this error is more specific.
     if saved.asked != settings:

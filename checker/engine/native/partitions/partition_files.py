@@ -11,6 +11,7 @@ from __future__ import annotations
 import ctypes
 import os
 import re
+import shlex
 import shutil
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
@@ -289,7 +290,7 @@ def require_no_search(folder: Path) -> None:
     raise CallError(
         "disk/not-empty",
         f"{folder} has the states of another search, of {saved.spec}{constants and f' with {constants}'}",
-        instead=f"Resume that search with `--resume {folder}`, remove the folder, or choose another one.",
+        instead=f"Resume that search with `--resume {shlex.quote(str(folder))}`, remove the folder, or choose another one.",
     )
 
 
