@@ -31,9 +31,9 @@ def _github(report: Report) -> str:
 
 
 def _mermaid(report: Report) -> str:
-    from checker.report.sequence import mermaid
+    from checker.report.sequence import EMPTY_MERMAID, mermaid
 
-    return "\n".join(mermaid(run) for run in report.runs[:1]) or "%% no trace to draw\n"
+    return "\n".join(mermaid(run) for run in report.runs[:1]) or EMPTY_MERMAID
 
 
 def _svg(report: Report) -> str:

@@ -6,6 +6,7 @@ step that sent the message. A model without lanes gets a single lane for all ste
 
 from __future__ import annotations
 
+import json
 import re
 import textwrap
 from typing import Any
@@ -24,6 +25,9 @@ ROW, TOP, LEFT, PITCH = 26, 64, 44, 96
 
 MAX_NOTE_WIDTH = 60
 """Maximum line length of a Mermaid note."""
+
+EMPTY_MERMAID = "sequenceDiagram\n    participant p0 as no trace to draw\n"
+"""The diagram of a result without a trace. Mermaid rejects a file that has only a comment."""
 
 
 @frozen
@@ -97,13 +101,13 @@ def _format_note(text: str) -> str:
 
 def _escape(text: str) -> str:
     """Escape the characters and keywords that Mermaid would read as syntax or HTML."""
-    coded = re.sub(r"[#;<>&\"%{}`\\]", lambda match: f"#{ord(match[0])};", " ".join(text.split()))
+    coded = re.sub(r"[#;<>&\"$%{}`\\]", lambda match: f"#{ord(match[0])};", " ".join(text.split()))
     return re.sub(r"\bend\b", "e#110;d", coded, flags=re.IGNORECASE)
 
 
 def _quote(text: str) -> str:
-    """Quote text as a YAML string."""
-    return '"' + " ".join(text.split()).replace("\\", "\\\\").replace('"', '\\"') + '"'
+    """Quote text as a YAML string, which may not contain control characters."""
+    return json.dumps(" ".join(text.split()), ensure_ascii=False)
 
 
 # -- SVG --

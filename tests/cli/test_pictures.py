@@ -10,6 +10,8 @@ from xml.etree import ElementTree as ET
 import pytest
 from click.testing import Result
 
+from checker.report.sequence import EMPTY_MERMAID
+
 Quorate = Callable[..., Result]
 BROKEN = ("two-phase-commit-unilateral-abort", "-c", "rms=2", "--property", "consistency")
 
@@ -26,7 +28,7 @@ def test_the_counterexample_of_a_check_is_drawn(quorate: Quorate, tmp_path: Path
 
 def test_without_a_violation_there_is_a_witness_or_nothing_to_draw(quorate: Quorate) -> None:
     holds = ("check", "two-phase-commit", "-c", "rms=1", "--no-larger-bounds", "--format")
-    assert quorate(*holds, "mermaid").stdout == "%% no trace to draw\n"
+    assert quorate(*holds, "mermaid").stdout == EMPTY_MERMAID
     assert "no trace to draw" in quorate(*holds, "svg").stdout
     assert "is reached" in quorate(*holds, "mermaid", "--witnesses").stdout
 

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
+import io
+import tarfile
 from enum import Enum
 from xml.etree import ElementTree as ET
 
 import pytest
 from attrs import evolve, frozen
 
+from checker.explorer.site_packages import fetch_tarballs
 from checker.lang.types import EnumType, RecordType
-from checker.report.sequence import Run, mermaid, picture
+from checker.report.sequence import EMPTY_MERMAID, Run, mermaid, picture
 from checker.result.trace import Decisive, Event, Step, Trace
+from docs.book.__main__ import LIBRARY_FILES, PINS
+from tests.explorer.conftest import chromium  # noqa: F401  # a fixture
 
 
 class Node(Enum):
@@ -79,6 +84,30 @@ def test_no_text_of_a_spec_is_markup(lanes: tuple[Node, ...]) -> None:
     for line in lines:
         assert not set(line.replace("<br/>", "").replace("->>", "").replace("#35;", "")) & set('<>"%{}`')
         assert " end " not in line
+
+
+DRAW = """async source => {
+    const drawing = document.createElement("div");
+    drawing.innerHTML = (await mermaid.render("diagram", source)).svg;
+    return [...drawing.querySelectorAll("text")].map(text => text.textContent);
+}"""
+
+
+@pytest.mark.external
+def test_mermaid_draws_every_text_as_it_is(chromium) -> None:  # noqa: F811
+    package, path = LIBRARY_FILES["mermaid.js"]
+    with tarfile.open(fileobj=io.BytesIO(fetch_tarballs({package: PINS[package]})[package])) as archive:
+        script = archive.extractfile(f"package/{path}").read().decode()
+    label = '<b>"; end %% {x} #1 & `y` $$z$$'
+    trace = run(Event(Node.A, label), Event(Node.B, label, Node.A), None).trace
+    diagram = mermaid(Run("it: fails \x07", evolve(trace, decisive=Decisive(1, "x", "why"))))
+    with chromium.new_page(offline=True) as page:
+        page.add_script_tag(content=script)
+        assert set(page.evaluate(DRAW, diagram)) == {
+            *("it: fails \x07", "A", "B", f"1. {label}", f"2. {label}", "3. acts(B)"),
+            *("leader [c1 t1]", "point of no return at step 1: why"),
+        }
+        assert "no trace to draw" in page.evaluate(DRAW, EMPTY_MERMAID)
 
 
 def test_the_decisive_step_is_marked_in_both() -> None:
