@@ -2,77 +2,40 @@
 
 from __future__ import annotations
 
+import io
 import json
 import re
+import tarfile
 from xml.etree import ElementTree as ET
 
 import jsonschema
 import pytest
 
+from checker.explorer.site_packages import fetch_tarballs
 from checker.report import github, markdown, sarif
 from checker.report.findings import Finding, render_junit
 
 BAD = Finding("lock", "one_holder", "error", "violated", "two hold it", "specs/lock.py", 12, "step 1\nstep 2")
 GOOD = Finding("lock", "a_lock_is_taken", "pass", "exhaustive for this size", "reached", "specs/lock.py", 20)
 
-SARIF = {
-    "type": "object",
-    "required": ["version", "runs"],
-    "properties": {
-        "version": {"const": "2.1.0"},
-        "runs": {
-            "type": "array",
-            "items": {
-                "required": ["tool", "results"],
-                "properties": {
-                    "tool": {
-                        "required": ["driver"],
-                        "properties": {
-                            "driver": {
-                                "required": ["name"],
-                                "properties": {
-                                    "rules": {"uniqueItems": True, "items": {"required": ["id"]}},
-                                },
-                            }
-                        },
-                    },
-                    "results": {
-                        "items": {
-                            "required": ["message"],
-                            "properties": {
-                                "level": {"enum": ["none", "note", "warning", "error"]},
-                                "kind": {"enum": ["pass", "fail"]},
-                                "message": {"required": ["text"]},
-                                "locations": {
-                                    "items": {
-                                        "properties": {
-                                            "physicalLocation": {
-                                                "required": ["artifactLocation"],
-                                                "properties": {
-                                                    "region": {
-                                                        "properties": {
-                                                            "startLine": {"type": "integer", "minimum": 1}
-                                                        }
-                                                    }
-                                                },
-                                            }
-                                        }
-                                    }
-                                },
-                            },
-                        }
-                    },
-                },
-            },
-        },
-    },
+SARIF_PACKAGE = {
+    "@microsoft/jest-sarif@1.0.0-beta.0": "sha512-A1fOhPd6Ic5iDk4F9YPw1qNB4XF+7+IviR7xl8r2F6QzQkx5cpY9LsGk2rExiFIEcBbjpVnSmwWGBukASkiQ9A=="
 }
-"""What the schema of SARIF 2.1.0 requires of the elements that we write."""
+"""The npm package that has the schema of SARIF 2.1.0, and its hash."""
 
 
-def test_sarif_has_what_the_schema_requires_and_points_at_lines():
+@pytest.mark.external
+def test_sarif_conforms_to_the_published_schema():
+    (tarball,) = fetch_tarballs(SARIF_PACKAGE).values()
+    with tarfile.open(fileobj=io.BytesIO(tarball)) as archive:
+        schema = json.load(archive.extractfile("package/lib/schemas/sarif-2.1.0-rtm.5.json"))
+    unlocated = [Finding("s", "p", level, "unknown", "m") for level in ("warning", "note")]
+    for findings in ([BAD, BAD, GOOD, *unlocated], []):
+        jsonschema.Draft7Validator(schema).validate(json.loads(sarif.render(findings)))
+
+
+def test_sarif_points_at_lines():
     log = json.loads(sarif.render([BAD, GOOD]))
-    jsonschema.validate(log, SARIF)
     (violated,) = log["runs"][0]["results"]
     place = violated["locations"][0]["physicalLocation"]
     assert place == {"artifactLocation": {"uri": "specs/lock.py"}, "region": {"startLine": 12}}

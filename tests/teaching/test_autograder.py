@@ -103,6 +103,20 @@ exec node node.js
     assert grade(root)["score"] == 10
 
 
+@pytest.mark.external
+def test_setup_installs_everything_that_grading_needs(root, tmp_path, monkeypatch):
+    """Downloads uv and the requirements. Only apt-get is a stub, since it would change this machine."""
+    monkeypatch.setattr(autograder, "USER", None)
+    exercise = read_exercise(write_example(tmp_path))
+    unpack(exercise, root)
+    (root / "submission/mine.py").write_text(build_source(exercise, SOLUTION))
+    (tmp_path / "apt-get").symlink_to(shutil.which("true"))
+    monkeypatch.setenv("PATH", f"{tmp_path}:{Path(sys.executable).parent}:{os.environ['PATH']}")
+    for script in ("source/setup.sh", "run_autograder"):
+        subprocess.run(["bash", root / script], check=True, timeout=600)
+    assert json.loads((root / "results/results.json").read_text())["score"] == 6
+
+
 @pytest.mark.parametrize("is_intact", [True, False])
 def test_setup_installs_node_only_with_its_checksum(root, tmp_path, is_intact):
     unpack(find_exercise("exactly-once"), root)
