@@ -7,10 +7,10 @@ identical.
 
 from __future__ import annotations
 
-import dataclasses
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
 from functools import partial
+from types import FunctionType
 from typing import Annotated, Any, Literal, TypeVar, Union, get_args, get_origin
 
 import attrs
@@ -22,7 +22,7 @@ from checker.compiler.ir.nodes import INT
 from checker.compiler.ir.typing import is_named_tuple, is_string, join_all, options
 from checker.frontend.classes import user_classes
 from checker.frontend.compile_time import find_class_hook
-from checker.frontend.owners import is_user_class
+from checker.frontend.owners import is_generated, is_user_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, substitute
@@ -396,16 +396,10 @@ def is_hand_written(cls: type[Any], name: str) -> bool:
     for owner in cls.__mro__:
         method = vars(owner).get(name)
         if method is not None:
-            code = getattr(getattr(method, "__func__", method), "__code__", None)
-            if code is None:  # such as `__eq__ = object.__eq__`
+            function = getattr(method, "__func__", method)
+            if not isinstance(function, FunctionType):  # such as `__eq__ = object.__eq__`
                 return is_user_class(owner)
-            generated = (
-                "<attrs generated",
-                "<string>",
-                dataclasses.__file__,
-                attrs.fields.__code__.co_filename,
-            )
-            return owner is not Shared and not code.co_filename.startswith(generated)
+            return owner is not Shared and not is_generated(function)
     return False
 
 

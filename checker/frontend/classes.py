@@ -39,7 +39,7 @@ def declared_attributes(cls: type[Any]) -> Iterator[tuple[str, Any]]:
             continue
         function = strip_wrappers(value)
         if isinstance(function, FunctionType):
-            if not is_generated(function) and not (function.__module__ or "").startswith("attr."):
+            if not is_generated(function):
                 yield name, value
         elif not (
             isinstance(value, MemberDescriptorType | GetSetDescriptorType | FieldOfClass)

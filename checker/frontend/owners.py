@@ -15,8 +15,6 @@ from functools import cache, lru_cache
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
-import attrs
-
 from checker.lang import source
 
 _ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -47,6 +45,9 @@ _OURS = {
 _STDLIB = (os.path.dirname(os.__file__), sysconfig.get_path("stdlib"), sysconfig.get_path("platstdlib"))
 
 _TRUSTED_PACKAGES = frozenset({"attr", "attrs", "typing_extensions"})
+
+_RECORD_MODULES = frozenset({"attr._make", "dataclasses", "reprlib"})
+"""The modules whose functions become methods of records."""
 
 _adopted: set[str] = set()
 
@@ -163,8 +164,7 @@ def is_user_class(cls: type[Any]) -> bool:
 
 def is_user_function(function: FunctionType) -> bool:
     """True unless a trusted module defines the function, or attrs has generated it."""
-    # From Python 3.13 on, attrs makes `evolve` a method of each class, and gives it the module of the last one.
-    if function is attrs.evolve or is_generated(function):
+    if is_generated(function):
         return False
     # `functools.wraps` copies `__module__`, so the module that the code runs in counts too.
     return not (
@@ -173,10 +173,23 @@ def is_user_function(function: FunctionType) -> bool:
 
 
 def is_generated(function: FunctionType) -> bool:
-    """True for a method that attrs, `dataclass` or `NamedTuple` has generated."""
-    code = function.__code__
+    """True for a method that attrs, `dataclass` or `NamedTuple` has added to a class, unless it wraps a user's code.
+
+    `__module__` does not tell: attrs sets it to the module of the class.
+    """
+    code, module = function.__code__, str(function.__globals__.get("__name__"))
+    if module in _RECORD_MODULES and is_trusted_module(module):
+        # Such as the wrapper that guards `__repr__` against recursion, but not a `__setattr__` that holds validators.
+        values = (cell.cell_contents for cell in function.__closure__ or ())
+        return all(map(_is_free_of_user_code, values))
     return (
         code.co_filename.startswith("<attrs")
         or code.co_qualname.startswith("__create_fn__.")
-        or str(function.__globals__.get("__name__")).startswith("namedtuple_")
+        or module.startswith("namedtuple_")
     )
+
+
+def _is_free_of_user_code(value: object) -> bool:
+    if isinstance(value, tuple | set):
+        return all(map(_is_free_of_user_code, value))
+    return is_generated(value) if isinstance(value, FunctionType) else isinstance(value, str | int)

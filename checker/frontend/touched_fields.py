@@ -21,6 +21,7 @@ import attrs
 
 from checker.frontend.bytecode import names_in
 from checker.frontend.definitions import body_nodes, matches_file
+from checker.frontend.owners import is_generated
 from checker.frontend.references import lookup
 from checker.lang import source
 from checker.lang.hints import memoize
@@ -94,8 +95,7 @@ def _is_users_code(member: Any) -> bool:
     function = member if isinstance(member, FunctionType) else getattr(type(member), "__get__", None)
     if not isinstance(function, FunctionType):
         return isinstance(member, property)
-    is_generated = function.__code__.co_filename == "<string>"  # a frozen dataclass refuses assignments
-    return not is_generated and not function.__module__.startswith(("attr.", "checker.lang."))
+    return not is_generated(function) and not function.__module__.startswith("checker.lang.")
 
 
 @memoize
