@@ -245,6 +245,7 @@ def prove(
     from checker.proofs.attempt import Plan
     from checker.proofs.beyond_induction import search_beyond_proof
     from checker.proofs.clusters.prover import prove_cluster
+    from checker.proofs.evidence import warn_of_gaps_in_recheck
     from checker.proofs.lemmas.await_names import require_known_awaits
     from checker.proofs.session import Session, memory_of
 
@@ -292,6 +293,8 @@ def prove(
         lints = (*lints, *proof_warnings(declaration, result))
         result = search_beyond_proof(request, session, _add_caveats(result, selection.notes, lints))
         result = withdraw_if_sampled(declaration, result, any_size=any_size)
+        if recheck:
+            result = _add_caveats(result, (), tuple(warn_of_gaps_in_recheck(result)))
         return _remember(model, flag_unexpected_pass(result, declaration))
 
     return attempt()

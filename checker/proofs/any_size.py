@@ -45,9 +45,10 @@ from checker.proofs.api import (
 from checker.proofs.attempt import Attempt, LemmaSearch, Plan, stop_reason_for
 from checker.proofs.clusters.abstraction import is_abstraction
 from checker.proofs.cross_check import cross_check
+from checker.proofs.evidence import list_solvers
 from checker.proofs.first_order.claims import Claims
 from checker.proofs.first_order.errors import Unsupported
-from checker.proofs.first_order.evidence import recheck_conditions, write_conditions
+from checker.proofs.first_order.evidence import ClaimKey, recheck_conditions, write_conditions
 from checker.proofs.first_order.free_constants import FreeConstants, free_constants, with_unread
 from checker.proofs.first_order.induction import InductionProver, InductionResult
 from checker.proofs.first_order.instances import SmallInstance, small_instances
@@ -65,7 +66,7 @@ from checker.proofs.solvers.z3_library import version
 from checker.proofs.symbolic.circuit import TooLarge
 from checker.proofs.verdicts import Verdicts, overall
 from checker.result.diagnostics import Diagnostic, NoteCode
-from checker.result.proof import WELL_DEFINED, InductionFailure, Obligation
+from checker.result.proof import WELL_DEFINED, InductionFailure, Obligation, Recheck
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 CONCLUSIVE = (Evidence.PROVED, Evidence.EXHAUSTIVE)
@@ -509,7 +510,7 @@ class _AnySize:
         with self.session.time_limit(INSTANCE_S, "checking one instance"):
             return proof_of(request, self.session)
 
-    def _emit_and_recheck(self, induction: InductionResult) -> tuple[str, frozenset[tuple[str, str]]] | None:
+    def _emit_and_recheck(self, induction: InductionResult) -> tuple[Recheck, frozenset[ClaimKey]] | None:
         """Write the verification conditions and recheck them with the second solver, if requested."""
         request, signature = self.request, self.claims.model.signature
         folder = None if request.emit is None else Path(request.emit)
@@ -529,7 +530,7 @@ class _AnySize:
 
     @staticmethod
     def _agreeing_solvers(
-        obligation: Obligation, first: str, second: tuple[str, frozenset[tuple[str, str]]] | None
+        obligation: Obligation, first: str, second: tuple[Recheck, frozenset[ClaimKey]] | None
     ) -> tuple[str, ...]:
         if not obligation.solvers:
             return ()
@@ -538,7 +539,7 @@ class _AnySize:
             and obligation.outcome == "proved"
             and (obligation.conjunct, obligation.action) in second[1]
         )
-        return (first, second[0]) if agrees and second is not None else (first,)
+        return (first, second[0].solver) if agrees and second is not None else (first,)
 
     def _build_result(self, results: tuple[PropertyResult, ...], induction: InductionResult) -> Result:
         assert self.small.proof is not None
@@ -558,7 +559,8 @@ class _AnySize:
             found=tuple(item for item in self.small.proof.found if item.name in induction.invariant),
             queries=self.session.queries,
             memory_mib=self.session.memory_mib,
-            solvers=(solver,) if second is None else (solver, second[0]),
+            solvers=list_solvers(solver, second[0] if second else None),
+            recheck=second[0] if second else None,
             emitted=self.request.emit if induction.proofs else None,
             any_size=tuple(self.free.sizes),
             any_bound=(*self.free.quorums, *self.free.upper_bounds),

@@ -27,7 +27,7 @@ from checker.lang import source
 from checker.lang.errors import InternalError, SpecError
 from checker.proofs.attempt import Attempt, Plan
 from checker.proofs.bounded import AT_DEPTH
-from checker.proofs.evidence import RecheckResults, recheck_conditions, write_conditions
+from checker.proofs.evidence import RecheckResults, list_solvers, recheck_conditions, write_conditions
 from checker.proofs.lemmas.awaits import step_titles
 from checker.proofs.prover import Prover
 from checker.proofs.session import DEFAULT_QUERY_S, Session
@@ -211,7 +211,7 @@ def _annotate_solvers(attempt: Attempt, first: str, second: RecheckResults | Non
         if obligation.action == INITIAL:
             agreed = agreed and all(agrees and obligation.conjunct in names for names, agrees in depths)
         if second is not None and obligation.outcome == "proved" and agreed:
-            solvers = (first, second.name)
+            solvers = (first, second.summary.solver)
         obligations.append(evolve(obligation, solvers=solvers))
     return tuple(obligations)
 
@@ -236,7 +236,7 @@ def _notes(request: ProofRequest, attempt: Attempt, second: RecheckResults | Non
         )
         yield Diagnostic(NoteCode.CONDITIONS_INCOMPLETE, text)
     if second is not None and second.unlimited:
-        text = f"{second.name} ran without a memory limit, which this system cannot set ({second.unlimited})."
+        text = f"{second.summary.solver} ran without a memory limit, which this system cannot set ({second.unlimited})."
         yield Diagnostic(NoteCode.SOLVER_MEMORY_UNLIMITED, text)
 
 
@@ -290,7 +290,7 @@ def _result(
     places = places_of(declaration, (prop.name for prop in results))
     own = (*declaration_warnings(declaration), *attempt.warnings, *never_taken(attempt.idle, declaration))
     warnings = tuple(dict.fromkeys((*locate(own, places), *_limits_of_search(attempt, results))))
-    first = f"Z3 {version()}"
+    first, summary = f"Z3 {version()}", None if second is None else second.summary
     proof = Proof(
         method=attempt.method,
         invariant=attempt.invariant,
@@ -299,7 +299,8 @@ def _result(
         found=tuple(item.printed for item in attempt.lemmas.found),
         depth=attempt.k,
         bounds=attempt.bounds,
-        solvers=(first,) if second is None else (first, second.name),
+        solvers=list_solvers(first, summary),
+        recheck=summary,
         seed=session.seed,
         emitted=request.emit if attempt.conditions else None,
         queries=session.queries,

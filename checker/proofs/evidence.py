@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -18,6 +18,10 @@ from checker.lang.errors import InternalError
 from checker.proofs.session import Conditions, VerificationCondition
 from checker.proofs.solvers.recheck import RecheckAnswer, recheck, require_solver
 from checker.proofs.solvers.smtlib import format_smtlib
+from checker.proofs.verdicts import SEARCHED
+from checker.result.diagnostics import Diagnostic, WarningCode
+from checker.result.proof import Recheck
+from checker.result.result import Result
 
 PARALLEL_SOLVERS = 2
 """Number of second-solver processes that run in parallel."""
@@ -30,14 +34,45 @@ class RecheckResults:
     answers: tuple[tuple[VerificationCondition, RecheckAnswer], ...]
 
     @property
-    def name(self) -> str:
-        """The name and version of the second solver; empty if there were no queries."""
-        return f"{self.answers[0][1].solver} {self.answers[0][1].version}" if self.answers else ""
+    def summary(self) -> Recheck:
+        """How many queries the second solver has confirmed."""
+        return summarise([answer for _, answer in self.answers])
 
     @property
     def unlimited(self) -> str:
         """Why the second solver ran without a memory limit; empty if it had one."""
         return next((answer.unlimited for _, answer in self.answers if answer.unlimited), "")
+
+
+def summarise(answers: Sequence[RecheckAnswer]) -> Recheck:
+    """Count the confirmations among one or more answers. A solver that was stopped early has printed no version."""
+    name = max((f"{answer.solver} {answer.version}".strip() for answer in answers), key=len)
+    reasons = [answer.reason for answer in answers if answer.status != "unsat"]
+    return Recheck(name, len(answers), len(answers) - len(reasons), "".join(reasons[:1]))
+
+
+def list_solvers(first: str, second: Recheck | None) -> tuple[str, ...]:
+    """Return the solvers that a proof may credit."""
+    return (first, second.solver) if second is not None and second.confirmed else (first,)
+
+
+def warn_of_gaps_in_recheck(result: Result) -> Iterator[Diagnostic]:
+    """Yield a warning for each part of a result that holds without the second solver's confirmation."""
+    second = result.proof and result.proof.recheck
+    if second and second.confirmed < second.queries:
+        text = (
+            f"{second.solver} did not confirm {second.queries - second.confirmed:,} of {second.queries:,} queries "
+            f"({second.reason}). --query-timeout gives it more time for each."
+        )
+        yield Diagnostic(WarningCode.RECHECK_INCOMPLETE, text)
+    names = [
+        f"`{prop.name}`"
+        for prop in result.properties
+        if prop.holds and prop.kind != "sometimes" and (not second or prop.verdict.evidence in SEARCHED)
+    ]
+    if names:
+        text = f"{', '.join(names)}: not rechecked, because the verdict comes from no query to a solver."
+        yield Diagnostic(WarningCode.RECHECK_INCOMPLETE, text)
 
 
 def write_conditions(conditions: Sequence[Conditions], folder: Path, about: str) -> list[Path]:
@@ -78,7 +113,7 @@ def recheck_conditions(
 ) -> RecheckResults:
     """Recheck every query with cvc5.
 
-    Raises InternalError if a query is satisfiable, and CallError if cvc5 is not installed.
+    Raises InternalError if a query is satisfiable, and CallError if cvc5 is not installed or fails.
     """
     require_solver("cvc5")
     queries = [query for group in conditions for query in group.questions]

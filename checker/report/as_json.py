@@ -166,6 +166,7 @@ def _encode_proof(proof: Proof) -> dict[str, Any]:
         "queries": proof.queries,
         "memory_mib": round(proof.memory_mib, 1),
         "emitted": proof.emitted,
+        "recheck": proof.recheck and asdict(proof.recheck),
         "any_size": list(proof.any_size),
         "any_bound": list(proof.any_bound),
         "provided": list(proof.provided),

@@ -6,8 +6,7 @@ This module only formats the result and decides no verdict.
 from __future__ import annotations
 
 import textwrap
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 
 from attrs import evolve
 from rich.console import RenderableType
@@ -94,10 +93,14 @@ def _format_summary(result: Result, proof: Proof, width: int) -> list[Line]:
 
 def _format_cross_checks(proof: Proof, width: int) -> list[Line]:
     """Format the outcomes of --recheck and --emit."""
-    emitted = [] if proof.emitted is None else [f"verification conditions: {proof.emitted}"]
-    return [
-        each for text in _describe_agreement(proof.obligations) + emitted for each in wrapped(text, width)
-    ]
+    texts = []
+    if (second := proof.recheck) is not None:
+        texts.append(
+            f"recheck: {second.solver} confirmed {second.confirmed:,} of {counted(second.queries, 'query')}"
+        )
+    if proof.emitted is not None:
+        texts.append(f"verification conditions: {proof.emitted}")
+    return [each for text in texts for each in wrapped(text, width)]
 
 
 def _merge_unprintable(proof: Proof) -> list[Obligation]:
@@ -105,17 +108,6 @@ def _merge_unprintable(proof: Proof) -> list[Obligation]:
     internal = {lemma.name for lemma in proof.found if not lemma.source}
     title = counted(len(internal), "inferred lemma")
     return [evolve(each, conjunct=title) if each.conjunct in internal else each for each in proof.obligations]
-
-
-def _describe_agreement(obligations: Sequence[Obligation]) -> list[str]:
-    """Format lines that say which solvers agreed, and on how many obligations."""
-    groups = Counter(
-        each.solvers for each in obligations if len(each.solvers) > 1 and each.outcome != "unknown"
-    )
-    return [
-        f"agreed: {', '.join(solvers[:-1])} and {solvers[-1]} on {number:,} of {counted(len(obligations), 'obligation')}"
-        for solvers, number in groups.items()
-    ]
 
 
 def _format_undecided(obligations: Iterable[Obligation], width: int) -> list[Line]:

@@ -64,6 +64,7 @@ class WarningCode(Enum):
     BROKEN_PROOF = "broken-proof"
     GOAL_NOT_CHECKED = "goal-not-checked"
     CLAIM_NOT_CHECKED = "claim-not-checked"
+    RECHECK_INCOMPLETE = "recheck-incomplete"
     OTHER = "other-warning"
 
 
@@ -83,6 +84,7 @@ LIMIT_CODES = frozenset(
         WarningCode.SAMPLED,
         WarningCode.BROKEN_PROOF,
         WarningCode.GOAL_NOT_CHECKED,
+        WarningCode.RECHECK_INCOMPLETE,
     }
 )
 """Warnings that a limit of the checker may hide a bug. The verdict line repeats their first sentence if it fits."""

@@ -89,13 +89,24 @@ class FoundLemma:
 
 
 @frozen
+class Recheck:
+    """How many of a proof's `queries` a second solver has `confirmed`. `reason` says why the first of the others was not."""
+
+    solver: str
+    queries: int
+    confirmed: int
+    reason: str = ""
+
+
+@frozen
 class Proof:
     """A proof or a proof attempt.
 
     `invariant` names the conjuncts of the inductive invariant, and is empty if none was found. `depth` is the
     k of k-induction or the number of unrolled steps, and None for plain induction. `bounds` describes the
     bounds that an action can exceed from a state that satisfies the invariant; the proof covers only states
-    within them. `solvers` lists the solvers used, with their versions. `emitted` is the folder that the
+    within them. `solvers` lists the solvers used, with their versions; a second one only if it has confirmed a
+    query. `recheck` is None if no query was sent to a second solver. `emitted` is the folder that the
     verification conditions were written to. `candidates` counts the candidate lemmas tried. If the lemma
     search ended early, `cut` says why and `candidates` is 0.
 
@@ -120,6 +131,7 @@ class Proof:
     any_size: tuple[str, ...] = ()
     any_bound: tuple[str, ...] = ()
     provided: tuple[str, ...] = ()
+    recheck: Recheck | None = None
 
     @property
     def conjuncts(self) -> tuple[str, ...]:

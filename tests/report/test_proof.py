@@ -18,7 +18,7 @@ from checker.report import as_json, junit
 from checker.report.obligations import cells_of, obligations_table, progress_view
 from checker.report.text import render
 from checker.result.exploration import Move
-from checker.result.proof import FoundLemma, InductionFailure, Obligation, Proof, ProofProgress
+from checker.result.proof import FoundLemma, InductionFailure, Obligation, Proof, ProofProgress, Recheck
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from specs.transactions.two_phase_commit import RM, Decided, Outcome, Phase, Prepared, State, TwoPhaseCommit
 
@@ -90,6 +90,7 @@ def proved():
         obligations(SAFE, LEMMA, "lemma_1", solvers=(Z3, CVC5)),
         found=(FoundLemma("lemma_1", source, "who has committed was prepared"),),
         solvers=(Z3, CVC5),
+        recheck=Recheck(CVC5, 24, 24),
         candidates=812,
         emitted="conditions",
     )
@@ -315,7 +316,7 @@ def test_junit_shows_a_counterexample_to_a_conjunct_that_is_no_property():
 
 def test_one_solver_alone_agrees_with_nobody():
     assert "agreed" not in render(missing_lemma())
-    assert f"agreed: {Z3} and {CVC5} on 24 of 24 obligations" in render(proved())
+    assert f"recheck: {CVC5} confirmed 24 of 24 queries" in render(proved())
 
 
 def test_a_counterexample_that_ends_the_whole_one_is_not_shown_twice():

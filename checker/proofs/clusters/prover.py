@@ -52,6 +52,7 @@ from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.verdicts import overall
 from checker.result.diagnostics import Diagnostic, NoteCode
+from checker.result.proof import Recheck
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 WALKS, WALKS_S = Walks(behaviours=10, depth=30, swarm=True), 3.0
@@ -124,6 +125,7 @@ def _merge(real: Result, abstract: Result) -> Result:
                 *proof.obligations,
                 *(item for item in real.proof.obligations if item.conjunct in kept),
             ),
+            recheck=_add_rechecks(proof.recheck, real.proof.recheck),
         )
     return evolve(
         abstract,
@@ -133,6 +135,12 @@ def _merge(real: Result, abstract: Result) -> Result:
         notes=tuple(dict.fromkeys((*abstract.notes, *real.warnings))),
         warnings=tuple(dict.fromkeys((*abstract.warnings, *real.warnings))),
     )
+
+
+def _add_rechecks(a: Recheck | None, b: Recheck | None) -> Recheck | None:
+    if a is None or b is None:
+        return a or b
+    return Recheck(a.solver, a.queries + b.queries, a.confirmed + b.confirmed, a.reason or b.reason)
 
 
 def _fields_in_lemmas(model: AnyCluster) -> frozenset[str]:

@@ -8,9 +8,11 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from checker.lang.errors import InternalError
+from checker.proofs.evidence import summarise
 from checker.proofs.first_order.efforts import ClaimProof
 from checker.proofs.first_order.signature import Signature
 from checker.proofs.solvers.recheck import recheck, require_solver
+from checker.result.proof import Recheck
 
 ClaimKey = tuple[str, str]
 
@@ -45,24 +47,24 @@ def recheck_conditions(
     *,
     timeout_s: float | None,
     stopped: Callable[[], bool],
-) -> tuple[str, frozenset[ClaimKey]]:
-    """Recheck the proofs with cvc5. Return its name and version, and the (conjunct, action) pairs it confirms.
+) -> tuple[Recheck, frozenset[ClaimKey]]:
+    """Recheck the proofs with cvc5. Return a summary, and the (conjunct, action) pairs it confirms.
 
-    Raises InternalError if a condition is satisfiable, and CallError if cvc5 is not installed.
+    Raises InternalError if a condition is satisfiable, and CallError if cvc5 is not installed or fails.
     """
     require_solver("cvc5")
-    name, unconfirmed = "", set()
+    answers, unconfirmed = [], set()
     with tempfile.TemporaryDirectory() as scratch:
         paths = write_conditions(proofs, signature, folder or Path(scratch), about)
         for proof, path in zip(proofs, paths, strict=True):
             claim = proof.condition.claim
             answer = recheck(path, timeout_s=timeout_s, stopped=stopped)
-            name = f"{answer.solver} {answer.version}"
+            answers.append(answer)
             if answer.status == "sat":
                 raise InternalError(
-                    f"Z3 proves `{claim.conjunct}` for any size, but {name} has a counterexample"
+                    f"Z3 proves `{claim.conjunct}` for any size, but cvc5 {answer.version} has a counterexample"
                 )
             if answer.status == "unknown":
                 unconfirmed.add((claim.conjunct, claim.action))
     keys = {(proof.condition.claim.conjunct, proof.condition.claim.action) for proof in proofs}
-    return name, frozenset(keys - unconfirmed)
+    return summarise(answers), frozenset(keys - unconfirmed)

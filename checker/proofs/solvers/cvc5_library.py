@@ -17,7 +17,7 @@ def answer(text: str, seed: int) -> str:
     """Run an SMT-LIB script and return cvc5's output, such as "unsat"."""
     import cvc5
 
-    solver = cvc5.Solver()
+    solver = cvc5.Solver(cvc5.TermManager())
     solver.setOption("seed", str(seed))
     solver.setOption("sat-random-seed", str(seed))
     parser = cvc5.InputParser(solver)

@@ -1,16 +1,17 @@
 """Recheck an SMT-LIB query with an independent solver in a subprocess.
 
-If that solver crashes or hangs, the answer is "unknown" with a reason; this process is unaffected.
+A solver that gives up, or runs out of time or memory, answers "unknown" with a reason. Any other failure is an error.
 """
 
 from __future__ import annotations
 
 import importlib.util
 import subprocess
+import tempfile
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Literal
+from typing import IO, Literal
 
 from attrs import frozen
 
@@ -24,6 +25,7 @@ from checker.proofs.solvers.solver import Status
 SolverName = Literal["cvc5", "z3"]
 DEFAULT_MEMORY_MB = 4000
 _ANSWERS: dict[str, Status] = {"sat": "sat", "unsat": "unsat", "unknown": "unknown"}
+_OUT_OF_MEMORY_SIGNS = ("out of memory", "bad_alloc", "MemoryError", "cannot allocate memory")
 
 
 @frozen
@@ -62,28 +64,35 @@ def recheck(
     memory_mb: int = DEFAULT_MEMORY_MB,
     stopped: Callable[[], bool] | None = None,
 ) -> RecheckAnswer:
-    """Run a solver on the single query in a file. Raises CallError if the solver is not installed."""
+    """Run a solver on the single query in a file. Raises CallError if the solver is not installed, or if it fails."""
     require_solver(solver)
     watch = Stopwatch(timeout_s, stopped)
     command = module_command("checker.proofs.solvers.runner", solver, str(seed), str(memory_mb), str(file))
-    with subprocess.Popen(  # noqa: S603 -- runs our own module with the current interpreter
-        command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, start_new_session=True
-    ) as process:
-        try:
-            reason = _wait(process, watch)
-        finally:
-            process.kill()
-        assert process.stdout is not None
-        first, _, output = process.stdout.read().partition("\n")
-        version, _, unlimited = first.partition("\t")
-        code = process.wait()
-    status, explanation = _parse_outcome(code, output.strip(), memory_mb)
-    if reason:
-        status, explanation = "unknown", reason
-    return RecheckAnswer(solver, version, status, watch.seconds, explanation, unlimited)
+    # Files, because a solver would block on a full pipe.
+    with tempfile.TemporaryFile() as stdout, tempfile.TemporaryFile() as stderr:
+        with subprocess.Popen(  # noqa: S603 -- runs our own module with the current interpreter
+            command, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr, start_new_session=True
+        ) as process:
+            try:
+                reason = _wait(process, watch)
+            finally:
+                process.kill()
+        first, _, output = _read(stdout).partition("\n")
+        errors = _read(stderr)
+    version, _, unlimited = first.partition("\t")
+    status: Status = "unknown"
+    if not reason:
+        name = f"{solver} {version}".strip()
+        status, reason = _parse_outcome(name, process.returncode, output, errors, memory_mb)
+    return RecheckAnswer(solver, version, status, watch.seconds, reason, unlimited)
 
 
-def _wait(process: subprocess.Popen[str], watch: Stopwatch) -> str:
+def _read(file: IO[bytes]) -> str:
+    file.seek(0)
+    return file.read().decode(errors="replace").strip()
+
+
+def _wait(process: subprocess.Popen[bytes], watch: Stopwatch) -> str:
     """Wait for the process to exit, or return early with the reason to stop."""
     while process.poll() is None:
         reason = watch.reason_to_stop()
@@ -93,15 +102,24 @@ def _wait(process: subprocess.Popen[str], watch: Stopwatch) -> str:
     return ""
 
 
-def _parse_outcome(code: int, output: str, memory_mb: int) -> tuple[Status, str]:
-    """Derive the status and its reason from the exit code and output of the solver process."""
-    if code == OUT_OF_MEMORY or "memory" in output or "bad_alloc" in output:
+def _parse_outcome(name: str, code: int, output: str, errors: str, memory_mb: int) -> tuple[Status, str]:
+    """Derive the status and its reason from what the solver process has left. Raises CallError if it has failed."""
+    first, _, rest = output.partition(" ")
+    if code == 0 and first in _ANSWERS and (not rest or first == "unknown"):
+        return _ANSWERS[first], (rest or "the solver gave up") if first == "unknown" else ""
+    if code == OUT_OF_MEMORY or any(sign in output + errors for sign in _OUT_OF_MEMORY_SIGNS):
         return "unknown", f"memory: more than {memory_mb} MB"
     if code < 0:
-        return "unknown", f"the solver was killed by signal {-code}; it was allowed {memory_mb} MB"
-    if code > 0:
-        return "unknown", f"the solver ended with exit code {code}"
-    first, _, rest = output.partition(" ")
-    if first not in _ANSWERS or (rest and first != "unknown"):
-        return "unknown", f"unexpected solver output: {output or 'nothing'}"
-    return _ANSWERS[first], (rest or "it gave no reason") if first == "unknown" else ""
+        why = f"It was killed by signal {-code}. It was allowed {memory_mb} MB."
+    elif code > 0:
+        why = (
+            f"It exited with code {code}: {''.join(errors.splitlines()[-1:])[:300] or 'it printed no error'}"
+        )
+    else:
+        why = f"It answered neither `sat` nor `unsat`: {output[:300] or 'it printed nothing'}"
+    raise CallError(
+        "prove/solver-failed",
+        f"the second solver, {name}, failed, so the proof was not rechecked",
+        why=why,
+        instead="Install another release of that solver, or prove without --recheck.",
+    )

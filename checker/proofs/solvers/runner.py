@@ -26,7 +26,7 @@ SOLVERS: dict[str, tuple[Callable[[], str], Callable[[str, int], str]]] = {
 
 
 def main(name: str, seed: str, memory_mb: str, file: str) -> int:
-    """Print the version and the answer on two lines. Return 0, or `OUT_OF_MEMORY`."""
+    """Print the version and the answer on two lines. Return 0, or `OUT_OF_MEMORY`; an exception exits with 1."""
     unlimited = _limit_resources(int(memory_mb) << 20)
     version, answer = SOLVERS[name]
     print(*([version(), unlimited] if unlimited else [version()]), sep="\t", flush=True)
@@ -34,8 +34,6 @@ def main(name: str, seed: str, memory_mb: str, file: str) -> int:
         print(" ".join(answer(Path(file).read_text("utf-8"), int(seed)).split()))
     except MemoryError:
         return OUT_OF_MEMORY
-    except Exception as error:  # report any solver exception as its answer
-        print("refused:", " ".join(str(error).split()))
     return 0
 
 
