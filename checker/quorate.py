@@ -1,4 +1,4 @@
-"""The top-level module `quorate`: the public API, the command and the pytest plugin.
+"""The top-level module `quorate`: the public API and the command.
 
 `installation/quorate_shim.py` runs this file. It loads the import hook by path, so it also works in a project that has
 its own `checker` package.
@@ -13,7 +13,7 @@ if __name__ == "__main__" and not sys.flags.safe_path:
     sys.path.append(sys.path.pop(0))
 
 from importlib import import_module
-from importlib.util import module_from_spec, spec_from_file_location
+from importlib.util import find_spec, module_from_spec, spec_from_file_location
 from pathlib import Path
 from typing import Any
 
@@ -46,11 +46,13 @@ def main() -> None:
 
 
 def __getattr__(name: str) -> Any:
-    if name == "pytest_plugin":
-        # After `import quorate; pytest.main()`, pytest's finder is first, and would load the library a second time.
-        hook = _imports.finder()
-        sys.meta_path.sort(key=lambda finder: finder is not hook)
-        return _by_path("checker.pytest_support.plugin")
+    if name == "pytest_plugin":  # the entry point of an editable installation of 0.3.0 or earlier
+        is_installed = find_spec("_quorate_pytest") is not None
+        return (
+            import_module("_quorate_pytest")
+            if is_installed
+            else _by_path("checker.pytest_support.standalone_plugin")
+        )
     # Tools probe modules for attributes such as `__wrapped__`; that must not import anything.
     if name == "__all__" or not name.startswith("_"):
         public = import_module("checker.library.public_names")

@@ -253,13 +253,12 @@ LIGHT = [
     "import checker",
     "import checker.lang",
     *[f"import {name}" for name in MODULES if within(name, "specs")],
-    "import checker.pytest_support.plugin",
 ]
 
 
 def test_importing_the_language_or_a_spec_loads_nothing_heavy() -> None:
     """No solver, no terminal library, no test library; of Quorate, the language alone."""
-    loaded = loaded_by("\n".join(line for line in LIGHT if "plugin" not in line))
+    loaded = loaded_by("\n".join(LIGHT))
     assert [name for name in HEAVY if name in loaded] == []
     ours = {name for name in loaded if within(name, "checker")}
     imports = {

@@ -7,8 +7,7 @@ otherwise an alias of `quorate.specs.x`. So the library takes no name from users
 `checker` keeps its name, and `quorate.x` is an alias of `checker.x`. A user's `checker` package is merged with it, and a
 module that both have is an error. `MOVED` redirects the old paths of released modules.
 
-pytest loads this module in every project, including those that never use Quorate, so it imports only the
-standard library.
+This module is loaded by path, before Quorate's packages can be imported, so it imports only the standard library.
 """
 
 from __future__ import annotations
@@ -97,6 +96,7 @@ MOVED = {
     "checker.network": "checker.engine.network",
     "checker.processes": "checker.tools.parallel_map",
     "checker.prove": "checker.proofs",
+    "checker.pytest_support.plugin": "_quorate_pytest",
     "checker.redis_service": "checker.engine.servers.redis",
     "checker.reference": "checker.engine.reference",
     "checker.refinement": "checker.engine.temporal.refinement",
@@ -380,6 +380,11 @@ class LibraryFinder(MetaPathFinder):
         if top == "checker":
             return self._find_checker(name, path) or _moved(name)
         return self.deduplicate(name, PathFinder.find_spec(name, path)) if self._may_be_loaded(name) else None
+
+    def find_own_module(self, name: str) -> ModuleType | None:
+        """Return a module that has been imported already, unless it is a user's. The pytest plugin calls this."""
+        module = sys.modules.get(name)
+        return module if is_own(module) else None
 
     def _may_be_loaded(self, name: str) -> bool:
         file = name.rpartition(".")[2] + ".py"

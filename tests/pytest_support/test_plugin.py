@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
-
 import pytest
 
 import checker.api
@@ -190,30 +187,57 @@ def test_the_last_of_many_results_is_kept(pytester: pytest.Pytester) -> None:
     assert "rm_learns_commit" in result.stdout.str()
 
 
-def test_pytest_starts_without_loading_quorate(pytester: pytest.Pytester) -> None:
-    """A project that does not use Quorate pays for one small module and nothing else."""
-    pytester.makepyfile(
-        """
-    import sys
+UNRELATED = """
+import sys
 
-    def test_it():
-        heavy = {"checker.api", "checker.lang", "checker.engine.search", "checker.report", "hypothesis", "psutil",
-                 "rich", "z3"}
-        loaded = {name for name in sys.modules if name in heavy}
-        assert loaded == set()
-        assert "checker.pytest_support.plugin" in sys.modules
-    """
-    )
-    # Hypothesis's own plugin is told not to load: it would bring Hypothesis in by itself.
+import pytest
+
+import checker.api
+import impl
+
+
+def test_nothing_of_quorate_is_loaded():
+    assert "_quorate_pytest" in sys.modules
+    assert not {"quorate", "checker.library.imports"} & sys.modules.keys()
+    assert "LibraryFinder" not in str(sys.meta_path)
+
+
+def test_a_missing_module_is_missing():
+    with pytest.raises(ImportError):
+        import impl.storage
+
+
+def test_a_list_is_unchanged():
+    assert checker.api.recent == ["example.org"]
+
+
+def test_an_assertion_is_not_rewritten():
+    with pytest.raises(AssertionError, match=r"^negative$"):
+        impl.require_positive(-1)
+
+
+def test_importing_quorate_changes_no_list():
+    import quorate
+
+
+def test_the_list_is_still_unchanged():
+    assert checker.api.recent == ["example.org"]
+"""
+
+
+def test_a_project_that_does_not_use_quorate_is_unaffected(pytester: pytest.Pytester) -> None:
+    """Its packages have the names of ours. The metadata lists them as that of an installed wheel does."""
+    files = {
+        "checker/__init__.py": "",
+        "checker/api.py": "recent = ['example.org']",
+        "impl/__init__.py": "def require_positive(x):\n    assert x > 0, 'negative'",
+        "quorate-0.dist-info/METADATA": "Name: quorate\nVersion: 0",
+        "quorate-0.dist-info/RECORD": "checker/__init__.py,,\nimpl/__init__.py,,",
+        "quorate-0.dist-info/entry_points.txt": "[pytest11]\nquorate = _quorate_pytest",
+        "test_unrelated.py": UNRELATED,
+    }
+    for name, text in files.items():
+        (pytester.path / name).parent.mkdir(exist_ok=True)
+        (pytester.path / name).write_text(text)
     result = pytester.runpytest_subprocess("-p", "no:hypothesispytest", "-p", "no:cacheprovider")
-    result.assert_outcomes(passed=1)
-
-
-def test_importing_the_plugin_imports_only_pytest() -> None:
-    """The module itself needs pytest and the standard library."""
-    code = (
-        "import sys, pytest; before = set(sys.modules); import checker.pytest_support.plugin\n"
-        "print(sorted({name.partition('.')[0] for name in set(sys.modules) - before}))"
-    )
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout.strip() == "['checker']"
+    result.assert_outcomes(passed=6)

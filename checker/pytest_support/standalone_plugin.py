@@ -1,9 +1,9 @@
 """The pytest plugin: a failing `assert check(...)` prints the counterexample, or the warnings of a pass.
 
-pytest loads this module in every run, even in projects that never use Quorate. So it imports nothing from
-Quorate until a test fails, and reads `checker.api.recent` only if a test has already imported that module. It
-never changes a test's outcome. It only adds a section to the failure report, which pytest-xdist forwards like
-any other.
+pytest loads this module in every run, even in projects that never use Quorate. So it is installed on its own, as
+`_quorate_pytest`, and imports nothing from Quorate until a test that has run a check fails. A project may have its own
+`checker` and `impl`, so no module is touched unless Quorate's import hook vouches for it. The plugin never changes a
+test's outcome. It only adds a section to the failure report, which pytest-xdist forwards like any other.
 """
 
 from __future__ import annotations
@@ -24,6 +24,18 @@ MAX_SHOWN = 2
 WIDTH = 100
 
 CHECKS, VALIDATIONS = "checker.api", "checker.pytest_support.log_api"
+
+
+def pytest_addoption(pluginmanager: pytest.PytestPluginManager) -> None:
+    """Undo two effects of pytest's own import hook. This runs when the plugin is loaded, before any `conftest.py`."""
+    # pytest rewrites the assertions of every package that is named like one in a plugin's wheel, which changes their
+    # messages. It has no public way to take that back.
+    marked = getattr(getattr(pluginmanager, "rewrite_hook", None), "_must_rewrite", None)
+    if isinstance(marked, set):
+        marked -= {"checker", "impl", "specs", "quorate"}
+    # After `import quorate; pytest.main()`, pytest's hook is first, and would load the library a second time.
+    if (hook := _find_import_hook()) is not None:
+        sys.meta_path.sort(key=lambda finder: finder is not hook)
 
 
 @pytest.hookimpl(tryfirst=True)
@@ -49,9 +61,15 @@ def pytest_runtest_makereport(
     return report
 
 
+def _find_import_hook() -> Any:
+    """Return Quorate's import hook; None if this process has not imported Quorate."""
+    return next((finder for finder in sys.meta_path if hasattr(type(finder), "find_own_module")), None)
+
+
 def _get_recent(module: str) -> MutableSequence[Any]:
-    """Return the results that a module has recorded in the current test; empty if it has not been imported."""
-    results: MutableSequence[Any] = getattr(sys.modules.get(module), "recent", [])
+    """Return the results that a module of Quorate has recorded in the current test; empty if it is not imported."""
+    hook = _find_import_hook()
+    results: MutableSequence[Any] = getattr(hook and hook.find_own_module(module), "recent", [])
     return results
 
 
