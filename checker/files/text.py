@@ -128,7 +128,7 @@ def decode(content: bytes, *, limit: int = LIMIT, long_lines: bool = False) -> s
         raise _size_error(limit)
     if (kind := describe_binary(content)) is not None:
         raise Undecodable(f"it is {kind}")
-    encoding, start = _detect_encoding(content)
+    encoding, start = detect_encoding(content)
     try:
         text = content[start:].decode(encoding)
     except UnicodeDecodeError as error:
@@ -171,7 +171,7 @@ def make_locator(text: str, name: str) -> Callable[[int], Location]:
     return locate
 
 
-def _detect_encoding(content: bytes) -> tuple[str, int]:
+def detect_encoding(content: bytes) -> tuple[str, int]:
     """Return the encoding and the length of the byte order mark. UTF-16 without a mark is recognised by the
     zero byte in each ASCII character.
     """

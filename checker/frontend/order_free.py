@@ -37,7 +37,10 @@ def is_order_free(site: Site) -> bool:
     ]
     # Some versions of CPython place the start of a comprehension at its iterable, which may be any expression.
     operation = dis.opname[code.co_code[instruction]]
-    is_start = operation == "GET_ITER"
+    # From 3.15 on, the call that creates a generator starts it.
+    is_start = operation == "GET_ITER" or (
+        operation == "CALL" and bool(path) and isinstance(path[-1], ast.GeneratorExp)
+    )
     inner = path.pop() if is_start and len(path) > 1 and not _is_comprehension(path[-1]) else None
     if operation == "FOR_ITER" or (not is_start and path and _may_be_lazy(path[-1])):
         return False

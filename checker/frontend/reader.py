@@ -26,7 +26,7 @@ from checker.frontend.checks.review import review, review_for_running
 from checker.frontend.checks.stray_marks import check_stray_marks
 from checker.frontend.checks.unused import likely_mark
 from checker.frontend.checks.value_classes import classes_of
-from checker.frontend.classes import user_classes
+from checker.frontend.classes import modules_of, user_classes
 from checker.frontend.confinement.guard import guard_for
 from checker.frontend.constants import constants_in
 from checker.frontend.declared import (
@@ -40,6 +40,7 @@ from checker.frontend.declared import (
 )
 from checker.frontend.definitions import definition
 from checker.frontend.frozen_cluster import FrozenCluster
+from checker.frontend.lazy_imports import resolve_lazy_imports
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import Marked, marked_methods, owner_of, roles_in
 from checker.frontend.network_lemmas import proof_fields_in
@@ -101,6 +102,7 @@ def declare_lowered(model: object) -> Declaration:
             f"expected a model instance, got {description}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
+    resolve_lazy_imports(modules_of(type(model)))
     errors = Errors()
     model = _lowered(model, errors)
     reader = Reader(model, errors)

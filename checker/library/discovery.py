@@ -28,6 +28,7 @@ from typing import Any, cast
 
 from attrs import evolve, frozen
 
+from checker.frontend.lazy_imports import resolve_lazy_imports
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.marks import role_of
 from checker.frontend.owners import adopt
@@ -343,6 +344,7 @@ def load_file(
             spec_imports.refusing_hidden(),
         ):
             module_spec.loader.exec_module(module)
+            resolve_lazy_imports([module])
     except CallError:
         del sys.modules[name]
         raise
@@ -357,6 +359,8 @@ def _import_error(error: BaseException, file: Path) -> SpecError:
     at = source.at_raise(error, lambda name: Path(name).parent == file.parent)
     if isinstance(error, SpecError):
         return error if error.problem.at else SpecError.from_problem(evolve(error.problem, at=at))
+    if isinstance(error, spec_imports.WrongEncoding):
+        return SpecError("spec/encoding", error.msg, instead="Save the file as UTF-8.")
     if isinstance(error, SyntaxError) and error.filename and error.lineno:
         return _syntax_error(error)
     message = re.sub(r" \([^()]*\)$", "", str(error)) if isinstance(error, ImportError) else str(error)

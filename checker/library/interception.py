@@ -11,7 +11,7 @@ import gc
 import importlib
 import sys
 import threading
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from functools import cache, wraps
 from types import FrameType
@@ -103,11 +103,21 @@ def _wrap(target: Target, original: Callable[..., Any]) -> Callable[..., Any]:
         frame = spec_frame(caller) if _handlers[target] else None
         if frame is None:
             return original(*args, **kwargs)
-        call = Call(frame, frame is caller, list(args), kwargs)
-        with ExitStack() as stack:
-            for handler in tuple(_handlers[target]):
-                stack.enter_context(handler(call))
-            return original(*call.args, **call.kwargs)
+        return _call_within(
+            tuple(_handlers[target]), original, Call(frame, frame is caller, list(args), kwargs)
+        )
 
     # Like a built-in function, the wrapper must not turn into a method when a class stores it.
     return wrapper if isinstance(target[0], type) else staticmethod(wrapper)
+
+
+def _call_within(handlers: Sequence[Handler], original: Callable[..., Any], call: Call) -> Any:
+    """Call a function inside the contexts of its handlers.
+
+    `spec_frame` attributes what this module calls to the spec. So it must not call the standard library here:
+    `ExitStack`, for one, executes an import on Python 3.15, which would be intercepted in turn.
+    """
+    if not handlers:
+        return original(*call.args, **call.kwargs)
+    with handlers[0](call):
+        return _call_within(handlers[1:], original, call)

@@ -17,6 +17,7 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from importlib.util import cache_from_source, resolve_name
 from types import CodeType, FrameType, ModuleType
 
+from checker.files.text import detect_encoding
 from checker.frontend.owners import Owner, file_of, is_within, owner_of
 from checker.library.imports import SameName, find_source, finder, is_own
 from checker.library.interception import IMPORT, Call, intercepting, spec_frame
@@ -25,6 +26,10 @@ spec_folders: set[str] = set()
 """The folders of the specs that were loaded by path."""
 
 _cached_code = SourceFileLoader.get_code
+
+
+class WrongEncoding(SyntaxError):
+    """A module is saved as UTF-16 or UTF-32. Python's own error speaks only of null bytes, and names no file."""
 
 
 def install() -> None:
@@ -40,7 +45,11 @@ def _current_code(loader: SourceFileLoader, fullname: str) -> CodeType | None:
     owner = owner_of(path)
     if owner is Owner.USER or (owner in (Owner.LIBRARY, Owner.INSTALLED) and _hides_edit(path)):
         linecache.cache.pop(path, None)
-        return loader.source_to_code(loader.get_data(path), path)
+        content = loader.get_data(path)
+        if (encoding := detect_encoding(content)[0]) != "utf-8":
+            name = encoding.upper().removesuffix("-LE").removesuffix("-BE")
+            raise WrongEncoding(f"`{os.path.basename(path)}` is saved as {name}, which Python cannot read")
+        return loader.source_to_code(content, path)
     return _cached_code(loader, fullname)
 
 

@@ -41,6 +41,7 @@ from checker.frontend.confinement.objects import (
     native_base,
     slots_of,
 )
+from checker.frontend.lazy_imports import PLACEHOLDER
 from checker.frontend.owners import Owner, file_of, is_generated, owner_of, owner_of_class, owner_of_module
 from checker.lang.errors import SpecError
 from checker.lang.hints import memoize
@@ -469,7 +470,7 @@ class Statics:
             self._follow(value.items(), name, is_users)
         elif cls is functools.partial:
             self._follow([value.func, value.args, value.keywords], name, is_users)
-        else:
+        elif cls is not PLACEHOLDER:  # of a lazy import, whose module is watched once it is imported
             self._visit_instance(value, name, is_users)
 
     def _visit_class(self, cls: type[Any]) -> None:
@@ -737,7 +738,4 @@ def _owner_of_function(function: Any) -> Owner:
 
 def is_boilerplate(function: types.FunctionType) -> bool:
     """True for a generated method, except `__init__` and `__getattr__`, which hold defaults and cached properties."""
-    inner = vars(function).get("__wrapped__")
-    if function.__name__ == "__repr__" and type(inner) is types.FunctionType:  # it guards against recursion
-        function = inner
     return is_generated(function) and function.__name__ not in ("__init__", "__getattr__")
