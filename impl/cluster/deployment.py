@@ -41,6 +41,7 @@ COPY pyproject.toml README.md LICENSE /quorate/
 COPY checker /quorate/checker
 COPY specs /quorate/specs
 COPY impl /quorate/impl
+COPY docs /quorate/docs
 RUN pip install --no-cache-dir '/quorate[cluster]'
 ENV QUORATE_CLUSTER=/cluster
 VOLUME /cluster

@@ -10,14 +10,16 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
+import sysconfig
 from pathlib import Path
 
+import psutil
 import pytest
 from click.testing import CliRunner
 
 from checker.cli.app import group
 from impl.cluster.creation import make
-from impl.cluster.deployment import CONTAINERFILE
 
 ROOT = Path(__file__).parents[2]
 
@@ -77,11 +79,51 @@ def test_the_command_of_the_unit_runs_the_node(tmp_path: Path) -> None:
     assert run("cluster", "health", "--live", "n1", cluster=folder) == (1, "n1: does not answer\n")
 
 
-def test_the_image_has_all_files_that_quorate_needs() -> None:
-    """Those from which a wheel is made; and its commands exist."""
-    copied = [name for line in re.findall(r"^COPY (.*) \S+$", CONTAINERFILE, re.M) for name in line.split()]
-    assert all((ROOT / name).exists() for name in copied)
-    assert {"checker", "specs", "impl", "pyproject.toml", "README.md", "LICENSE"} == {*copied}
-    for line in re.findall(r"(?:CMD|ENTRYPOINT) (\[.*\])", CONTAINERFILE):
-        command = json.loads(line)[1:]
-        assert CliRunner().invoke(group, [*command, "--help"]).exit_code == 0
+def read_instructions(keyword: str) -> list[str]:
+    """Return the arguments of one kind of instruction, in the Containerfile that the command prints."""
+    text = CliRunner().invoke(group, ["cluster", "containerfile"]).stdout
+    return re.findall(rf"^(?:HEALTHCHECK .* )?{keyword} (.*)$", text, re.MULTILINE)
+
+
+@pytest.mark.external
+def test_the_image_builds_and_runs_a_node(tmp_path: Path) -> None:
+    """Follow the Containerfile with a folder as the image. Only the dependencies come from this environment."""
+    image = tmp_path / "image"
+    for *sources, target in map(str.split, read_instructions("COPY")):
+        for source in sources:
+            if (ROOT / source).is_dir():
+                shutil.copytree(
+                    ROOT / source, f"{image}{target}", ignore=shutil.ignore_patterns("__pycache__")
+                )
+            else:
+                os.makedirs(f"{image}{target}", exist_ok=True)
+                shutil.copy(ROOT / source, f"{image}{target}")
+    (install,) = read_instructions("RUN")
+    pip, *arguments = shlex.split(install.replace("/quorate", f"{image}/quorate"))
+    packages = image / "packages"
+    subprocess.run(
+        [sys.executable, "-m", pip, *arguments, "--no-deps", "--no-compile", "--target", packages], check=True
+    )
+    shutil.rmtree(image / "quorate")
+    # -S skips the `.pth` file through which this checkout is installed.
+    quorate = [sys.executable, "-S", str(packages / "bin" / "quorate")]
+    variables = dict(line.replace("=", f"={image}").split("=") for line in read_instructions("ENV"))
+    environment = os.environ | variables | {"PYTHONPATH": f"{packages}:{sysconfig.get_path('purelib')}"}
+    make(Path(variables["QUORATE_CLUSTER"]), ["n1"], "store")
+
+    def call(*arguments: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [*quorate, *arguments], env=environment, cwd=image, capture_output=True, text=True
+        )
+
+    (entry_point,), (health,) = (map(json.loads, read_instructions(name)) for name in ("ENTRYPOINT", "CMD"))
+    with subprocess.Popen([*quorate, *entry_point[1:], "n1"], env=environment, cwd=image) as node:
+        try:
+            while call(*health[1:]).returncode != 0:
+                assert node.poll() is None
+            assert str(packages) in " ".join(psutil.Process(node.pid).cmdline())
+            assert call("kv", "put", "greeting", "hello").returncode == 0
+            assert call("kv", "get", "greeting").stdout == "hello\n"
+        finally:
+            node.send_signal(signal.Signals[read_instructions("STOPSIGNAL")[0]])
+    assert node.returncode == 0
