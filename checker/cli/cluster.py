@@ -200,6 +200,7 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
     import json
     import time
 
+    from impl.cluster.local import explain_failures
     from impl.cluster.status import collect_status, majority_warning, split_problems
 
     while True:
@@ -207,6 +208,7 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
         if watch:
             click.clear()
         table, problems = split_problems(rows)
+        problems += explain_failures(folder, [row["node"] for row in rows])
         warning = majority_warning(rows)
         _say(
             json.dumps(rows, indent=2)

@@ -52,5 +52,9 @@ def health(ctx: click.Context, /, folder: Path, names: tuple[str, ...], live: bo
     for name, result in results.items():
         click.echo(f"{name}: {result}", file=reports())
     if not results:
-        click.echo("no node of this cluster runs on this machine", err=True)
+        lines = [
+            "no node of this cluster runs on this machine",
+            *local.explain_failures(folder, cluster.nodes),
+        ]
+        click.echo("\n".join(lines), err=True)
     ctx.exit(0 if results and {*results.values()} == {"ok"} else 1)

@@ -89,6 +89,10 @@ def run(arguments: Sequence[str], *, uses_project: bool) -> int:
                     if not finished and (status := check.process.returncode) is not None:
                         finished = True
                         exit_code = status if status >= 0 else EXIT_UNKNOWN
+                        if status < 0:
+                            click.echo(
+                                f"the check was killed by signal {-status}, and has no verdict", err=True
+                            )
                         if exit_code == EXIT_BROKEN_PIPE:
                             return exit_code
                         for name in sorted(set(map(_format_name, unstable & check.unstable))):

@@ -356,8 +356,10 @@ class Client:
         proxy_error = next((row["proxy"] for row in statuses.values() if "proxy" in row), None)
         if proxy_error and not reachable:  # otherwise the proxy works, and a node behind it does not
             return f"no node answers: {proxy_error}"
+        silent = [name for name, row in statuses.items() if row["role"] == SILENT]
+        failures = local.explain_failures(self._folder, silent) if self._folder else []
         if not tls_errors and self.node:
-            return f"{self.node} {'runs' if reachable else SILENT}"
+            return "".join(failures) or f"{self.node} {'runs' if reachable else SILENT}"
         if not tls_errors:
             few = ""
             if self._votes and not _has_majority(statuses):
@@ -372,7 +374,7 @@ class Client:
                 if few or not reachable
                 else ""
             )
-            return f"{reachable} of {len(statuses)} nodes run{few}{remedy}"
+            return "; ".join([f"{reachable} of {len(statuses)} nodes run{few}{remedy}", *failures])
         return (
             f"the certificate of {', '.join(tls_errors)} is not accepted with {self._describe_file(files.AUTHORITY, 'authority')}, "
             f"which may belong to another cluster ({next(iter(tls_errors.values()))})"

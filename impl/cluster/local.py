@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import json
 import os
-import signal
+import shutil
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import NoReturn
@@ -19,7 +20,9 @@ import psutil
 from checker.installation.processes import module_command, parse_module_command
 from checker.lang.errors import CallError, suggestion
 from impl.cluster import files
+from impl.cluster.exits import wait_for_exit
 from impl.cluster.files import LISTENS, PID, REFUSED
+from impl.cluster.log_file import CANNOT_RUN, DISK_FAILS
 from impl.cluster.log_file import FILE as LOG
 from impl.cluster.settings import FILE, Settings
 from impl.storage.atomic_files import write_atomically
@@ -27,6 +30,12 @@ from impl.storage.file_errors import REASONS, explain_file_error, probe_errno
 
 START_TIMEOUT_S = 60.0
 """Seconds within which a started node must be listening."""
+
+KILL_TIMEOUT_S = 30.0
+"""Seconds within which a killed node must have exited."""
+
+NEARLY_FULL = 1 << 20
+"""Free bytes below which a disk counts as full. A node that exits frees a few temporary files."""
 
 
 def command(folder: Path, name: str) -> list[str]:
@@ -209,25 +218,53 @@ def _format_running(names: Sequence[str]) -> str:
 
 def _last_log_line(folder: Path, name: str) -> str:
     """Return the last line of a node's log, formatted for display if it is a JSON event."""
-    file = folder / name / LOG
-    lines = file.read_text(encoding="utf-8", errors="replace").splitlines() if file.exists() else []
-    code = probe_errno(file)
-    last = lines[-1] if lines else REASONS.get(code or 0, "nothing")
+    last = _read_last_line(folder / name / LOG) or REASONS.get(
+        probe_errno(folder / name / LOG) or 0, "nothing"
+    )
     with suppress(ValueError, KeyError, TypeError):
         entry = json.loads(last)
         last = f"{entry['event']}: {entry['why']}"
     return last
 
 
+def _read_last_line(file: Path) -> str:
+    with suppress(OSError), file.open("rb") as log:
+        log.seek(max(0, log.seek(0, os.SEEK_END) - (1 << 16)))
+        return "".join(log.read().decode(errors="replace").splitlines()[-1:])
+    return ""
+
+
+def explain_failures(folder: Path, names: Iterable[str]) -> list[str]:
+    """Say why each of these nodes has stopped by itself, if it ran on this machine and the cause is known."""
+    return [
+        f"{name} has stopped: {why}"
+        for name in names
+        if running(folder, name) is None and (why := _find_failure(folder / name))
+    ]
+
+
+def _find_failure(node: Path) -> str:
+    with suppress(ValueError, KeyError, TypeError):
+        entry = json.loads(_read_last_line(node / LOG))
+        if entry["event"] in (DISK_FAILS, CANNOT_RUN):
+            return str(entry["why"])
+    with suppress(OSError):  # on a full disk the log may lack its last line; `stop` removes the pid file
+        if (node / PID).exists() and shutil.disk_usage(node).free < NEARLY_FULL:
+            return REASONS[errno.ENOSPC]
+    return ""
+
+
 def stop(folder: Path, names: Sequence[str], *, patience_s: float = 10) -> None:
-    """Send SIGTERM to nodes and wait. Kill any that are still running after the timeout."""
-    processes = [psutil.Process(pid) for name in names if (pid := running(folder, name)) is not None]
+    """Send SIGTERM to nodes and wait. Kill any that are still running after the timeout.
+
+    Raises:
+        CallError: if a node survives that too.
+    """
+    processes = _find_processes(folder, names)
     for process in processes:
-        process.terminate()
-    _, alive = psutil.wait_procs(processes, timeout=patience_s)
-    for process in alive:
-        process.kill()
-    psutil.wait_procs(alive)
+        with suppress(psutil.NoSuchProcess):
+            process.terminate()
+    _kill({process: processes[process] for process in wait_for_exit(processes, patience_s)})
     with _cluster_lock(folder):
         for name in names:
             if running(folder, name) is None:
@@ -236,7 +273,28 @@ def stop(folder: Path, names: Sequence[str], *, patience_s: float = 10) -> None:
 
 
 def kill(folder: Path, name: str) -> None:
-    """Kill a node with SIGKILL, to simulate a crash."""
-    if (pid := running(folder, name)) is not None:
-        os.kill(pid, signal.SIGKILL)
-        psutil.wait_procs([psutil.Process(pid)] if psutil.pid_exists(pid) else [])
+    """Kill a node with SIGKILL, to simulate a crash. Raises CallError if it survives."""
+    _kill(_find_processes(folder, [name]))
+
+
+def _find_processes(folder: Path, names: Sequence[str]) -> dict[psutil.Process, str]:
+    """Return the processes of the nodes that run, with the nodes' names."""
+    processes = {}
+    for name in names:
+        if (pid := running(folder, name)) is not None:
+            with suppress(psutil.NoSuchProcess):
+                processes[psutil.Process(pid)] = name
+    return processes
+
+
+def _kill(processes: Mapping[psutil.Process, str]) -> None:
+    for process in processes:
+        with suppress(psutil.NoSuchProcess):
+            process.kill()
+    if alive := wait_for_exit(processes, KILL_TIMEOUT_S):
+        raise CallError(
+            "cluster/does-not-stop",
+            f"the node `{processes[alive[0]]}` (process {alive[0].pid}) still runs {KILL_TIMEOUT_S:g} s after SIGKILL",
+            why="The kernel holds a process in this way while it waits for a disk or a network file system.",
+            instead="Check the kernel log, and run the command again once the disk responds.",
+        )

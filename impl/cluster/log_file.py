@@ -16,6 +16,9 @@ FILE = "log.jsonl"
 OUT = 1
 """The file descriptor of standard output."""
 
+DISK_FAILS, CANNOT_RUN = "the disk cannot be used: this node stops", "cannot run"
+"""The last events of a node that stops by itself."""
+
 
 class LogFile:
     """The log file of this process. It is rotated at `most` bytes, or never if that is 0."""

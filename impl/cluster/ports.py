@@ -21,6 +21,7 @@ from typing import IO
 import psutil
 
 from checker.lang.errors import CallError
+from impl.cluster.exits import has_exited
 from impl.cluster.settings import FILE
 from impl.network.addresses import Address
 
@@ -99,7 +100,7 @@ def _open_registry() -> Iterator[IO[str] | None]:
 def _is_still_reserved(holder: str, port: str) -> bool:
     """True if a reservation is still valid: its process is alive, or its cluster still lists the port."""
     if holder.isdecimal():
-        return psutil.pid_exists(int(holder))
+        return not has_exited(int(holder))
     try:
         return f':{port}"' in (Path(holder) / "cluster.toml").read_text(encoding="utf-8", errors="replace")
     except OSError:

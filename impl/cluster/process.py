@@ -23,7 +23,7 @@ from checker.lang.errors import CallError, SpecError
 from impl.cluster import certificates, files, lineage, settings
 from impl.cluster.files import LISTENS, PID, REFUSED
 from impl.cluster.introductions import create_guard
-from impl.cluster.log_file import LogFile
+from impl.cluster.log_file import CANNOT_RUN, DISK_FAILS, LogFile
 from impl.cluster.maintenance import HealthLogger, Maintenance
 from impl.cluster.node_config import build_node_config
 from impl.cluster.ports import explain_bind_errors
@@ -59,7 +59,6 @@ It is short so that no thread holds up another: requests must not delay disk wri
 delay requests.
 """
 MEGABYTE = 1_000_000
-DISK_FAILS = "the disk cannot be used: this node stops"
 
 
 @frozen
@@ -296,9 +295,9 @@ def main(folder: Path, name: str, parent: int | None = None) -> int:
             path = Path(error.filename or folder / name)
             log(DISK_FAILS, level="error", why=f"cannot use {path}: {explain_file_error(error, path)}")
             return 1
-        log("cannot run", level="error", why=str(error))
+        log(CANNOT_RUN, level="error", why=str(error))
         return 2
     except (CallError, SpecError) as error:
-        log("cannot run", level="error", why=str(error))
+        log(CANNOT_RUN, level="error", why=str(error))
         return 2
     return 0

@@ -2,8 +2,8 @@
 
 uvicorn only speaks HTTP on each connection. Its own server cannot limit connections during the TLS handshake,
 and allows a handshake to take a minute. uvicorn has no documented way to take over an accepted connection, so
-`Server.create_protocol` builds uvicorn's protocol the way its own server does. A test fails if a new uvicorn
-version changes that.
+`Server.create_protocol` builds uvicorn's protocol the way its own server does. A node refuses to start if a new
+uvicorn version changes that.
 """
 
 from __future__ import annotations
@@ -19,8 +19,9 @@ from pathlib import Path
 from typing import Any
 
 import uvicorn
-from uvicorn.server import ServerState
 
+from checker.lang.errors import CallError
+from checker.lang.introspection import signature
 from impl.http.application import ON_AUTHENTICATED
 from impl.http.connection import Connection
 from impl.http.draining import ANSWERED, Draining
@@ -59,7 +60,7 @@ class Server:
         self.listener = listener
         self._config = config
         self._draining = draining
-        self._uvicorn_state = ServerState()
+        self._uvicorn_state = _create_uvicorn_state(config)
         # Unauthenticated connections and their addresses, oldest first.
         self._unauthenticated: dict[socket.socket, str] = {}
         self._connections: set[Connection] = set()
@@ -174,6 +175,20 @@ class Server:
         )
         state[ANSWERED] = connection.answered
         return connection
+
+
+def _create_uvicorn_state(config: uvicorn.Config) -> Any:
+    """Return the state that uvicorn's protocols share. Raises CallError unless `create_protocol` can build one."""
+    try:
+        state = uvicorn.Server(config).server_state
+        signature(config.http_protocol_class).bind(config=config, server_state=state, app_state={})
+    except (AttributeError, TypeError) as error:
+        raise CallError(
+            "call/dependency",
+            f"uvicorn {uvicorn.__version__} creates its connections in a way that Quorate does not know: {error}",
+            instead="Install an earlier release of uvicorn, or a later release of Quorate.",
+        ) from error
+    return state
 
 
 def create_server(address: Address, application: Any, stem: Path | None) -> Server:

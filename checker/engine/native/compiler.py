@@ -14,7 +14,6 @@ import subprocess
 import sys
 import tempfile
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from functools import cache, partial
 from pathlib import Path
 
@@ -137,8 +136,7 @@ class Job:
         try:
             while self._process is not None:
                 poll()
-                with suppress(subprocess.TimeoutExpired):
-                    self._collect(self._process, WAIT_S)
+                self._collect(self._process)
         finally:
             self.stop()
         return self.status == 0 and self.output.exists()
@@ -152,10 +150,20 @@ class Job:
                 os.killpg(process.pid, signal.SIGKILL)
             else:
                 process.kill()
-        self._collect(process, None)
+        process.wait()
+        self._collect(process)
 
-    def _collect(self, process: subprocess.Popen[str], timeout_s: float | None) -> None:
-        _, self.errors = process.communicate(timeout=timeout_s)
+    def _collect(self, process: subprocess.Popen[str]) -> None:
+        """Wait briefly, and record the outcome if the compiler has exited."""
+        try:
+            _, self.errors = process.communicate(timeout=WAIT_S)
+        except subprocess.TimeoutExpired as timeout:
+            if process.poll() is None:
+                return
+            # A server that the compiler has started, such as a cache's, keeps the pipe open.
+            self.errors = (timeout.stderr or b"").decode(errors="replace")
+            assert process.stderr is not None
+            process.stderr.close()
         self.status, self._process = process.returncode, None
 
 

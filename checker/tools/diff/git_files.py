@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import re
+import shlex
 import subprocess
 import tempfile
 from collections.abc import Mapping, Sequence
@@ -18,6 +19,9 @@ from attrs import evolve, frozen
 
 from checker.frontend.owners import Owner, is_within, owner_of
 from checker.lang.errors import CallError, Location
+
+GIT_TIMEOUT_S = 600
+"""A filter or a partial clone can make git wait for the network."""
 
 _checkouts: list[tempfile.TemporaryDirectory[str]] = []
 """This process's checkout folders, which are deleted when it exits."""
@@ -155,8 +159,7 @@ def _retarget(snapshot: Snapshot, file: str) -> None:
 
 def working_files(repository: Path) -> list[str]:
     """Return the files of the working tree that git tracks or would add, relative to the root."""
-    process = git(repository, "ls-files", "--cached", "--others", "--exclude-standard", "-z")
-    return _split_names(process.stdout)
+    return _split_names(read_git(repository, "ls-files", "--cached", "--others", "--exclude-standard", "-z"))
 
 
 def ignored_files(repository: Path, files: Sequence[str]) -> list[str]:
@@ -173,9 +176,26 @@ def _split_names(output: bytes) -> list[str]:
 
 def changed_files(repository: Path, revision: str) -> list[str]:
     """Return the Python files of the working tree that were added, modified or deleted since a revision."""
-    tracked = git(repository, "diff", "--name-only", "--no-renames", "-z", revision, "--", "*.py")
-    new = git(repository, "ls-files", "--others", "--exclude-standard", "-z", "--", "*.py")
-    return _split_names(tracked.stdout + new.stdout)
+    tracked = read_git(repository, "diff", "--name-only", "--no-renames", "-z", revision, "--", "*.py")
+    new = read_git(repository, "ls-files", "--others", "--exclude-standard", "-z", "--", "*.py")
+    return _split_names(tracked + new)
+
+
+def read_git(folder: Path, *arguments: str) -> bytes:
+    """Return the output of git. Raises CallError if it fails, because no output would mean that nothing has changed."""
+    process = git(folder, *arguments)
+    if process.returncode != 0:
+        raise _git_error(folder, arguments, process.stderr.decode(errors="replace").strip())
+    return process.stdout
+
+
+def _git_error(folder: Path, arguments: Sequence[str], why: str) -> CallError:
+    return CallError(
+        "call/git-failed",
+        f"`{shlex.join(['git', *arguments])}` failed in {folder}",
+        why=why,
+        instead="Run that command yourself, and repair the repository until it works.",
+    )
 
 
 def git(
@@ -184,4 +204,14 @@ def git(
     """Run git in a folder, with `given` as its input and with additional environment variables."""
     command = ["git", "-C", str(folder), *arguments]
     variables = {**os.environ, **(environment or {})}
-    return subprocess.run(command, input=given, env=variables, capture_output=True, check=False)  # noqa: S603 - no shell
+    try:
+        return subprocess.run(  # noqa: S603 - no shell
+            command,
+            input=given or b"",
+            env=variables,
+            capture_output=True,
+            check=False,
+            timeout=GIT_TIMEOUT_S,
+        )
+    except subprocess.TimeoutExpired:
+        raise _git_error(folder, arguments, f"It did not finish within {GIT_TIMEOUT_S} s.") from None

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from checker.lang.errors import CallError
-from checker.tools.diff.git_files import commit_of, git, repository_of
+from checker.tools.diff.git_files import commit_of, git, read_git, repository_of
 
 _HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.M)
 
@@ -31,7 +31,13 @@ def _changed(file: Path, revision: str) -> set[int]:
         )
     if git(file.parent, "ls-files", "--error-unmatch", "--", file.name).returncode != 0:
         return set(range(1, len(file.read_bytes().splitlines()) + 1))
-    options = ("-U0", "--no-color", "--no-ext-diff", "--no-textconv")
-    diff = git(file.parent, "diff", *options, commit, "--", file.name).stdout.decode(errors="replace")
+    options = (
+        "-U0",
+        "--no-color",
+        "--no-ext-diff",
+        "--no-textconv",
+        "--text",
+    )  # `-diff` in .gitattributes hides the lines
+    diff = read_git(file.parent, "diff", *options, commit, "--", file.name).decode(errors="replace")
     hunks = ((int(hunk[1]), int(hunk[2] or 1)) for hunk in _HUNK.finditer(diff))
     return {line for start, count in hunks for line in range(start, start + count)}

@@ -54,8 +54,10 @@ class Template:
     def stop(self) -> None:
         """End the template and its guests."""
         if self._socket is not None:
-            with suppress(OSError):
-                self._socket.shutdown(socket.SHUT_RDWR)  # a worker may have inherited a copy
+            # A template that is stuck in `prepare` would not notice that its socket has closed.
+            for kill in (os.kill, os.killpg):  # it may not lead a group yet
+                with suppress(OSError):
+                    kill(self._pid, signal.SIGKILL)
             with suppress(ChildProcessError):
                 os.waitpid(self._pid, 0)
             self._forget()

@@ -9,6 +9,7 @@ import asyncio
 import math
 from collections.abc import Awaitable, Iterable, Mapping
 from contextlib import suppress
+from operator import attrgetter
 from typing import Any
 
 import redis
@@ -22,10 +23,14 @@ from checker.engine.servers.redis.clock import pass_time
 from checker.engine.servers.redis.commands import find_timeout, refuse
 from checker.engine.servers.redis.subscribers import SUBSCRIPTION_COMMANDS
 from checker.engine.servers.redis.values import Command, Error, Reply, Text, to_bytes, to_keyword, to_text
-from checker.lang.errors import SpecError
+from checker.lang.errors import CallError, SpecError
 from checker.lang.introspection import signature
 
 _ADDRESS_OPTIONS = ("host", "port", "url", "path", "unix_socket_path", "connection_pool", "connection_class")
+_UNDOCUMENTED = (
+    "_connect", "_connect_callbacks", "_parser.parse_error", "retry._backoff", "connect", "disconnect", "pack_command",
+    "pack_commands", "read_response", "send_command", "send_packed_command",
+)  # fmt: skip
 NAME = "RedisServer"
 PARAMETERS = signature(Redis.__init__).parameters
 _HAS_SETS = tuple(map(int, redis.__version__.split(".")[:2])) < (5, 1)
@@ -350,6 +355,23 @@ def _choose_defaults() -> dict[str, Any]:
     if (retry := PARAMETERS["retry"].default) is not None:
         defaults["retry"] = Retry(NoBackoff(), retry.get_retries())  # the default pause is random
     return defaults
+
+
+def require_known_client() -> None:
+    """Raise CallError if redis-py lacks one of the undocumented names that this module and `redirection` use.
+
+    Assigning to a name that it no longer reads would have no effect, and a connection could then open a real socket.
+    """
+    for cls in (redis.Connection, redis.asyncio.Connection):
+        connection = cls()
+        try:
+            attrgetter(*_UNDOCUMENTED)(connection)
+        except AttributeError as error:
+            raise CallError(
+                "call/dependency",
+                f"the connections of redis-py {redis.__version__} lack `{error.name}`, which `RedisServer` needs",
+                instead="Install an earlier release of redis-py, or a later release of Quorate.",
+            ) from error
 
 
 def check_options(options: Mapping[str, Any]) -> None:

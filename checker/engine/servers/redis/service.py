@@ -258,6 +258,7 @@ def _import_client() -> ModuleType:
             why="Processes use the service through redis-py's own client.",
             instead=install_advice("redis"),
         ) from None
+    client.require_known_client()
     return client
 
 
