@@ -17,7 +17,7 @@ from checker.frontend.owners import location_of
 from checker.library.imports import finder
 from checker.library.separation import remove_modules
 
-pytest_plugins = ["tests.suite.tiers", "tests.suite.results"]
+pytest_plugins = ["tests.suite.batches", "tests.suite.tiers", "tests.suite.results"]
 
 os.environ["QUORATE_NO_CACHE"] = "1"  # a test of a check needs a check
 os.environ.pop(

@@ -19,7 +19,7 @@ jobs:
         job: >-
           ${{ fromJSON(github.event_name == 'workflow_dispatch'
           && '["full-1", "full-2", "full-3", "full-4", "full-5", "full-6", "full-7", "full-8"]'
-          || '["readme", "lint", "slow-1", "slow-2", "slow-3", "slow-4", "git-3.14", "wheel-3.12", "clone-3.13", "lowest"]') }}
+          || '["readme", "lint", "slow-1", "slow-2", "slow-3", "slow-4", "newest-3.15", "git-3.14", "wheel-3.12", "clone-3.13", "lowest"]') }}
     container:
       image: debian:12  # .ci/run installs Debian's packages, as root
       # --init reaps the nodes that tests kill, and some tests need ::1. The rest is for Ray's tests, which create namespaces (SYS_ADMIN),

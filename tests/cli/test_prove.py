@@ -83,7 +83,7 @@ def test_json_has_every_documented_key(quorate):
     assert (data["mode"], data["engine"], data["states"]) == ("prove", "z3", None)
     assert set(data["proof"]) == {
         "method", "depth", "invariant", "obligations", "failures", "found", "candidates", "bounds", "solvers",
-        "seed", "queries", "memory_mib", "emitted", "candidates_cut", "any_size", "any_bound", "provided",
+        "seed", "queries", "memory_mib", "emitted", "recheck", "candidates_cut", "any_size", "any_bound", "provided",
     }  # fmt: skip
     assert set(data["proof"]["obligations"][0]) == {
         "conjunct", "action", "outcome", "seconds", "solvers", "reason"

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from attrs import asdict, define
 
+from tests.suite.batches import run_batches
 from tests.suite.durations import estimate_duration, load_durations, store_durations
 from tests.suite.tiers import IN_ALL_SHARDS
 
@@ -103,6 +104,15 @@ class Recorder:
         self.config.hook.pytest_deselected(items=[item for item in items if item.nodeid in omitted])
         items[:] = [item for item in items if item.nodeid not in omitted]
 
+    def pytest_runtestloop(self, session: pytest.Session) -> bool | None:
+        """With `--batches`, other processes run the tests. Their results count, since a test could exit with 0."""
+        if not self.config.getoption("--batches") or session.testsfailed or self.config.option.collectonly:
+            return None
+        succeeded = run_batches(self.config, [item.nodeid for item in session.items])
+        self.results = read_results(self.file)
+        session.testsfailed = not succeeded or not self.find_passed().keys() >= set(self.selected)
+        return True
+
     def record(self, result: Result) -> None:
         self.results.append(result)
         if self.file:
@@ -141,12 +151,15 @@ class Recorder:
             lines = ['FAIL: no test is selected; -m "" selects every tier']
         elif self.config.getoption("--verdict"):
             lines = self.format_verdict(is_collected=exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED)
+        elif self.config.getoption("--batches"):
+            lines = self.format_verdict(is_collected=exitstatus != pytest.ExitCode.INTERRUPTED)
         else:
             stored = load_durations()
             new = [
                 r.test
                 for r in self.results
-                if r.seconds > SLACK_SECONDS + 3 * estimate_duration(stored, r.test)
+                if r.test in self.selected
+                and r.seconds > SLACK_SECONDS + 3 * estimate_duration(stored, r.test)
             ]
             lines = _format_tests("much slower than stored; on an idle machine, use --store-durations", new)
         for line in lines:
@@ -154,7 +167,7 @@ class Recorder:
 
     def format_verdict(self, *, is_collected: bool) -> list[str]:
         if not is_collected:
-            return ["FAIL: the tests could not be collected"]
+            return ["FAIL: the tests could not be collected, or were interrupted"]
         passed, records = self.find_passed(), Counter(each.test for each in self.results)
         retried = [test for test in self.selected if test in passed and records[test] > 2]
         left, total = [test for test in self.selected if test not in passed], len(self.selected)

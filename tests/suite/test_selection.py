@@ -146,6 +146,17 @@ def test_a_run_resumes_until_every_test_has_passed(tmp_path: Path) -> None:
     assert "PASS" not in text
 
 
+@pytest.mark.parametrize(("body", "code"), [("...", 0), ("assert False", 1), ("os._exit(0)", 1)])
+def test_batches_pass_only_if_every_test_has_passed(body: str, code: int, tmp_path: Path) -> None:
+    other = tmp_path / "tests" / "other" / "test_other.py"
+    other.parent.mkdir(parents=True)
+    other.write_text("import sys\ndef test_is_alone(): assert 'tests.test_sample' not in sys.modules")
+    source = f"import os\ndef test_it(): {body}\ndef test_unselected(): assert False"
+    done = run_pytest(tmp_path, source, "--batches", "--results=results.jsonl", "-k", "not unselected")
+    assert done.returncode == code
+    assert ("FAIL: 1 of 2" if code else "PASS: all 2") in done.stdout
+
+
 def test_resuming_does_not_hide_a_failing_shared_fixture(tmp_path: Path) -> None:
     source = OUTCOMES.partition("def test_")[0].replace("fixture\n", "fixture(scope='module')\n")
     source += "def test_user(teardown): ...\ndef test_last(): ..."

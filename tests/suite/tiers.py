@@ -24,13 +24,6 @@ CHEAP_SECONDS, FUNCTION_SECONDS = 0.3, 1.0
 
 OVERHEAD_SECONDS = 0.01
 
-FORKING = (
-    "tests/engine/asyncio/test_blocking.py",
-    "tests/engine/servers/postgres/",
-    "tests/engine/servers/redis/test_blocking.py",
-)
-"""These tests run first. They fork the interpreter and read its heap, which is three times as large late in a run."""
-
 IN_ALL_SHARDS = pytest.StashKey[int]()
 """The number of selected tests. One shard may be empty, but not all."""
 
@@ -67,7 +60,6 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     shard = split_shards({item.nodeid: seconds[item.nodeid] for item in items}, count)[index - 1]
     config.hook.pytest_deselected(items=[item for item in items if item.nodeid not in shard])
     items[:] = [item for item in items if item.nodeid in shard]
-    items.sort(key=lambda item: not item.nodeid.startswith(FORKING))
 
 
 def find_required(tests: list[str]) -> tuple[set[str], list[str]]:

@@ -129,11 +129,12 @@ class StepCode:
 
     def with_names_of(self, old: StepCode) -> StepCode:
         """Return this code with the names that the old version gives to local variables."""
-        origins = {routine.function.__qualname__: routine for routine in old.routines}
+        # A wrapper copies `__qualname__`, so the order of the files would decide which of the two is found.
+        origins = {routine.function.__code__.co_qualname: routine for routine in old.routines}
         keywords = {str(node.arg) for _, node in self.nodes if isinstance(node, ast.keyword)}
         renamed = StepCode(self.declaration)
         renamed.routines = [
-            each.with_names_of(origins.get(each.function.__qualname__, each), keywords)
+            each.with_names_of(origins.get(each.function.__code__.co_qualname, each), keywords)
             for each in self.routines
         ]
         return renamed

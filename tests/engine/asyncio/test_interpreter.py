@@ -40,7 +40,7 @@ def test_every_assumption_holds_here():
 
 
 def test_the_tested_versions_are_those_of_ci():
-    versions = re.findall(r"(?:PYTHON=|git-|wheel-|clone-)3\.(\d+)", (ROOT / ".ci/run").read_text())
+    versions = re.findall(r"(?:PYTHON=|git-|wheel-|clone-|newest-)3\.(\d+)", (ROOT / ".ci/run").read_text())
     assert {(3, int(minor)) for minor in versions} == set(interpreter.TESTED)
 
 
