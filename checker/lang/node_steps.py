@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable
-from functools import wraps
+from functools import cache, partial, wraps
 from operator import is_
 from types import NoneType
 from typing import Any, TypeVar, get_args, get_origin
@@ -17,44 +17,74 @@ import attrs
 
 from checker.lang import records
 from checker.lang.hints import field_hints_of, members, memoize, strip_annotated, type_arguments
-from checker.lang.plain import build, hints_in, is_mutable_hint, is_mutable_value, record_fields
+from checker.lang.plain import builder_of, hints_in, is_mutable_hint, is_mutable_value, record_fields
 from checker.lang.protocol import HANDLERS, C, CancelTimer, M, NodeProtocol, R, Reply, S, Send, SetTimer
 from checker.lang.shared import Each
 from checker.lang.thawed import class_of, seal
 from checker.lang.values import Map
 
 P = TypeVar("P")
+Every = Callable[[Any], Iterable[Any]]
+Converter = Callable[[Any, Every], Any]
 
 STEPS = ("start", "receive", "timeout", "request")
 """The handlers that return a state and effects."""
 
-_ATOMS = frozenset({int, bool, str, bytes, NoneType, frozenset})
+_ATOMS: tuple[type[Any], ...] = (int, bool, str, bytes, NoneType, frozenset)
 
 _ISOLATED = "__quorate_isolated__"
 
 
 def copy_value(value: Any) -> Any:
     """Like `deepcopy`, but an object that occurs twice is copied twice. Immutable parts are not copied."""
-    if type(value) in _ATOMS:
-        return value
-    cls = class_of(value)
-    if cls is set:
-        return value.copy()
-    if cls is list:
-        return type(value)(map(copy_value, value))
-    if cls is dict:
-        table = type(value)({key: copy_value(item) for key, item in dict.items(value)})
-        if type(value) is not dict:
-            vars(table).update(vars(value))
-        return table
-    if cls is Map:
-        return value.map(copy_value)
-    names = record_fields(cls)
-    parts = value if cls is tuple else [getattr(value, name) for name in names or ()]
-    copies = [copy_value(part) for part in parts]
-    if all(map(is_, parts, copies)) and not (names is not None and is_mutable_value(value)):
-        return value
-    return tuple(copies) if names is None else build(cls, dict(zip(names, copies, strict=True)))
+    try:
+        copier = _copiers[type(value)]
+    except KeyError:
+        copier = _copiers[type(value)] = _make_copier(value)
+    return value if copier is None else copier(value)
+
+
+_copiers: dict[type[Any], Callable[[Any], Any] | None] = dict.fromkeys(_ATOMS)
+"""How to copy the instances of each class; None if they need no copy."""
+
+
+def _make_copier(example: Any) -> Callable[[Any], Any] | None:
+    cls = class_of(example)
+    if cls in _CONTAINER_COPIERS:
+        return _CONTAINER_COPIERS[cls]
+    if (names := record_fields(cls)) is None:
+        return None
+    is_mutable, build = is_mutable_value(example), builder_of(cls)
+
+    def copy_record(value: Any) -> Any:
+        parts = [getattr(value, name) for name in names]
+        copies = list(map(copy_value, parts))
+        if not is_mutable and all(map(is_, parts, copies)):
+            return value
+        return build(dict(zip(names, copies, strict=True)))
+
+    return copy_record
+
+
+def _copy_dict(value: Any) -> Any:
+    table = type(value)({key: copy_value(item) for key, item in dict.items(value)})
+    if type(value) is not dict:
+        vars(table).update(vars(value))
+    return table
+
+
+def _copy_tuple(value: tuple[Any, ...]) -> tuple[Any, ...]:
+    copies = tuple(map(copy_value, value))
+    return value if all(map(is_, value, copies)) else copies
+
+
+_CONTAINER_COPIERS: dict[type[Any], Callable[[Any], Any]] = {
+    set: lambda value: value.copy(),
+    list: lambda value: type(value)(map(copy_value, value)),
+    dict: _copy_dict,
+    Map: lambda value: value.map(copy_value),
+    tuple: _copy_tuple,
+}
 
 
 def accept_step(step: Any) -> Any:
@@ -84,33 +114,61 @@ def without_order(effects: Iterable[Any], *, fifo: bool) -> Hashable:
     return frozenset(numbered.items())
 
 
-def as_declared(value: Any, hint: Any, every: Callable[[Any], Iterable[Any]]) -> Any:
+def as_declared(value: Any, hint: Any, every: Every) -> Any:
     """Convert the parts of a value that stand for another class, as `checker.lang.freezing` does at the end of a step.
 
     Those are a frozenset for a set, a dict for a `Map`, and `each`, whose keys come from `every`.
     """
-    if not _may_convert(hint):
-        return value
-    cls = class_of(value)
-    for bare in map(strip_annotated, members(strip_annotated(hint))):
-        declared, parts = get_origin(bare) or bare, get_args(bare)
-        if declared is set and cls in (set, frozenset):
-            return set(value)
-        if declared in (dict, Map) and cls in (dict, declared) and parts:
-            keys = every(parts[0]) if type(value) is Each else value
-            return declared({key: as_declared(value[key], parts[1], every) for key in keys})
-        if declared is cls and cls in (list, tuple) and parts:
-            hints = parts if cls is tuple and ... not in parts else parts[:1] * len(value)
-            return cls(as_declared(item, part, every) for item, part in zip(value, hints, strict=True))
-        if declared is cls and (names := record_fields(cls)):
-            fields = field_hints_of(bare)
-            return build(cls, {n: as_declared(getattr(value, n), fields.get(n), every) for n in names})
-    return value
+    return _find_converter(hint)(value, every)
 
 
 @memoize
-def _may_convert(hint: Any) -> bool:
-    return any(cls in (set, dict, Map) for cls, _, _ in hints_in(hint))
+def _find_converter(hint: Any) -> Converter:
+    """Read a hint once, and return the function that converts its values."""
+    if not any(cls in (set, dict, Map) for cls, _, _ in hints_in(hint)):
+        return _keep
+    for_class: Callable[[Any], Converter] = cache(partial(_make_converter, hint))
+    return lambda value, every: for_class(class_of(value))(value, every)
+
+
+def _make_converter(hint: Any, cls: type[Any]) -> Converter:
+    for bare in map(strip_annotated, members(strip_annotated(hint))):
+        declared, parts = get_origin(bare) or bare, get_args(bare)
+        if declared is set and cls in (set, frozenset):
+            return lambda value, _: set(value)
+        if declared in (dict, Map) and cls in (dict, declared) and parts:
+            return partial(_convert_table, declared, parts[0], _find_converter(parts[1]))
+        if declared is cls and cls in (list, tuple) and parts:
+            is_fixed = cls is tuple and ... not in parts
+            converters = [_find_converter(part) for part in (parts if is_fixed else parts[:1])]
+            return partial(_convert_items, cls, converters, is_fixed)
+        if declared is cls and (names := record_fields(cls)):
+            hints = field_hints_of(bare)
+            fields = {name: _find_converter(hints.get(name)) for name in names}
+            return partial(_convert_record, builder_of(cls), fields)
+    return _keep
+
+
+def _keep(value: Any, _: Every) -> Any:
+    return value
+
+
+def _convert_table(cls: type[Any], key_type: Any, convert: Converter, value: Any, every: Every) -> Any:
+    keys = every(key_type) if type(value) is Each else value
+    return cls({key: convert(value[key], every) for key in keys})
+
+
+def _convert_items(
+    cls: type[Any], converters: list[Converter], is_fixed: bool, value: Any, every: Every
+) -> Any:
+    pairs = zip(value, converters if is_fixed else converters * len(value), strict=True)
+    return cls(convert(item, every) for item, convert in pairs)
+
+
+def _convert_record(
+    build: Callable[[Any], Any], fields: dict[str, Converter], value: Any, every: Every
+) -> Any:
+    return build({name: convert(getattr(value, name), every) for name, convert in fields.items()})
 
 
 @memoize
