@@ -200,6 +200,7 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
     import json
     import time
 
+    from impl.cluster.client import SILENT
     from impl.cluster.local import explain_failures
     from impl.cluster.status import collect_status, majority_warning, split_problems
 
@@ -208,7 +209,7 @@ def status(ctx: click.Context, /, folder: Path, watch: bool, form: str) -> None:
         if watch:
             click.clear()
         table, problems = split_problems(rows)
-        problems += explain_failures(folder, [row["node"] for row in rows])
+        problems += explain_failures(folder, [row["node"] for row in rows if row["role"] == SILENT])
         warning = majority_warning(rows)
         _say(
             json.dumps(rows, indent=2)

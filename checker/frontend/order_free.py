@@ -86,7 +86,7 @@ def _discards_order(node: ast.expr) -> bool:
             return all(keyword.arg in {"default", "reverse"} for keyword in keywords)  # a key may tie
         case ast.SetComp() | ast.Compare(_, [ast.In() | ast.NotIn()]):
             return True
-        case ast.DictComp(ast.Name(key), _, [ast.comprehension(ast.Name(name))]):
+        case ast.DictComp(ast.Name(key), ast.expr(), [ast.comprehension(ast.Name(name))]):
             return key == name
         case ast.DictComp(ast.Name(key), _, [ast.comprehension(ast.Tuple([ast.Name(name), _]), items)]):
             return key == name and ast.unparse(items).endswith(".items()")  # other keys may collide

@@ -173,9 +173,9 @@ def is_user_function(function: FunctionType) -> bool:
 
 
 def is_generated(function: FunctionType) -> bool:
-    """True for a method that attrs, `dataclass` or `NamedTuple` has added to a class, unless it wraps a user's code.
+    """True for a method that attrs, `dataclass` or `NamedTuple` has added to a class, if it cannot hold a user's code.
 
-    `__module__` does not tell: attrs sets it to the module of the class.
+    `__module__` does not tell, since attrs sets it to the module of the class.
     """
     code, module = function.__code__, str(function.__globals__.get("__name__"))
     if module in _RECORD_MODULES and is_trusted_module(module):
@@ -185,7 +185,7 @@ def is_generated(function: FunctionType) -> bool:
     return (
         code.co_filename.startswith("<attrs")
         or code.co_qualname.startswith("__create_fn__.")
-        or module.startswith("namedtuple_")
+        or (module.startswith("namedtuple_") and "__file__" not in function.__globals__)
     )
 
 

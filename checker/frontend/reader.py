@@ -26,7 +26,7 @@ from checker.frontend.checks.review import review, review_for_running
 from checker.frontend.checks.stray_marks import check_stray_marks
 from checker.frontend.checks.unused import likely_mark
 from checker.frontend.checks.value_classes import classes_of
-from checker.frontend.classes import modules_of, user_classes
+from checker.frontend.classes import user_classes
 from checker.frontend.confinement.guard import guard_for
 from checker.frontend.constants import constants_in
 from checker.frontend.declared import (
@@ -102,7 +102,7 @@ def declare_lowered(model: object) -> Declaration:
             f"expected a model instance, got {description}",
             instead=f"{instead}, with other constants in the parentheses, as in check(Paxos(acceptors=3)).",
         )
-    resolve_lazy_imports(modules_of(type(model)))
+    resolve_lazy_imports()
     errors = Errors()
     model = _lowered(model, errors)
     reader = Reader(model, errors)

@@ -17,7 +17,7 @@ import attrs
 
 from checker.lang import records
 from checker.lang.hints import field_hints_of, members, memoize, strip_annotated, type_arguments
-from checker.lang.plain import builder_of, hints_in, is_mutable_hint, is_mutable_value, record_fields
+from checker.lang.plain import builder_of, hints_in, is_mutable_hint, is_mutable_record, record_fields
 from checker.lang.protocol import HANDLERS, C, CancelTimer, M, NodeProtocol, R, Reply, S, Send, SetTimer
 from checker.lang.shared import Each
 from checker.lang.thawed import class_of, seal
@@ -30,31 +30,25 @@ Converter = Callable[[Any, Every], Any]
 STEPS = ("start", "receive", "timeout", "request")
 """The handlers that return a state and effects."""
 
-_ATOMS: tuple[type[Any], ...] = (int, bool, str, bytes, NoneType, frozenset)
+_ATOMS = frozenset({int, bool, str, bytes, NoneType, frozenset})
 
 _ISOLATED = "__quorate_isolated__"
 
 
 def copy_value(value: Any) -> Any:
     """Like `deepcopy`, but an object that occurs twice is copied twice. Immutable parts are not copied."""
-    try:
-        copier = _copiers[type(value)]
-    except KeyError:
-        copier = _copiers[type(value)] = _make_copier(value)
+    copier = None if type(value) in _ATOMS else _find_copier(class_of(value))
     return value if copier is None else copier(value)
 
 
-_copiers: dict[type[Any], Callable[[Any], Any] | None] = dict.fromkeys(_ATOMS)
-"""How to copy the instances of each class; None if they need no copy."""
-
-
-def _make_copier(example: Any) -> Callable[[Any], Any] | None:
-    cls = class_of(example)
+@memoize
+def _find_copier(cls: type[Any]) -> Callable[[Any], Any] | None:
+    """Return the function that copies the instances of a class; None if they need no copy."""
     if cls in _CONTAINER_COPIERS:
         return _CONTAINER_COPIERS[cls]
     if (names := record_fields(cls)) is None:
         return None
-    is_mutable, build = is_mutable_value(example), builder_of(cls)
+    is_mutable, build = is_mutable_record(cls), builder_of(cls)
 
     def copy_record(value: Any) -> Any:
         parts = [getattr(value, name) for name in names]
@@ -114,17 +108,18 @@ def without_order(effects: Iterable[Any], *, fifo: bool) -> Hashable:
     return frozenset(numbered.items())
 
 
-def as_declared(value: Any, hint: Any, every: Every) -> Any:
-    """Convert the parts of a value that stand for another class, as `checker.lang.freezing` does at the end of a step.
+def _find_converter(hint: Any) -> Converter:
+    """Return a function that converts the parts of a value which stand for another class, as freezing does after a step.
 
     Those are a frozenset for a set, a dict for a `Map`, and `each`, whose keys come from `every`.
     """
-    return _find_converter(hint)(value, every)
+    return _read_hint(
+        hint, repr(hint)
+    )  # unions are equal in any order, but the first option that fits is taken
 
 
 @memoize
-def _find_converter(hint: Any) -> Converter:
-    """Read a hint once, and return the function that converts its values."""
+def _read_hint(hint: Any, _text: str) -> Converter:
     if not any(cls in (set, dict, Map) for cls, _, _ in hints_in(hint)):
         return _keep
     for_class: Callable[[Any], Converter] = cache(partial(_make_converter, hint))
@@ -182,13 +177,14 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
     types = type_arguments(cls, NodeProtocol)
 
     is_mutable = _takes_mutable(cls)
+    convert_state, convert_message, convert_reply = (_find_converter(types[each]) for each in (S, M, R))
 
     def convert(model: Any, effect: Any) -> Any:
         match effect:
             case Send(to, message):
-                return Send(to, seal(as_declared(message, types[M], model.every)))
+                return Send(to, seal(convert_message(message, model.every)))
             case Reply(value):
-                return Reply(seal(as_declared(value, types[R], model.every)))
+                return Reply(seal(convert_reply(value, model.every)))
         return effect
 
     def wrap(name: str) -> Callable[..., Any]:
@@ -200,10 +196,10 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
                 arguments = *map(copy_value, arguments[:2]), *map(seal, arguments[2:])
             result = handler(_find_original(model), *arguments)
             if name not in STEPS:
-                return as_declared(result, types[S], model.every)
+                return convert_state(result, model.every)
             match accept_step(result):
                 case (state, tuple(effects)):
-                    state = as_declared(state, types[S], model.every)
+                    state = convert_state(state, model.every)
                     return state, tuple(convert(model, effect) for effect in effects)
             return result
 

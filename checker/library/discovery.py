@@ -344,7 +344,7 @@ def load_file(
             spec_imports.refusing_hidden(),
         ):
             module_spec.loader.exec_module(module)
-            resolve_lazy_imports([module])
+            resolve_lazy_imports()
     except CallError:
         del sys.modules[name]
         raise

@@ -275,8 +275,8 @@ def is_own(module: object) -> bool:
 
 
 def from_api(name: str) -> Any:
-    """Return `check` or `simulate`, importing it on first use."""
-    if name in NAMES:
+    """Return `check` or `simulate`, importing it on first use. A user's module of that name comes first."""
+    if name in NAMES and finder().find_users(f"checker.{name}", None) is None:
         return getattr(import_own("checker.api"), name)
     raise AttributeError(f"module 'checker' has no attribute {name!r}")
 

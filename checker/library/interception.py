@@ -114,8 +114,8 @@ def _wrap(target: Target, original: Callable[..., Any]) -> Callable[..., Any]:
 def _call_within(handlers: Sequence[Handler], original: Callable[..., Any], call: Call) -> Any:
     """Call a function inside the contexts of its handlers.
 
-    `spec_frame` attributes what this module calls to the spec. So it must not call the standard library here:
-    `ExitStack`, for one, executes an import on Python 3.15, which would be intercepted in turn.
+    This does not use `ExitStack`, which executes an import on Python 3.15. `spec_frame` would attribute that import
+    to the spec, so it would be intercepted in turn, without end.
     """
     if not handlers:
         return original(*call.args, **call.kwargs)

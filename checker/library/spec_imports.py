@@ -45,12 +45,16 @@ def _current_code(loader: SourceFileLoader, fullname: str) -> CodeType | None:
     owner = owner_of(path)
     if owner is Owner.USER or (owner in (Owner.LIBRARY, Owner.INSTALLED) and _hides_edit(path)):
         linecache.cache.pop(path, None)
-        content = loader.get_data(path)
-        if (encoding := detect_encoding(content)[0]) != "utf-8":
-            name = encoding.upper().removesuffix("-LE").removesuffix("-BE")
-            raise WrongEncoding(f"`{os.path.basename(path)}` is saved as {name}, which Python cannot read")
-        return loader.source_to_code(content, path)
+        return loader.source_to_code(require_readable(loader.get_data(path), path), path)
     return _cached_code(loader, fullname)
+
+
+def require_readable(content: bytes, path: str) -> bytes:
+    """Return the content of a module, or raise WrongEncoding."""
+    if (encoding := detect_encoding(content)[0]) != "utf-8":
+        name = encoding.upper().removesuffix("-LE").removesuffix("-BE")
+        raise WrongEncoding(f"`{os.path.relpath(path)}` is saved as {name}, which Python cannot read")
+    return content
 
 
 def _hides_edit(path: str) -> bool:

@@ -48,7 +48,7 @@ def summarise(answers: Sequence[RecheckAnswer]) -> Recheck:
     """Count the confirmations among one or more answers. A solver that was stopped early has printed no version."""
     name = max((f"{answer.solver} {answer.version}".strip() for answer in answers), key=len)
     reasons = [answer.reason for answer in answers if answer.status != "unsat"]
-    return Recheck(name, len(answers), len(answers) - len(reasons), "".join(reasons[:1]))
+    return Recheck(name, len(answers), len(answers) - len(reasons), reasons[0] if reasons else "")
 
 
 def list_solvers(first: str, second: Recheck | None) -> tuple[str, ...]:
@@ -62,7 +62,7 @@ def warn_of_gaps_in_recheck(result: Result) -> Iterator[Diagnostic]:
     if second and second.confirmed < second.queries:
         text = (
             f"{second.solver} did not confirm {second.queries - second.confirmed:,} of {second.queries:,} queries "
-            f"({second.reason}). --query-timeout gives it more time for each."
+            f"({second.reason}). If time ran out, raise --timeout or --query-timeout."
         )
         yield Diagnostic(WarningCode.RECHECK_INCOMPLETE, text)
     names = [

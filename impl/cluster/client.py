@@ -359,7 +359,7 @@ class Client:
         silent = [name for name, row in statuses.items() if row["role"] == SILENT]
         failures = local.explain_failures(self._folder, silent) if self._folder else []
         if not tls_errors and self.node:
-            return "".join(failures) or f"{self.node} {'runs' if reachable else SILENT}"
+            return failures[0] if failures else f"{self.node} {'runs' if reachable else SILENT}"
         if not tls_errors:
             few = ""
             if self._votes and not _has_majority(statuses):

@@ -235,12 +235,8 @@ def _read_last_line(file: Path) -> str:
 
 
 def explain_failures(folder: Path, names: Iterable[str]) -> list[str]:
-    """Say why each of these nodes has stopped by itself, if it ran on this machine and the cause is known."""
-    return [
-        f"{name} has stopped: {why}"
-        for name in names
-        if running(folder, name) is None and (why := _find_failure(folder / name))
-    ]
+    """Say why each of these nodes, which do not answer, has stopped, if it ran on this machine and the cause is known."""
+    return [f"{name} has stopped: {why}" for name in names if (why := _find_failure(folder / name))]
 
 
 def _find_failure(node: Path) -> str:

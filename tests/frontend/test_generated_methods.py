@@ -51,3 +51,9 @@ def test_a_wrapper_of_user_code_is_user_code():
         assert is_user_function(vars(Record)[name])
         assert is_hand_written(Record, name)
         assert name in dict(declared_attributes(Record))
+
+
+def test_a_module_may_be_named_like_that_of_a_named_tuple():
+    names = {"__name__": "namedtuple_helpers", "__file__": "namedtuple_helpers.py"}
+    exec("class Record:\n    def __bool__(self): return False", names)
+    assert is_hand_written(names["Record"], "__bool__")

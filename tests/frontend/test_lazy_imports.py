@@ -1,4 +1,7 @@
-"""A spec means the same with lazy imports. Before Python 3.15, `__lazy_modules__` has no effect."""
+"""A spec means the same with lazy imports. Before Python 3.15, `__lazy_modules__` has no effect.
+
+Store no duration for this file: CI runs only the quick tier on 3.15.
+"""
 
 import subprocess
 
@@ -10,8 +13,10 @@ FILES = {
     "lazy_limits.py": "LIMIT = 2",
     "lazy_steps.py": """
 __lazy_modules__ = ["lazy_limits"]
+import functools
 import lazy_limits
 
+@functools.cache
 def step(x):
     return min(x + 1, lazy_limits.LIMIT)
 """,

@@ -26,7 +26,7 @@ from impl.http.server import _create_uvicorn_state
 def test_a_file_in_a_wide_encoding_is_named(name, encoding, tmp_path):
     (tmp_path / "spec.py").write_text("import wide_helper")
     (tmp_path / name).write_text("LIMIT = 2", encoding)
-    with pytest.raises(SpecError, match=f"`{name}` is saved as {encoding[:6].upper()}"):
+    with pytest.raises(SpecError, match=f"{name}` is saved as {encoding[:6].upper()}"):
         load_file(tmp_path / "spec.py")
 
 

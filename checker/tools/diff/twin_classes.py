@@ -18,6 +18,7 @@ from typing import Any
 from checker.frontend.equivalence.same_code import SameCode
 from checker.lang import source
 from checker.lang.model import Universe
+from checker.library.spec_imports import require_readable
 
 TWINS = "__quorate_twins__"
 
@@ -36,7 +37,7 @@ class TwinLoader(SourceFileLoader):
         """Compile the module from source, without writing a bytecode cache."""
         if self.text:
             source.register_text(self.path, self.text)
-        tree = ast.parse(self.text or self.get_data(self.path), self.path)
+        tree = ast.parse(self.text or require_readable(self.get_data(self.path), self.path), self.path)
         tree.body = [node for statement in tree.body for node in (statement, *self._replace(statement))]
         return compile(tree, self.path, "exec", dont_inherit=True)
 

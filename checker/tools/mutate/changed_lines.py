@@ -31,13 +31,8 @@ def _changed(file: Path, revision: str) -> set[int]:
         )
     if git(file.parent, "ls-files", "--error-unmatch", "--", file.name).returncode != 0:
         return set(range(1, len(file.read_bytes().splitlines()) + 1))
-    options = (
-        "-U0",
-        "--no-color",
-        "--no-ext-diff",
-        "--no-textconv",
-        "--text",
-    )  # `-diff` in .gitattributes hides the lines
+    # Without --text, `-diff` in .gitattributes would hide the lines.
+    options = ("-U0", "--no-color", "--no-ext-diff", "--no-textconv", "--text")
     diff = read_git(file.parent, "diff", *options, commit, "--", file.name).decode(errors="replace")
     hunks = ((int(hunk[1]), int(hunk[2] or 1)) for hunk in _HUNK.finditer(diff))
     return {line for start, count in hunks for line in range(start, start + count)}
