@@ -381,7 +381,7 @@ def _as_loop(b: Builder, node: ast.ListComp | ast.SetComp | ast.DictComp) -> Bin
     """Lower a comprehension that awaits as `for` statements."""
     element = ast.Dict([node.key], [node.value]) if isinstance(node, ast.DictComp) else node.elt
     empty, method = _ACCUMULATORS[type(node)]
-    if isinstance(element, ast.Starred) or (isinstance(node, ast.DictComp) and not node.value):  # Python 3.15
+    if isinstance(element, ast.Starred) or getattr(node, "value", element) is None:  # from Python 3.15 on
         b.give_up("a comprehension both awaits and unpacks", node=node)
     scope = inner_scope(b, b.scope, ["<items>", *target_names(node)])
     add = ast.Call(ast.Attribute(ast.Name("<items>", ast.Load()), method, ast.Load()), [element], [])
