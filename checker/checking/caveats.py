@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from inspect import isfunction
 from typing import Any
 
 from attrs import evolve
@@ -11,13 +13,16 @@ from checker.checking.fault_coverage import list_uninjected_faults
 from checker.engine.declare import declare
 from checker.engine.network.fields import warn_of_empty_field
 from checker.engine.search.stuttering import hidden_deadlocks
+from checker.frontend.bytecode import names_in
 from checker.frontend.declared import Declaration, Property
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import lint
 from checker.frontend.lint.blocking_calls import find_blocking_calls
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
+from checker.lang import source
 from checker.lang.model import Model
+from checker.lang.wrappers import as_written
 from checker.library.discovery import is_broken
 from checker.library.packages import list_packages
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
@@ -106,6 +111,7 @@ def search_warnings(
     warnings = [warning for finding in exploration.findings for warning in finding.warnings]
     warnings += [warn_of_guess(bound.path, declaration) for bound in exploration.bounds if bound.guessed]
     warnings += warn_of_empty_field(declaration, [prop.name for prop in results])
+    warnings += _warn_of_failed_guards(exploration, results, declaration)
     if exploration.abandoned:
         text = (
             f"{exploration.abandoned:,} behaviours ended early because the generated code could not continue. They may hide a "
@@ -119,6 +125,28 @@ def search_warnings(
     elif not _checks_progress(results) and not _declares_progress(declaration):
         warnings.append(Diagnostic(WarningCode.NO_SOMETIMES, NO_SOMETIMES))
     return [*warnings, *hidden_deadlocks(exploration.stuttering, ProcessView(declaration).title)]
+
+
+def _warn_of_failed_guards(
+    exploration: Exploration, results: Sequence[PropertyResult], declaration: Declaration
+) -> Iterator[Diagnostic]:
+    """A refinement cannot judge a step beyond the bounds of both models. Larger bounds usually bring it within them,
+    but not if the action's own guard moves with the bound.
+    """
+    names = [prop.name for prop in results if prop.kind == "refinement" and prop.holds]
+    functions = {action.name: as_written(action.function) for action in declaration.actions}
+    for bound in exploration.bounds if names else ():
+        function = functions.get(bound.first.partition("(")[0])
+        read = names_in(function.__code__) if isfunction(function) else ()
+        words = re.findall(r"\w+", bound.bound.removeprefix(bound.path))
+        if name := next((x.name for x in declaration.constants if x.name in read and x.name in words), None):
+            text = (
+                f"`{names[0]}` may not have been checked on {bound.first}, which reads `{name}` and still exceeds "
+                f"`{bound.bound}`. The abstract model may have no such state. Correct the guard, or widen the type."
+            )
+            yield Diagnostic(
+                WarningCode.MODEL_LIMIT, text, source.at_function(functions[bound.first.partition("(")[0]])
+            )
 
 
 def proof_warnings(declaration: Declaration, result: Result) -> list[Diagnostic]:

@@ -7,11 +7,11 @@ from __future__ import annotations
 
 from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
+from checker.checking.cached_properties import warn_of_cached_properties
 from checker.checking.missed_lines import are_unreachable
 from checker.checking.task import Explored
 from checker.engine.search.system import OutOfBudget
@@ -19,16 +19,15 @@ from checker.engine.twin.replay import can_replay
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import diagnose
-from checker.frontend.lint.built_sets import find_picks
 from checker.frontend.lowering.lowered import Lowering, lowering_of
 from checker.frontend.owners import is_within
 from checker.frontend.reader import is_isolated
 from checker.lang import source
 from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError
-from checker.lang.plain import Absent, is_mutable, python_class
+from checker.lang.plain import is_mutable, python_class
 from checker.lang.type_parts import all_parts, direct_parts
-from checker.lang.types import EnumType, FiniteType, MapType, RecordType, SeqType
+from checker.lang.types import FiniteType, MapType, RecordType, SeqType
 from checker.lang.wrappers import as_written
 from checker.library.discovery import SPECS
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
@@ -49,14 +48,18 @@ def check_exactness(
     adapter, search = declaration.adapter, explored and explored.exploration
     if adapter is None or not adapter.plain or declaration.first is not None:
         return ()
-    picks = tuple(_check_built_sets(declaration))
+    caches = tuple(warn_of_cached_properties(declaration))
     try:
         with adapter.without_widening():  # the verdict is about the current types
             if (lowering := lowering_of(declaration.model)) is None:
-                return (*picks, *_check_exceptions(declaration), *_check_sharing(declaration, explored, poll))
+                return (
+                    *caches,
+                    *_check_exceptions(declaration),
+                    *_check_sharing(declaration, explored, poll),
+                )
             if search and search.violations and not search.complete:
                 return ()  # nothing has passed, and every counterexample is replayed
-            return (*picks, *_check_processes(declaration, lowering, explored, poll))
+            return (*caches, *_check_processes(declaration, lowering, explored, poll))
     except OutOfBudget as spent:
         text = f"the model was not compared with the real code. The reason: {spent.reason}."
         return () if search and search.stopped else (Diagnostic(WarningCode.NOT_REPLAYED, text),)
@@ -81,45 +84,17 @@ def is_compared_completely(declaration: Declaration) -> bool:
     return coverage.is_complete and not coverage.early_reads
 
 
-def explore_exactly(
-    declaration: Declaration, search: Callable[[], Explored], poll: Callable[[], None]
-) -> Explored:
-    """Run a search. If plain actions are refused for relying on order, run it anyway if Python always agrees with it."""
-    try:
-        return search()
-    except SpecError as error:
-        if error.problem.code != "action/order-dependent" or not _allow_order_if_exact(declaration, poll):
-            raise
-    return search()
-
-
-def _allow_order_if_exact(declaration: Declaration, poll: Callable[[], None]) -> bool:
-    """Compare every transition with Python. If all agree, let the actions and invariants rely on the order of dicts."""
-    from checker.engine.twin.sharing import compare_shared_objects, list_state_properties
-
-    adapter, is_exact = declaration.adapter, False
-    if adapter is None or declaration.first is not None or lowering_of(declaration.model) is not None:
-        return False
-    items: list[Any] = [*declaration.actions, *list_state_properties(declaration)]
-    adapter.set_replayed({as_written(item.function) for item in items})
-    try:
-        with suppress(SpecError, OutOfBudget):
-            is_exact = compare_shared_objects(declaration, poll, tests_identity=False, tests_order=True)
-    finally:
-        if not is_exact:
-            adapter.set_replayed(())
-    return is_exact
-
-
-def _check_built_sets(declaration: Declaration) -> Iterator[Diagnostic]:
-    """Python orders integers in the same way on every run, but not strings or the members of an Enum."""
-    has_names = any(
-        isinstance(part, EnumType) and part.cls is not Absent for part in all_parts(declaration.state)
-    )
-    for at in find_picks(declaration) if has_names else ():
+def warn_of_untried_orders(*declarations: Declaration) -> Iterator[Diagnostic]:
+    """Yield a warning for each place that has iterated over too many items, in the calls that CPython has run so far."""
+    places = {
+        at or source.at_function(function): None
+        for each in declarations
+        for function, at in (each.adapter.undecided.items() if each.adapter else ())
+    }
+    for at in places:
         text = (
-            f"{format_place(at)} picks a member of a set by its order: the other choices are not explored. "
-            "Use sorted(...), a parameter of the action, or choose(...)."
+            f"there are too many orders to try them all{f' at {format_place(at)}' if at else ''}. Another one may "
+            "change the result. Take the items from sorted(...) of numbers, strings or tuples."
         )
         yield Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text, at)
 

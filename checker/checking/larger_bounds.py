@@ -17,6 +17,7 @@ Budgets count states and steps, not seconds, so the outcome is the same on every
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
+from contextlib import suppress
 from itertools import filterfalse
 from math import inf, log, pow, prod
 from typing import Any
@@ -34,9 +35,11 @@ from checker.checking.larger_instances import (
     list_conditions,
     list_declared,
     list_free,
+    raise_bounds,
     valid_instance,
     without_in_flight,
 )
+from checker.checking.lifted_bounds import clamp, guess_bounds
 from checker.checking.one_check import run_check
 from checker.checking.recheck import (
     Allowance,
@@ -45,6 +48,7 @@ from checker.checking.recheck import (
     format_constants,
     list_reached,
 )
+from checker.checking.simulated_bounds import LIMITS
 from checker.checking.simulation import SIMULATED, STEPS, Simulation, can_simulate
 from checker.checking.wide_walks import walk_widely
 from checker.engine.search.options import CheckOptions
@@ -150,6 +154,7 @@ class _Plan:
         for stage in (self._simulate, *((*searches, self._walk_all) if self.recheck.properties else ())):
             if not self.recheck.must_stop() and (violation := stage()) is not None:
                 return violation
+        self._try_guessed_bounds()
         return self.report_pass()
 
     def report_pass(self) -> Result:
@@ -196,6 +201,24 @@ class _Plan:
         for diagnostic in simulation.list_diagnostics():
             (recheck.notes if isinstance(diagnostic.code, NoteCode) else recheck.warnings).append(diagnostic)
         return None
+
+    def _try_guessed_bounds(self) -> None:
+        """Simulate with larger values of the constants that are only named like bounds, and note what that finds."""
+        recheck, free = self.recheck, list_free(self.recheck.model, self.free)
+        names = [prop.name for prop in recheck.properties if prop.kind in SIMULATED]
+        guessed = guess_bounds(recheck.model, free) if self.simulation and names else []
+        values = {name: max(getattr(recheck.model, name), LIMITS[0][0]) for name in guessed}
+        model = raise_bounds(recheck.model, tuple(clamp(recheck.model, values).items())) if guessed else None
+        if model is None or recheck.must_stop():
+            return
+        options = recheck.options_for(names, (), label="simulation")
+        with suppress(SpecError, CallError):
+            if (result := Simulation(model, names, {}, options, free).run(MIN_STEPS)) is not None:
+                text = (
+                    f"with larger values of {', '.join(guessed)}, `{result.violated[0].name}` is violated. If such a "
+                    "constant only keeps the search finite, give it the type `SearchBound[int]`, and this will count."
+                )
+                recheck.notes.append(Diagnostic(NoteCode.BEYOND_CLAIMS, text))
 
     def _search_network(self) -> Result | None:
         recheck = self.recheck

@@ -1,13 +1,13 @@
 """The instances of a model that are checked after a pass: those with raised bounds, and those that it declares.
 
-A bound is an integer constant that appears in the model's types and that no function writes into a state. The
-size of a sort is not a bound, and neither is an assumption: one more node or a first crash would be a
+A bound is an integer constant that is marked `SearchBound`, or that widens the model's types and that no function
+writes into a state. The size of a sort is not a bound, and neither is an assumption: one more node or a first crash would be a
 different model, unless `@tolerates` claims it.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from typing import Any, cast
 
@@ -20,12 +20,14 @@ from checker.frontend.reader import written_types
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
-from checker.lang.bounds import Between, SizeOf
+from checker.lang.bounds import Between, BoundsSearch, SizeOf
 from checker.lang.claims import Claim, find_claims, format_claim
 from checker.lang.errors import CallError, Errors, SpecError
 from checker.lang.hints import Place, field_hints, type_arguments
 from checker.lang.model import Model, constants_of, resolver
 from checker.lang.protocol import N, NodeProtocol
+from checker.lang.type_parts import all_parts
+from checker.lang.types import FiniteType
 from checker.result.larger import Larger
 
 IN_FLIGHT = "max_in_flight"
@@ -47,16 +49,31 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     cls = type(model)
     marks = relaxed_constants(cls)
     types, written = written_types(model), written_constants(cls)
+    hints = (pair for base in cls.__mro__ if attrs.has(base) for pair in field_hints(base).items())
+    marked = {name for name, hint in hints if BoundsSearch() in getattr(hint, "__metadata__", ())}
     bounds = {}
     for name in free:
         value = getattr(model, name)
-        if type(value) is not int or list_sorts(cls, name) or name in (*marks, *written):
+        if type(value) is not int or list_sorts(cls, name) or name in marks:
             continue
-        larger = raise_bounds(model, ((name, value + 1),))
+        larger = raise_bounds(model, ((name, value + 1),)) if name in marked or name not in written else None
         with suppress(CallError):  # the constant is outside its type
-            if larger is not None and written_types(larger) != types:
+            if larger is not None and (
+                name in marked or ((new := written_types(larger)) != types and not _narrows(types, new))
+            ):
                 bounds[name] = value
     return bounds
+
+
+def _narrows(old: Sequence[FiniteType], new: Sequence[FiniteType]) -> bool:
+    """True if some type has lost values, as it does when its lower bound is raised."""
+    return any(
+        isinstance(before := getattr(a, name, None), int)
+        and isinstance(after := getattr(b, name, None), int)
+        and (after > before if name == "low" else after < before)
+        for a, b in zip(all_parts(*old), all_parts(*new), strict=False)
+        for name in ("low", "high", "limit", "capacity", "max_count")
+    )
 
 
 def list_sorts(cls: type[Model[Any]], name: str) -> list[object]:

@@ -31,9 +31,6 @@ class Use(Enum):
     REQUESTS = auto()  # the number of requests, or their ids
     DATA = auto()  # another part of a request
     CHOICE = auto()  # a parameter of an initial state, or of an action of the spec's own
-    GUARD = (
-        auto()
-    )  # its name has `max` or `limit`, and only code reads it. So it may be part of the protocol.
 
 
 def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]:
@@ -50,10 +47,9 @@ def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]
     bounds, before, uses = bounds_among(model, names), _count_choices(model), dict[str, Use]()
     for name in names:
         value = getattr(model, name)
-        is_guard = not {"max", "limit"}.isdisjoint(name.split("_")) and value > 0
         if name == "requests":
             uses |= {name: Use.REQUESTS} if value else {}
-        elif (name in bounds or is_guard or list_sorts(cls, name)) and (
+        elif (name in bounds or list_sorts(cls, name)) and (
             larger := raise_bounds(model, ((name, value + 1),))
         ):
             with suppress(CallError, SpecError):
@@ -61,13 +57,29 @@ def classify_constants(model: Model[Any], free: Iterable[str]) -> dict[str, Use]
                 if grown and (grown[0] is not Use.CHOICE or not list_sorts(cls, name)):
                     uses[name] = grown[0]
                 elif not list_sorts(cls, name):
-                    uses[name] = Use.STATE if name in bounds else Use.GUARD
+                    uses[name] = Use.STATE
     return uses
+
+
+def guess_bounds(model: Model[Any], free: Iterable[str]) -> list[str]:
+    """Return the other constants that are named like bounds. A name may lead to a note, but never to a verdict."""
+    cls = type(model)
+    names = [
+        name
+        for name in free
+        if not {"max", "limit"}.isdisjoint(name.lower().split("_"))
+        and type(value := getattr(model, name)) is int
+        and value > 0
+        and name not in (*relaxed_constants(cls), *list_provided(cls))
+        and not list_sorts(cls, name)
+    ]
+    bounds = bounds_among(model, names)
+    return [name for name in names if name not in bounds]
 
 
 def lift(model: Model[Any], uses: Mapping[str, Use], state: int, requests: int) -> dict[str, int]:
     """Return raised constants, which may exceed their types: `state` for most, and room for that many `requests`."""
-    least = {Use.STATE: state, Use.GUARD: state, Use.REQUESTS: requests, Use.DATA: 2}
+    least = {Use.STATE: state, Use.REQUESTS: requests, Use.DATA: 2}
     values = {name: getattr(model, name) for name in uses}
     return {name: max(value, least.get(uses[name], value + 3)) for name, value in values.items()}
 
@@ -92,7 +104,7 @@ def _count_choices(model: Model[Any]) -> dict[Use, list[int]]:
                     kind.count()
                     for record in records
                     for name, kind in record.fields
-                    if name == find_id_field(python_class(record.cls))
+                    if name == find_id_field(type(model), python_class(record.cls))
                 ]
             elif parameter.over_type or (step in declaration.initial and not parameter.subsets):
                 counts[Use.CHOICE].append(parameter.type.count())

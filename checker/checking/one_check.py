@@ -8,6 +8,7 @@ Follow-up checks, such as those with larger bounds, are the caller's job.
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import cache
 from itertools import count
 from typing import Any
@@ -18,7 +19,7 @@ from checker.checking import widening
 from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.engines import NATIVE_OBSTACLES, is_native_obstacle
 from checker.checking.error_trace import attach_error_trace
-from checker.checking.exactness import check_exactness, explore_exactly, reject_approximations
+from checker.checking.exactness import check_exactness, reject_approximations, warn_of_untried_orders
 from checker.checking.selection import (
     NOT_ASKED,
     Selection,
@@ -35,7 +36,6 @@ from checker.checking.widening import search_with_widening
 from checker.engine.declare import declare, declare_tabulated, redeclare
 from checker.engine.reference.clocks import CLOCK, service_types
 from checker.engine.reference.hangs import list_hidden_properties
-from checker.engine.reference.sampled_orders import warn_of_sampled_orders
 from checker.engine.search.budget import Meter
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import DEADLOCK
@@ -49,9 +49,12 @@ from checker.frontend.declared import Declaration
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process, is_lowering_obstacle
 from checker.frontend.reader import has_processes
-from checker.lang.errors import Problem, SpecError
+from checker.lang.errors import Problem, QuorateError, SpecError
 from checker.lang.guesses import cap_level, restart_if_outgrown
-from checker.lang.model import Model, identify
+from checker.lang.hints import sort_sizes
+from checker.lang.model import Model, constants_of, identify
+from checker.lang.type_parts import all_parts
+from checker.lang.types import BagType, MapType, SetType, SortType
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode, all_with_code
 from checker.result.result import Result
 
@@ -116,7 +119,14 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
                     trial,
                     note,
                 )
-        return _check(declaration, options, start_meter, compare, trial, may_tabulate=may_tabulate)
+        try:
+            return _check(declaration, options, start_meter, compare, trial, may_tabulate=may_tabulate)
+        except SpecError as error:
+            if error.problem.code != "symmetry/broken" or options.is_large:  # a stored search cannot drop it
+                raise
+            note = Diagnostic(NoteCode.NO_SYMMETRY, f"no symmetry: {error.problem.what}.", error.problem.at)
+        unreduced = evolve(options, symmetry=False)
+        return _check(declaration, unreduced, start_meter, compare, trial, note, may_tabulate=may_tabulate)
 
     is_blocking = has_blocking_process(type(model.model if isinstance(model, Declaration) else model))
     states = widening.BLOCKING_STATES if is_blocking else widening.PYTHON_STATES
@@ -155,10 +165,10 @@ def _check(
     start_meter: Callable[[], Meter],
     compare: bool,
     trial: Trial,
-    *notes: Diagnostic,
+    *given: Diagnostic,
     may_tabulate: bool = False,
 ) -> Result:
-    lints = lint_warnings(declaration)
+    lints, notes = lint_warnings(declaration), given
     orders = () if declaration.tabulation else list_order_warnings(declaration)
     warnings = (*lints, *orders)
     chosen = select_checkable(declaration, options)
@@ -193,18 +203,27 @@ def _check(
         ),
     )
     with attach_error_trace(declaration, meter):
-        explored = explore_exactly(declaration, lambda: explore_with_time_limits(task), meter.poll)
+        explored = explore_with_time_limits(task)
         limits = check_exactness(declaration, explored, meter.poll) if compare else ()
     if may_tabulate:
         reject_approximations(declaration, limits)
     if not explored.exploration.violations:
         notes += all_with_code(NoteCode.SERVICE_LIMIT, describe_service_limits(declaration))
         warnings += tuple(warn_of_service_limits(declaration))
-        if explored.engine != "native":
-            letters = task.liveness.letters if task.liveness else None
-            warnings += warn_of_sampled_orders(
-                declaration, letters, [each.abstract for each in refined.mappings]
-            )
+        # Generated code leaves to CPython every step in which an order may matter.
+        if explored.engine != "native" or explored.exploration.left_to_python:
+            untried = tuple(warn_of_untried_orders(declaration, *(x.abstract for x in refined.mappings)))
+            if (
+                untried
+                and options.engine == "auto"
+                and explored.engine == "python"
+                and not explored.not_native
+            ):
+                with suppress(QuorateError):
+                    return _check(
+                        declaration, evolve(options, engine="native"), start_meter, compare, trial, *given
+                    )
+            warnings += untried
     # With immutable types, the native engine warns of the same choice.
     reported = () if declaration.plain else {warning.code for warning in orders}
     warnings += tuple(warning for warning in explored.warnings if warning.code not in reported)
@@ -236,7 +255,21 @@ def _resumes_without_guards(options: CheckOptions, chosen: Selection) -> bool:
 
 
 def list_order_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
-    """Return a warning for each action whose choice depends on iteration order."""
+    """Return a warning for each action whose choice depends on an order that no engine varies.
+
+    In a plain spec, that is the order of a `Map`, of a frozenset of integers, or of a set of a sort's members.
+    """
+    parts = all_parts(declaration.state, *(each.type for each in declaration.constants))
+    is_fixed = (
+        isinstance(x, SortType | BagType) or (isinstance(x, MapType | SetType) and not x.mutable)
+        for x in parts
+    )
+    if (
+        declaration.plain
+        and not any(is_fixed)
+        and not sort_sizes(type(model := declaration.model), constants_of(model))
+    ):
+        return ()
     texts = (
         f"{choice}: the other choices are not explored. Make the choice a parameter of the action."
         for choice in order_dependent_choices(declaration)

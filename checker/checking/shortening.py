@@ -83,7 +83,7 @@ class Shortener:
 
     def _violates(self, before: State | None, state: State, fault: Fault | None) -> bool:
         """True if a search would report the property as violated in `state`, or by the step to it."""
-        steps = [] if before is None else [p for p in self._steps if fault is None or not p.is_refinement]
+        steps = [] if before is None else self._steps
         calls = [*((p, (state,)) for p in self._invariants), *((p, (before, state)) for p in steps)]
         if fault is not None:
             return fault.bound is not None and not all(holds_out_of_bounds(p, fault, *on) for p, on in calls)

@@ -6,19 +6,24 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import product
 from typing import Any
 
-from attrs import frozen
+from attrs import evolve, frozen
 
 from checker.checking.larger_instances import covers, list_sorts
 from checker.checking.lifted_bounds import Use
 from checker.frontend.counting import computes_majority, list_thresholds
 from checker.frontend.relaxed import list_provided, relaxed_constants
 from checker.lang.arithmetic import evaluate_condition
-from checker.lang.hints import Place, type_arguments
+from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, may_send_negatives
+from checker.lang.hints import Place, field_hints, type_arguments
 from checker.lang.model import Model, constants_of
+from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import N, NodeProtocol
 from checker.result.larger import Larger
 
 MAX_NODES = 5
+
+NEAR, MAX_RANGES = 10, 6
+"""Up to which size a number that handlers mention joins the usual ones, and how many others get runs of their own."""
 
 
 @frozen
@@ -28,6 +33,8 @@ class Setting:
     constants: Larger
     nodes: int
     is_meant: bool = True
+    numbers: Larger = ()
+    """Another range for the numbers in requests. Nodes may ignore all of those, so goals are not checked then."""
 
 
 def list_settings(
@@ -45,7 +52,34 @@ def list_settings(
         ),
         key=lambda each: (each.nodes, dict(each.constants).get("crashes", own["crashes"])),
     )
-    return [*settings, *(_scale(model, settings, uses, free) if size in free else ())]
+    others = [evolve(settings[0], numbers=numbers) for numbers in _list_ranges(model, free)]
+    return [*settings, *others, *(_scale(model, settings, uses, free) if size in free else ())]
+
+
+def _list_ranges(model: Model[Any], free: Collection[str]) -> Iterator[Larger]:
+    """Yield ranges for the numbers in requests: a wide one with a negative number, and one around each distant mention."""
+    cls, own, largest = type(model), constants_of(model), SAMPLE_CONSTANTS[int]
+    if not any(kind is int for _, _, kind in getattr(cls, SAMPLED, ())):
+        return
+    compared = [
+        own[name] for part in parts_of(cls) for name in field_hints(part.code) if type(own.get(name)) is int
+    ]
+    mentions = sorted(
+        {each for each in (*getattr(cls, MENTIONED), *compared) if type(each) is int},
+        key=lambda x: (abs(x), x),
+    )
+    near = [each for each in mentions if abs(each) <= NEAR]
+    ranges = [(min([0, *near]) - 1, max([own[largest], *(each + 1 for each in near)]))]
+    ranges += [(each - 1, each + 1) for each in mentions if each not in near][:MAX_RANGES]
+    for low, high in ranges:
+        least = low if SMALLEST_INT in free and may_send_negatives(model) else max(low, own[SMALLEST_INT])
+        changes = tuple(
+            (name, value)
+            for name, value in ((largest, high), (SMALLEST_INT, least))
+            if value != own[name] and name in free
+        )
+        if changes and least <= high and (largest in free or low <= own[SMALLEST_INT]):
+            yield changes
 
 
 def drop_bounds(larger: Larger, uses: Collection[str]) -> Larger:

@@ -41,7 +41,7 @@ MAX_SHORTENINGS = 4
 
 GROUP_HINT = "if these nodes need not make progress on their own, say which must: see `connected=` of `Goal`."
 GUARD_HINT = (
-    "if a guard only keeps the search finite, take its limit from a constant whose name begins with `max_`."
+    "if a guard only keeps the search finite, take its limit from a constant of the type `SearchBound[int]`."
 )
 
 

@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import define, evolve
 
-from checker.checking.larger_instances import covers, list_declared, list_free, raise_bounds
+from checker.checking.larger_instances import covers, list_declared, list_free, list_sorts, raise_bounds
 from checker.checking.lifted_bounds import Use, clamp, classify_constants, lift
 from checker.checking.recheck import format_constants
 from checker.checking.simulated_bounds import LIMITS, Bounds
@@ -25,7 +25,7 @@ from checker.checking.simulated_traces import Reporter, Unconfirmed
 from checker.engine.search.budget import INTERRUPTED
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
-from checker.engine.simulation.cluster import MAX_VALUES, RAISES, Instance, Violated
+from checker.engine.simulation.cluster import MAX_IN_FLIGHT, MAX_VALUES, RAISES, Instance, Violated
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
@@ -47,10 +47,10 @@ STEPS, SUSPICION = 40_000, 5
 SIMULATED = ("always", "step", "lemma")
 """The kinds of property that it checks, apart from goals."""
 
-WEIGHTS = {3: 4, 5: 4}
-"""How the budget is shared between the sizes. Any other size has the weight 1."""
+WEIGHTS, NUMBERS_WEIGHT = {3: 4, 5: 4}, 0.5
+"""How the budget is shared between the sizes, and each further range of numbers. Any other size has the weight 1."""
 
-MAX_CRASHES, MAX_SAMPLE = 9, 20
+MAX_CRASHES, MAX_REQUESTS, MAX_SAMPLE = 9, 9, 20
 
 Limits = Sequence[tuple[int, int]]
 
@@ -168,12 +168,25 @@ class Simulation:
             )
             text = f"the goal `{name}` was not checked. {reason}"
             diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
+        for name in self._goals:
+            if any(name in each.runs.flooded for each in self._subjects if each.setting.is_meant):
+                text = (
+                    f"the goal `{name}` may be violated. In some endings the nodes kept answering each other, until "
+                    f"over {MAX_IN_FLIGHT} more messages were in flight. Look for handlers that broadcast in reply to a broadcast."
+                )
+                diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
+            if any(name in each.runs.mismatched for each in self._subjects):
+                text = (
+                    f"the goal `{name}` counted a reply with another `id` than its request. If that field identifies "
+                    'a request, mark it `RequestId`, or write Goal.answers(matching="id").'
+                )
+                diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
         return diagnostics
 
     def list_attempts(self) -> list[WithLarger]:
         """Return what has been covered in each setting."""
         attempts = []
-        for each in (each for each in self._subjects if each.runs.instance.has_started):
+        for each in (x for x in self._subjects if x.runs.instance.has_started and not x.setting.numbers):
             sample = Sample(self._options.seed or 0, each.runs.count, each.runs.steps, 0, each.setting.nodes)
             attempts.append(WithLarger(each.setting.constants, "sampled", sample=sample))
         return attempts
@@ -200,9 +213,13 @@ class Simulation:
 
     def _start(self) -> None:
         """Prepare the runs of each setting that the model accepts."""
-        sizes = Counter(setting.nodes for setting in self._settings)
+        sizes = Counter(setting.nodes for setting in self._settings if not setting.numbers)
         self._subjects = [
-            _Subject(setting, WEIGHTS.get(setting.nodes, 1) / sizes[setting.nodes], *prepared)
+            _Subject(
+                setting,
+                NUMBERS_WEIGHT if setting.numbers else WEIGHTS.get(setting.nodes, 1) / sizes[setting.nodes],
+                *prepared,
+            )
             for setting in self._settings
             if (prepared := self._prepare(setting, LIMITS))
         ]
@@ -215,29 +232,33 @@ class Simulation:
 
     def _prepare(self, setting: Setting, limits: Limits) -> tuple[Runs, Limits] | None:
         """Return runs with the first of the limits that the model accepts, and the limits from there on."""
-        base: Any = raise_bounds(self._model, setting.constants)
-        uses = {name: use for name, use in self._bounds.uses.items() if name not in self._bounds.parameters}
+        base: Any = raise_bounds(self._model, (*setting.constants, *setting.numbers))
         for index, (state, requests) in enumerate(() if base is None else limits):
-            constants, model = lift(base, uses, state, requests), base
+            constants, model = lift(base, self._bounds.uses, state, requests), base
             if base.crashes and base.restarts and self._has_any_crashes:
                 constants["crashes"] = max(base.crashes, MAX_CRASHES)
             with suppress(SpecError, CallError):
                 for pair in clamp(base, constants).items():
                     model = raise_bounds(model, (pair,)) or model
-                return self._create_runs(model), limits[index:]
+                return self._create_runs(model, {} if setting.numbers else self._goals), limits[index:]
         return None
 
-    def _create_runs(self, model: Any) -> Runs:
+    def _create_runs(self, model: Any, goals: Mapping[str, Goal]) -> Runs:
         instance = self._instantiate(model)
         duplicating = not (model.fifo or model.duplicating) and raise_bounds(model, (("duplicating", True),))
         claimed = filter(self._is_claimed, instance.declaration.lemmas)
         lemmas = list(claimed) if self._options.properties is None else []
         samples = [(name, MAX_SAMPLE) for name in SAMPLE_CONSTANTS.values() if hasattr(model, name)]
-        if samples and self._goals and (richer := raise_bounds(model, tuple(samples))):
-            instance.spare_commands = self._instantiate(richer).list_commands()
-        return Runs(
-            instance, self._instantiate(duplicating) if duplicating else instance, self._goals, lemmas
-        )
+        data = {
+            name: getattr(model, name) + MAX_REQUESTS
+            for name, use in self._bounds.uses.items()
+            if use is Use.DATA and not list_sorts(type(model), name)
+        }
+        samples += clamp(model, data).items()
+        if samples and goals and (richer := raise_bounds(model, tuple(samples))):
+            with suppress(SpecError, CallError):
+                instance.spare_commands = self._instantiate(richer).list_commands()
+        return Runs(instance, self._instantiate(duplicating) if duplicating else instance, goals, lemmas)
 
     def _instantiate(self, model: Model[Any]) -> Instance:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))
@@ -263,7 +284,7 @@ class Simulation:
 
     def _take(self, subject: _Subject, *, is_suspect: bool) -> Violated | Stalled | None:
         """Take a run, and return its finding unless a bound has caused that."""
-        runs, seed = subject.runs, f"{self._options.seed or 0} {subject.setting.constants}"
+        runs, seed = subject.runs, f"{self._options.seed or 0} {self._settings.index(subject.setting)}"
         confine = runs.instance.declaration.guard.call
         with listing_at_most(MAX_VALUES):
             finding: Violated | Stalled | None = confine(partial(runs.take, is_suspect=is_suspect), seed)
@@ -306,23 +327,12 @@ class Simulation:
             self._diagnostics[name] = Diagnostic(WarningCode.BEHAVIOURS_ABANDONED, text)
             subject.is_done = True
             return None
-        constants, instance = dict(finding.constants), subject.runs.instance
-        guards = [
-            key
-            for key in constants
-            if self._bounds.uses.get(key) is Use.GUARD and isinstance(outcome, Violated)
-        ]
-        parameters = [
-            key
-            for key in guards
-            if not instance.declaration.guard.call(self._bounds.only_refuses, key, instance, outcome.trace)
-        ]
+        constants = dict(finding.constants)
         has_more_crashes = constants.get("crashes", 0) > self._get_declared(setting)["crashes"]
-        if parameters or has_more_crashes:
-            if not parameters and isinstance(finding.outcome, Result) and constants.keys() <= set(self._free):
+        if has_more_crashes:
+            if isinstance(finding.outcome, Result) and constants.keys() <= set(self._free):
                 self.with_more_crashes = finding.outcome
-            self._has_any_crashes &= not has_more_crashes
-            self._bounds.parameters.update(parameters)
+            self._has_any_crashes = False
             for each in self._subjects:
                 self._restart(each, each.limits)
         elif not constants.keys() <= set(self._free):

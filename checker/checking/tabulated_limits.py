@@ -16,6 +16,7 @@ from checker.engine.asyncio.step import format_duration
 from checker.engine.asyncio.tables import Tables
 from checker.engine.reference.clocks import CLOCK, find_services
 from checker.frontend.display.process_view import format_place
+from checker.frontend.orders import BUILT_SET
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.frontend.processes import REQUESTED
 from checker.lang import source
@@ -71,11 +72,12 @@ def list_warnings(tabulation: Tabulation, exploration: Exploration) -> Iterator[
     """Yield the limits that can hide a bug."""
     tables = tabulation.tables
     context, mover = tables.context, tables.mover
-    for obstacle in tabulation.obstacles if context.has_sampled_order else ():
+    for obstacle in tabulation.obstacles:
         is_reported = any(
             each.code is WarningCode.ORDER_DEPENDENT_CHOICE for each in context.warnings.values()
         )
-        if obstacle.code == "action/order-dependent" and obstacle.at and not is_reported:
+        is_sampled = context.has_sampled_order or obstacle.what.endswith(BUILT_SET)
+        if obstacle.code == "action/order-dependent" and obstacle.at and is_sampled and not is_reported:
             context.warn_of_order(obstacle.at)  # the lowered model has tried more orders, and one differed
     yield from context.warnings.values()
     yield from (Diagnostic(WarningCode.MODEL_LIMIT, text) for text in context.statics.limits)

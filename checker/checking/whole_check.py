@@ -19,6 +19,7 @@ from checker.frontend.declared import Declaration
 from checker.lang.cluster import Cluster
 from checker.lang.goals import Goal, list_applicable_goals, list_goals
 from checker.lang.model import Model
+from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Result
 
 
@@ -38,8 +39,24 @@ def check_with_recheck(
     if options.unbounded_network:
         from checker.checking.unbounded import check_with_unbounded_network
 
-        return flag_unexpected_pass(check_with_unbounded_network(model, options, check_bounded), model)
-    return flag_unexpected_pass(check_bounded(model, options, before_recheck=before_recheck), model)
+        result = check_with_unbounded_network(model, options, check_bounded)
+    else:
+        result = check_bounded(model, options, before_recheck=before_recheck)
+    return flag_unexpected_pass(_warn_of_skipped_goals(result, goals), model)
+
+
+def _warn_of_skipped_goals(result: Result, goals: Collection[str]) -> Result:
+    """Add a warning to a pass if the simulator has not run, or was interrupted."""
+    checked = {prop.name for prop in (*result.properties, *result.goals)}
+    if not result.holds or not (skipped := [name for name in goals if name not in checked]):
+        return result
+    text = (
+        f"the {'goals' if skipped[1:] else 'goal'} {', '.join(f'`{name}`' for name in skipped)} "
+        f"{'were' if skipped[1:] else 'was'} not checked. Only the recheck does that, and it did not finish or did not "
+        "run. In Python, pass larger_bounds=True. To skip goals, use --no-temporal (temporal=False)."
+    )
+    warning = Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=skipped[0])
+    return evolve(result, notes=(*result.notes, warning), warnings=(*result.warnings, warning))
 
 
 def _select_goals(

@@ -26,7 +26,7 @@ from checker.compiler.displays import (
     compile_set_display,
     reject_generator,
 )
-from checker.compiler.errors import type_mismatch
+from checker.compiler.errors import subset_error, type_mismatch
 from checker.compiler.expressions import (
     compile_attribute,
     compile_bool_op,
@@ -121,6 +121,14 @@ class ModelCompiler:
                 self.unit.types.check_class(part)
         for name, type_ in declaration.state.fields:
             with errors.collect():
+                if any(isinstance(part, SeqType) and part.is_dict for part in all_parts(type_)):
+                    raise subset_error(
+                        "subset/order",
+                        f"the spec depends on the order of a dict in `{name}`",
+                        "Generated code and proofs store a dict without its order.",
+                        "Keep the order in a list, or iterate over sorted(...).",
+                        locations.at_field(python_class(declaration.state.cls), name),
+                    )
                 self.unit.types.check_keys(
                     type_, locations.at_field(python_class(declaration.state.cls), name)
                 )

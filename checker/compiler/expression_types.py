@@ -45,6 +45,10 @@ class ExpressionTypes:
         """True if an expression was compiled."""
         return _position(file, node) in self._types
 
+    def list_types(self, file: str, node: ast.expr) -> list[FiniteType]:
+        """Return the types that an expression had, with unions split."""
+        return self._types.get(_position(file, node), [])
+
     def is_scalar(self, file: str, node: ast.expr) -> bool:
         """True if an expression is known to be a number, a string, a bool, None or a member of an Enum."""
         return self._tracks_identities and self._all(

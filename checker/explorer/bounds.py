@@ -63,7 +63,7 @@ def lift_bounds(model: Model[Any], chosen: Collection[str]) -> dict[str, int]:
     for name in used:  # the list grows
         used += {each for key, f in methods if key == name for each in names_in(f.__code__)} - {*used}
     free = [name for name in constants_of(model) if name not in chosen]
-    uses = {name: use for name, use in classify_constants(model, free).items() if use is not Use.GUARD}
+    uses = classify_constants(model, free)
     uses = {name: use for name, use in uses.items() if use is not Use.STATE or name not in used}
     has_ids = any(use is Use.REQUESTS and name != "requests" for name, use in uses.items())
     bounds = lift(model, uses, UNBOUNDED, LISTED if has_ids else UNBOUNDED)

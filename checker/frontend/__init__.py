@@ -8,7 +8,7 @@
     walker         everything that a function can reach; `methods` resolves calls on the model exactly
     owners         whether code is the user's
     inference      the approximate type of an expression
-    order_free     whether an expression discards the order of a set or dict
+    orders         runs a call in every order of its sets and dicts; `built_sets` adds those that are not in the state
     equivalence    whether code means the same in two versions
 
 Lint, purity, symmetry, `diff` and the verdict cache are rules on top of these modules.

@@ -9,35 +9,38 @@ from __future__ import annotations
 
 import copy
 import sys
+from collections import Counter
 from collections.abc import Callable, Collection, Hashable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from enum import Enum
 from functools import cached_property, partial, wraps
 from typing import Any, TypeVar, cast
 
 from checker.frontend import misuse
 from checker.frontend.atomic import call_atomic
+from checker.frontend.built_sets import BuiltSets
 from checker.frontend.confinement.guard import Guard
 from checker.frontend.drafts import Draft, Drafts, View
 from checker.frontend.lowering.lowered import GUARD, lowering_of
 from checker.frontend.lowering.support import Inexact
 from checker.frontend.memo import MISSING, Calls, Memo
+from checker.frontend.orders import BEFORE_COMPILING, FEW, MAX_ORDERS, MAX_RUNS, Choice, Order
 from checker.frontend.parameters import Parameter
 from checker.frontend.references import is_hashable
 from checker.frontend.touched_fields import find_touched_fields
 from checker.frontend.walker import contents
 from checker.lang import source
 from checker.lang.cluster import Cluster
-from checker.lang.errors import SpecError
+from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import Freezing, Misfit, freeze, thaw
 from checker.lang.guesses import Guesses, Outgrown
 from checker.lang.model import Model, constants_of
 from checker.lang.node_steps import STEPS, accept_step, copy_value, without_order
 from checker.lang.plain import has_mutable_part, is_mutable_value, python_class
 from checker.lang.resolve import Resolver
-from checker.lang.thawed import OTHER_ORDERS, SWAPS, Arrange, Iteration, Site, rotate, seal
+from checker.lang.thawed import Iteration, seal
 from checker.lang.type_parts import all_parts
-from checker.lang.types import FiniteType, MapType, RecordType, SetType
+from checker.lang.types import FiniteType, RecordType, SetType
 from checker.lang.values import Map, order
 from checker.lang.wrappers import as_written, mark_adapted, with_methods
 
@@ -56,8 +59,8 @@ class Adapter:
 
     Unless `plain`, the two are the same, and the adapter only widens guessed bounds. `guesses` is true if
     any type is guessed or inferred. `sharing_step` is the first function that has left one object in two places,
-    one of which may be a global or a constant. `sampled_sites` are the places that have iterated over more than three
-    items, which are not tried in every order, each with the function that was called.
+    one of which may be a global or a constant. `undecided` has each function with too many orders to try, and
+    where it iterates.
     """
 
     def __init__(
@@ -76,9 +79,9 @@ class Adapter:
         self._lowering = lowering_of(model)
         self._may_widen = True
         self.sharing_step: Function | None = None
-        self.sampled_sites: dict[tuple[Function, Site], None] = {}
+        self.undecided: dict[Function, Location | None] = {}
+        self._long_runs = Counter[Function]()
         self.memo = Memo()
-        self._replayed: Collection[Function] = ()
         self._is_probing = self._has_mutable_parameter = False
         self._excesses, self._generation = 0, guard.generation
         self._handlers: dict[str, Function] = {}
@@ -126,11 +129,6 @@ class Adapter:
             yield
         finally:
             self._is_probing = before
-
-    def set_replayed(self, functions: Collection[Function]) -> None:
-        """Let functions that are compared with Python in every behaviour rely on two dicts having the same order."""
-        self._replayed = functions
-        self.memo.clear()
 
     # -- values --
 
@@ -397,8 +395,7 @@ class Adapter:
         self, calls: Calls, key: Hashable, attempt: Function, model: Any, frozen: Sequence[Any]
     ) -> Any:
         """Return the result of a call: from the memo, from one run, or from runs under all guards."""
-        is_traced = sys.gettrace() is not None or sys.getprofile() is not None  # as when an error is located
-        if is_traced or model is not self._model or self._guard.has_seen_change:
+        if _is_traced() or model is not self._model or self._guard.has_seen_change:
             if self._is_probing:
                 return attempt(model, frozen, None)
             return self._run_guarded(calls, attempt, model, frozen)[0]
@@ -446,25 +443,50 @@ class Adapter:
     def _compare_orders(
         self, function: Function, state: Any, attempt: Callable[[Iteration], T]
     ) -> tuple[T, int]:
-        def is_tied(kind: FiniteType) -> bool:
-            return self._is_tied(kind) or (isinstance(kind, MapType) and function in self._replayed)
+        def run(order: Order) -> tuple[T | None, Exception | None]:
+            try:
+                with nullcontext() if _is_traced() else self._built_sets.watched_by(order):
+                    return attempt(order), None
+            except Exception as error:  # no state may have this order of a dict, so the others count too
+                return None, error
 
-        first = Iteration(is_tied=is_tied)
-        result = attempt(first)
-        self._guard.compare(function, lambda: attempt(Iteration(is_tied=is_tied)), result)
-        sites = list(first.sites)
-        self.sampled_sites.update(((function, site), None) for site in sites if first.sites[site] > 3)
-        orders = list(_other_orders(first)) if sites else []
-        for arrange, parts in orders:
-            if attempt(Iteration(arrange, only_in=parts, is_tied=is_tied)) == result:
-                continue
-            for site in sites:
-                with suppress(Exception):
-                    if attempt(Iteration(arrange, site)) != result:
-                        sites = [site]
-                        break
-            raise misuse.order_dependent(function, source.at_instruction(*sites[0]), state)
-        return result, 1 + len(orders)
+        order, runs = Order(self._is_tied), 1
+        result, error = run(order)
+        if error is None:
+            self._guard.compare(function, lambda: run(Order(self._is_tied))[0], result)
+        while script := order.advance():
+            cause, orders = order.choices[len(script) - 1], max(runs + 1, order.estimate_orders())
+            if orders > BEFORE_COMPILING and error is None and self.memo.is_pure(function):
+                break
+            is_spent = function in self.undecided or self._long_runs[function] > MAX_RUNS
+            if is_last := orders > (FEW if is_spent else MAX_ORDERS):
+                cause = max(order.choices, key=lambda choice: choice.width)
+                self.undecided.setdefault(function, cause.at)
+            order, runs = Order(self._is_tied, () if is_last else script, is_reversed=is_last), runs + 1
+            self._long_runs[function] += orders > FEW
+            other, other_error = run(order)
+            if other != result or type(other_error) is not type(error):
+                self._keep_order(order.choices if is_last else [cause])
+                raise (
+                    error
+                    or other_error
+                    or misuse.order_dependent(function, cause.collection, cause.at, state)
+                )
+            if is_last:
+                break
+        if error is not None:
+            raise error
+        return cast(T, result), runs
+
+    def _keep_order(self, causes: Sequence[Choice]) -> None:
+        """Raise Outgrown if one is the order of a dict. Lowered processes are run as coroutines instead."""
+        for cause in causes if self._may_widen and self._lowering is None else ():
+            if cause.kind is not None:
+                self._types.keep_order(cause.kind)
+
+    @cached_property
+    def _built_sets(self) -> BuiltSets:
+        return BuiltSets(self._guard.statics.objects.values())
 
     @cached_property
     def _is_tied(self) -> Callable[[FiniteType], bool]:
@@ -603,29 +625,16 @@ def _entries(value: Any, part: str) -> Iterator[tuple[Any, Any]]:
         yield from enumerate(value)
 
 
-def _other_orders(first: Iteration) -> Iterator[tuple[Arrange, set[int] | None]]:
-    """Yield the orders to compare with the first one, each with the parts that it applies to, or None for all."""
-    largest = max(first.sites.values())
-    for arrange in OTHER_ORDERS[: 1 if largest == 2 else largest]:  # two items have only one other order
-        yield arrange, None
-    for steps in range(2, largest - 1):  # the other rotations, so that each item comes first and last
-        yield partial(rotate, steps), None
-    if any(part.size > 2 for part in first.parts):
-        yield from ((arrange, None) for arrange in SWAPS)
-    # Any two numbers differ in some bit, so any two collections get opposite orders. The tied ones are number 0.
-    read = dict(enumerate((index for index, part in enumerate(first.parts) if part.size), bool(first.size)))
-    for bit in range(max(read, default=0).bit_length()):
-        yield OTHER_ORDERS[0], {index for number, index in read.items() if number >> bit & 1}
+def _is_traced() -> bool:
+    """True while a tool follows the spec's own code, as when an error is located."""
+    return sys.gettrace() is not None or sys.getprofile() is not None
 
 
 def _finish_unwatched(iteration: Iteration | None, finish: Function, *arguments: Any) -> Any:
     """Convert a result. That may iterate over it, which is not the spec's doing."""
-    if iteration is None:
-        return finish(*arguments)
-    sites = dict(iteration.sites)
-    result = finish(*arguments)
-    iteration.sites = sites
-    return result
+    if iteration is not None:
+        iteration.is_paused = True
+    return finish(*arguments)
 
 
 def _has_changed(kind: FiniteType, value: Any, frozen: Any) -> bool:

@@ -66,6 +66,10 @@ class Memo:
         if is_due and calls.is_pure is None and self.shows_pure is not None:
             calls.is_pure = self.shows_pure(calls.function)
 
+    def is_pure(self, function: Callable[..., Any]) -> bool:
+        """Ask the compiler at once. It remembers its answers."""
+        return self.shows_pure is not None and self.shows_pure(function)
+
     def distrust_compiler(self) -> None:
         """Guard every function from now on."""
         self.shows_pure = lambda _: False

@@ -11,7 +11,7 @@ from typing import Any
 from checker.frontend.lowering.lowered import GUARD
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
-from checker.lang.errors import Location, Problem, SpecError
+from checker.lang.errors import Location, MisuseError, Problem
 from checker.lang.freezing import HeldTwice, Misfit, UnknownField
 from checker.lang.introspection import own_annotations
 from checker.lang.model import ROLE
@@ -20,10 +20,6 @@ from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
 
 Function = Callable[..., Any]
-
-
-class MisuseError(SpecError):
-    """A wrapper has found a mistake in the function that it wraps. Engines pass this error on unchanged."""
 
 
 def _error(code: str, what: str, why: str, instead: str, at: Location | None, state: Any) -> MisuseError:
@@ -303,15 +299,15 @@ def changed_state(function: Function, state: Any) -> MisuseError:
     )
 
 
-def order_dependent(function: Function, at: Location, state: Any) -> MisuseError:
+def order_dependent(function: Function, collection: str, at: Location | None, state: Any) -> MisuseError:
     """Return the error for a function whose result depends on the order of a dict or set, iterated `at`."""
     return _error(
         "action/order-dependent",
-        f"the result of {_describe(function)} depends on the order of a dict or set",
+        f"the result of {_describe(function)} depends on the order of {collection}",
         "That order is not part of the state, so the other orders would not be explored.",
         "Iterate over sorted(...), or keep the order in a list. To explore every choice, use a parameter with "
         "one_of(...) in an action, and choose(...) or any_order(...) in a process.",
-        at if is_spec_file(at.file) else source.at_function(function),
+        at if at and is_spec_file(at.file) else source.at_function(function),
         state,
     )
 

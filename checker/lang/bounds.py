@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeVar
 
 from attrs import frozen
 
+from checker.lang.introspection import own_annotations
+
 T = TypeVar("T")
 
 Bound = int | str
@@ -136,8 +138,16 @@ class NamesRequest:
     """The marker of `RequestId`."""
 
 
+@frozen
+class BoundsSearch:
+    """The marker of `SearchBound`."""
+
+
 SAMPLED = "__quorate_sampled__"
 """The attribute of a model that lists the fields of its requests that have no bounds, as (class, name, type)."""
+
+MENTIONED = "__quorate_mentioned__"
+"""The attribute of such a model that holds the strings and numbers which its nodes compare values with."""
 
 SMALLEST_INT = "smallest_int"
 SAMPLE_CONSTANTS: dict[type[Any], str] = {int: "largest_int", str: "strings"}
@@ -145,6 +155,12 @@ SAMPLE_CONSTANTS: dict[type[Any], str] = {int: "largest_int", str: "strings"}
 
 RequestId = Annotated[T, NamesRequest()]
 """Marks the integer field that a command and its reply share: `id: RequestId[Id]`. A running node fills it in."""
+
+SearchBound = Annotated[T, BoundsSearch()]
+"""Marks a constant that only keeps the search finite, so that a check may raise it: `max_term: SearchBound[int] = 2`.
+
+A constant that a type names, as in `Between(0, "max_term")`, needs no marker.
+"""
 
 Durable = Annotated[T, Durability(durable=True)]
 """Marks a field as kept on stable storage, so that it survives a crash: `Durable[Term]`."""
@@ -163,3 +179,11 @@ else:
 
         def __class_getitem__(cls, sort: Any) -> Any:
             return Annotated[int, SizeOf(sort)]
+
+
+def may_send_negatives(model: Any) -> bool:
+    """True if requests have an `int` without bounds, and neither the model's class nor the user has set its least value."""
+    is_declared = any(
+        SMALLEST_INT in own_annotations(base) and SAMPLED not in vars(base) for base in type(model).__mro__
+    )
+    return getattr(model, SMALLEST_INT, None) == 0 and not is_declared

@@ -104,7 +104,7 @@ class Cluster(NodeProtocol[N, S, M, T, C, R], Model[World[N, S, M, T, R, H]], Ge
         return cast(H, None)
 
     def remember(self, history: H, me: N, before: S, after: S) -> H:
-        """Return the history variable after node `me` takes a step. Only properties read the history."""
+        """Return the history variable after node `me` takes a step. A crash is no step. Only properties read it."""
         return history
 
     # -- initial states --

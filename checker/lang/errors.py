@@ -121,6 +121,10 @@ class SpecError(QuorateError):
     """A mistake in the spec. Fix the source line that the message shows."""
 
 
+class MisuseError(SpecError):
+    """A wrapper has found a mistake in the function that it wraps. Engines pass this error on unchanged."""
+
+
 class CallError(QuorateError):
     """An invalid call, such as an unknown name or a value out of bounds. Change the arguments."""
 

@@ -13,7 +13,7 @@ from itertools import product
 from types import FrameType
 from typing import Annotated, Any, TypeVar, get_args, get_origin
 
-from checker.lang.bounds import SAMPLED
+from checker.lang.bounds import MENTIONED, SAMPLED
 from checker.lang.hints import (
     Given,
     all_type_arguments,
@@ -120,6 +120,7 @@ class RecordSubstitutions:
     def __init__(self, cls: type[Any]):
         self._cls = cls
         self.sampled = {(record, name) for record, name, _ in getattr(cls, SAMPLED, ())}
+        self.strings = [value for value in getattr(cls, MENTIONED, ()) if type(value) is str]
         self._levels = [
             owner for owner in reversed(cls.__mro__) if any(True for _ in _find_extensions(cls, owner))
         ]

@@ -6,11 +6,14 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property
 from itertools import filterfalse
-from typing import Any
+from typing import Any, cast
 
+from checker.lang import source
+from checker.lang.errors import MisuseError
+from checker.lang.introspection import is_named_tuple
 from checker.lang.plain import (
     ABSENT,
     Text,
@@ -33,6 +36,7 @@ from checker.lang.thawed import (
     members_of,
     seal,
 )
+from checker.lang.type_parts import all_parts
 from checker.lang.types import (
     VALUE_CLASSES,
     BagType,
@@ -273,7 +277,39 @@ def _tuple(kind: TupleType) -> tuple[Thaw, Freeze]:
     return restore, convert
 
 
+def _ordered_dict(kind: SeqType) -> tuple[Thaw, Freeze]:
+    key_type, value_type = cast(TupleType, kind.item).items
+    thaw_key, freeze_key, part = _thaw_member(key_type), _converter(key_type).freeze, _converter(value_type)
+
+    def restore(pairs: Any, iteration: Iteration) -> Any:
+        return {thaw_key(key, iteration): part.thaw(item, iteration) for key, item in pairs}
+
+    def convert(value: Any, freezing: Freezing) -> Any:
+        if class_of(value) is not dict:
+            raise Misfit(value, describe(kind))
+        freezing.hold(value)
+        if isinstance(value, Each):
+            value = {
+                thaw_key(key, Iteration()): copy.deepcopy(value.value) for key in key_type.members()
+            } | dict(dict.items(value))
+        # The dict may come from a field without an order, which must then get one too.
+        iteration = getattr(value, "iteration", None) or Iteration()
+        was_paused, iteration.is_paused = iteration.is_paused, False
+        pairs, iteration.is_paused = list(value.items()), was_paused
+        return tuple(
+            (
+                _part(freeze_key, key, freezing, "[key {!r}]", key),
+                _part(part.freeze, item, freezing, "[{!r}]", key),
+            )
+            for key, item in pairs
+        )
+
+    return restore, convert
+
+
 def _sequence(kind: SeqType) -> tuple[Thaw, Freeze]:
+    if kind.is_dict:
+        return _ordered_dict(kind)
     part, cls = _converter(kind.item), _classes(kind)[1]
 
     def convert(value: Any, freezing: Freezing) -> Any:
@@ -291,14 +327,16 @@ def _sequence(kind: SeqType) -> tuple[Thaw, Freeze]:
 
 def _set(kind: SetType) -> tuple[Thaw, Freeze]:
     thaw_item, freeze_item = _thaw_member(kind.item), _converter(kind.item).freeze
-    cls = ThawedSet if kind.mutable else ThawedFrozenSet
+    cls, has_named_tuples = ThawedSet if kind.mutable else ThawedFrozenSet, _has_named_tuples(kind)
 
     def restore(value: Any, iteration: Iteration) -> Any:
         items = value if thaw_item is _unchanged else [thaw_item(item, iteration) for item in value]
+        if has_named_tuples:
+            _require_distinct(items)
         if not iteration.is_watched:
             return set(items) if kind.mutable else frozenset(items)
         members = cls(items)
-        members.iteration = iteration.split(kind) if kind.mutable and len(members) > 1 else iteration
+        members.iteration, members.identity = iteration, iteration.identify(kind)
         return members
 
     def convert(value: Any, freezing: Freezing) -> Any:
@@ -317,11 +355,35 @@ def _set(kind: SetType) -> tuple[Thaw, Freeze]:
     return restore, convert
 
 
+def _has_named_tuples(kind: FiniteType) -> bool:
+    return any(
+        isinstance(part, RecordType) and is_named_tuple(python_class(part.cls)) for part in all_parts(kind)
+    )
+
+
+def _require_distinct(items: Iterable[Any]) -> None:
+    """Raise MisuseError if Python would merge two members, as it may among the replies or the messages in flight."""
+    seen: dict[Any, Any] = {}
+    for item in items:
+        if (other := seen.setdefault(item, item)) is not item:
+            raise MisuseError(
+                "type/ambiguous-union",
+                f"{other!r} and {item!r} are equal in Python, so a set that holds both would lose one",
+                why="A NamedTuple is compared as a tuple, without regard to its class.",
+                instead="Write these classes with @dataclass(frozen=True).",
+                at=source.at_class(type(getattr(item, "message", item))),
+            )
+
+
 def _bag(kind: BagType) -> tuple[Thaw, Freeze]:
     thaw_item, freeze_item = _thaw_member(kind.item), _converter(kind.item).freeze
+    has_named_tuples = _has_named_tuples(kind)
 
     def restore(value: Any, iteration: Iteration) -> Any:
-        return Bag.of_counts({thaw_item(item, iteration): value[item] for item in sorted(value, key=order)})
+        counts = [(thaw_item(item, iteration), value[item]) for item in sorted(value, key=order)]
+        if has_named_tuples:
+            _require_distinct([item for item, _ in counts])
+        return Bag.of_counts(dict(counts))
 
     def convert(value: Any, freezing: Freezing) -> Any:
         if type(value) is not Bag:
@@ -351,10 +413,9 @@ def _map(kind: MapType) -> tuple[Thaw, Freeze]:
             return Map(entries)
         if not iteration.is_watched:
             return dict(entries)
-        if partial and len(entries) > 1:  # a dict with all its keys has the order of their type
-            iteration = iteration.split(kind)
-        table = ThawedDict(entries if iteration.only_at else iteration.arrange(entries))
-        table.iteration = iteration
+        table = ThawedDict(entries)
+        table.iteration, table.identity, table.kind = iteration, iteration.identify(kind), kind
+        table.unordered = [key for key, _ in entries]
         return table
 
     def convert(value: Any, freezing: Freezing) -> Any:
@@ -414,6 +475,8 @@ def _classes(kind: FiniteType) -> tuple[type[Any], type[Any]]:
     """Return the classes of the frozen values and of the Python values of a type that is not a union."""
     if isinstance(kind, RecordType | EnumType | SortType):
         return kind.cls, str if is_text(kind) else python_class(kind.cls)
+    if isinstance(kind, SeqType) and kind.is_dict:
+        return tuple, dict
     cls = VALUE_CLASSES[type(kind)]
     return cls, _MUTABLE_CLASSES[cls] if is_mutable(kind) else cls
 

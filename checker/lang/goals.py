@@ -32,6 +32,7 @@ class Goal:
     connected: Connected
     requests: tuple[Any, ...] = ()
     everywhere: bool = False
+    matching: str | None = None
 
     @staticmethod
     def answers(
@@ -39,9 +40,14 @@ class Goal:
         where: Callable[..., bool] | None = None,
         everywhere: bool = False,
         connected: Connected = "majority",
+        matching: str | None = None,
     ) -> Goal:
-        """A new request of each type gets a reply that satisfies `where`: at some node, or else `everywhere`."""
-        return Goal("answers", where and _require(where, "reply"), connected, requests, everywhere)
+        """A new request of each type gets a reply that satisfies `where`: at some node, or else `everywhere`.
+
+        The reply comes from the node that was asked. It has the request's `RequestId` or, if clients choose their own
+        ids, the same value in the field that `matching` names.
+        """
+        return Goal("answers", where and _require(where, "reply"), connected, requests, everywhere, matching)
 
     @staticmethod
     def grows(number: Callable[..., Any], *requests: type[Any], connected: Connected = "majority") -> Goal:
@@ -103,11 +109,12 @@ def list_applicable_goals(model: Any) -> dict[str, Goal]:
 
 
 @memoize
-def find_id_field(cls: type[Any]) -> str | None:
-    """Return the field that identifies a request or its reply: the one marked `RequestId`, or else `id`."""
+def find_id_field(model: type[Any], cls: type[Any]) -> str | None:
+    """Return the field that identifies a request or its reply: the one marked `RequestId`, or named by a goal."""
     hints = field_hints(cls) if record_fields(cls) else {}
-    marked = (name for name, hint in hints.items() if NamesRequest() in getattr(hint, "__metadata__", ()))
-    return next(marked, "id" if "id" in hints else None)
+    marked = [name for name, hint in hints.items() if NamesRequest() in getattr(hint, "__metadata__", ())]
+    goals = (value for base in model.__mro__ for value in vars(base).values() if isinstance(value, Goal))
+    return next(iter(marked or [goal.matching for goal in goals if goal.matching in hints]), None)
 
 
 @memoize

@@ -52,6 +52,9 @@ MAX_NESTING = 24
 ITEM, VALUE = "item", "value"
 """The parts of a collection: what iterating over it yields, and the values of a dict. Tuples also have positions."""
 
+ORDER = "order"
+"""The summary of a dict has this part once the spec has observed the order of its keys."""
+
 ALIASES: dict[tuple[Any, str], Callable[[Guesses], Observed]] = {}
 """The fields whose values move to and from another place, with the summary that they share."""
 
@@ -69,6 +72,11 @@ class Observed:
     def part(self, name: str | int) -> Observed:
         """Return the summary of a part of these values."""
         return self._parts.get(name) or self._parts.setdefault(name, Observed())
+
+    @property
+    def is_ordered(self) -> bool:
+        """True for a dict whose order the state must keep."""
+        return ORDER in self._parts
 
     def absorb(self, other: Observed) -> None:
         """Add another summary."""

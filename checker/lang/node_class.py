@@ -15,11 +15,11 @@ pure handlers of a `NodeProtocol`.
 from __future__ import annotations
 
 import dataclasses
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from collections.abc import Set as AbstractSet
 from copy import deepcopy
 from functools import partial
-from inspect import isfunction
+from inspect import Parameter, isfunction
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NoReturn, TypeVar, get_origin
 
 from attrs import frozen
@@ -164,8 +164,9 @@ class BaseNode:
 
     def multicast(self, group: set[NodeId] | frozenset[NodeId], message: object) -> None:
         """Send a message to each node of a set."""
-        self._require_handler(group, message)
-        self._effects.extend([Send(to, copy_value(message)) for to in group])
+        receivers = frozenset(group)  # a generator can be read only once
+        self._require_handler(receivers, message)
+        self._effects.extend([Send(to, copy_value(message)) for to in receivers])
 
     def reply(self, value: object) -> None:
         """Answer a client."""
@@ -308,10 +309,17 @@ _SIGNATURES = {
 def _read_handler(cls: type[BaseNode], name: str, kind: EventKind) -> Handler:
     method = getattr(cls, name)
     declared = signature(method).parameters.values() if isfunction(method) else ()
-    parameters = [each.name for each in declared if each.default is each.empty][1:]
-    hint = readable_hints(method).get(parameters[0]) if parameters else None
+    hints = readable_hints(method) if declared else {}
+    parameters = [
+        each.name
+        for position, each in enumerate(declared)
+        if each.default is each.empty or (kind == "message" and position == 2 and _may_be_sender(each, hints))
+    ][1:]
+    hint = hints.get(parameters[0]) if parameters else None
     types = () if hint is None else members(hint)
-    if len(parameters) not in {"message": (1, 2), "request": (1,), "timer": (0,)}[kind] or not declared:
+    is_positional = all(each.kind is not each.KEYWORD_ONLY for each in declared if each.name in parameters)
+    counts = {"message": (1, 2), "request": (1,), "timer": (0,)}[kind]
+    if len(parameters) not in counts or not declared or not is_positional:
         problem = "has the wrong parameters"
     elif parameters and not (types and all(map(is_record_class, types))):
         problem = f"does not name the class of its {kind}"
@@ -325,6 +333,11 @@ def _read_handler(cls: type[BaseNode], name: str, kind: EventKind) -> Handler:
         f"Write def {name}({_SIGNATURES[kind]}){ending}",
         source.at_function(method) or source.at_class(cls),
     )
+
+
+def _may_be_sender(parameter: Parameter, hints: Mapping[str, Any]) -> bool:
+    """True if a parameter with a default takes a node. Any other only serves the methods that call the handler."""
+    return NodeId in members(hints[parameter.name]) if parameter.name in hints else parameter.default is None
 
 
 def handled_types(cls: type[BaseNode], kind: EventKind) -> Iterator[type[Any]]:

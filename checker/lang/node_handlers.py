@@ -26,10 +26,11 @@ from typing import Annotated, Any, Literal, Union, get_args
 from attrs import field, frozen
 
 from checker.lang import records, source
-from checker.lang.bounds import SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, Between, MaxLen, Size
+from checker.lang.bounds import MENTIONED, SAMPLE_CONSTANTS, SAMPLED, SMALLEST_INT, Between, MaxLen, Size
 from checker.lang.cluster import Cluster
 from checker.lang.hints import durability, field_hints, members, type_arguments
 from checker.lang.introspection import own_annotations, set_annotations
+from checker.lang.mentions import list_mentions
 from checker.lang.model import initial, lemma, one_of, subset_of
 from checker.lang.node_class import (
     IS_ORDERING,
@@ -200,6 +201,8 @@ class _Generator:
     def _declare_constants(self, requests: Sequence[type[Any]]) -> Iterator[str]:
         sampled = list(unbounded_fields(requests))
         yield f"{SAMPLED} = {self._name(tuple(sampled))}"
+        mentions = list_mentions([part.code for part in self._parts]) if sampled else frozenset()
+        yield f"{MENTIONED} = {self._name(mentions)}"
         constants = {"nodes": (Size[NodeId], 3), **self._constants}
         constants |= {name: declared for _, _, kind in sampled for name, declared in _SAMPLES[kind].items()}
         for name, (hint, default) in constants.items():

@@ -35,11 +35,19 @@ from attrs import evolve, frozen
 
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound
-from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, Between, Capacity, MaxCount, MaxLen
+from checker.lang.bounds import (
+    SAMPLE_CONSTANTS,
+    SMALLEST_INT,
+    Between,
+    Capacity,
+    MaxCount,
+    MaxLen,
+    NamesRequest,
+)
 from checker.lang.errors import MANUAL, Errors, Location, SpecError, plural
 from checker.lang.extensions import RecordSubstitutions
 from checker.lang.freezing import describe
-from checker.lang.guesses import ITEM, VALUE, Guesses, Observed, Outgrown
+from checker.lang.guesses import ITEM, ORDER, VALUE, Guesses, Observed, Outgrown
 from checker.lang.hints import Place, field_hint, memoize, substitute, type_arguments_of
 from checker.lang.introspection import is_plain_class, own_annotations
 from checker.lang.plain import (
@@ -137,6 +145,7 @@ class Resolver:
         self._open: list[Any] = []
         self._errors: list[SpecError] = []
         self._resolved: list[tuple[Any, _Use, FiniteType]] = []
+        self._dicts: list[tuple[MapType, Observed | None]] = []
         self._version = -1 if guesses is None else guesses.version
 
     def resolve(
@@ -188,6 +197,14 @@ class Resolver:
         if not self.is_current():
             self.guesses.needs_probe, self.guesses.frontier = True, frontier
             raise Outgrown(self.guesses)
+
+    def keep_order(self, kind: FiniteType) -> None:
+        """Store the order of the dicts of a type from now on. Raises Outgrown, unless that is impossible."""
+        for other, seen in self._dicts:
+            if other is kind and seen is not None and self.guesses is not None:
+                seen.part(ORDER)
+                self.guesses.version += 1
+                raise Outgrown(self.guesses)
 
     def _or_nothing(self, hint: Any, use: _Use) -> FiniteType:
         try:
@@ -277,7 +294,10 @@ class Resolver:
         place = use.place
         bounds = [mark for mark in marks if isinstance(mark, Between)]
         if use.sampled and use.enumerated and not bounds:  # a node may store or send larger numbers
-            bounds = [Between(self._constants[SMALLEST_INT], SAMPLE_CONSTANTS[int])]
+            smallest = self._constants[SMALLEST_INT]
+            bounds = [
+                Between(max(smallest, 0) if NamesRequest() in marks else smallest, SAMPLE_CONSTANTS[int])
+            ]
         if bounds:
             low = max(evaluate_bound(mark.low, self._constants, place) for mark in bounds)
             high = min(evaluate_bound(mark.high, self._constants, place) for mark in bounds)
@@ -301,7 +321,8 @@ class Resolver:
 
     def _text(self, use: _Use) -> EnumType:
         if use.sampled and use.enumerated:
-            return EnumType(text_class(ascii_lowercase[: self._constants[SAMPLE_CONSTANTS[str]]]))
+            letters = ascii_lowercase[: self._constants[SAMPLE_CONSTANTS[str]]]
+            return EnumType(text_class([*letters, *self._meanings.strings]))
         if use.seen is None:
             raise _unbounded_error(
                 "type/unbounded-str", "a `str`", 'List the strings: Literal["a", "b"].', use
@@ -382,15 +403,15 @@ class Resolver:
             capacity, guess = self.guesses.size(use.seen)
         return BagType(self._member(item, use.part(ITEM)), capacity, max_count, text or count_text, guess)
 
-    def _dict(self, hint: Any, use: _Use) -> MapType:
+    def _dict(self, hint: Any, use: _Use) -> MapType | SeqType:
         key_hint, value_hint = self._arguments(hint, 2, "dict[Node, int]", use)
         if isinstance(default := use.default(), Each):
             place = Place(f"the key of {use.place.what}", use.place.where)
             key = self._member(key_hint, _Use(place, seen=None, bounded=True))
-            value = self._resolve(value_hint, use.part(VALUE, default=lambda: default.value))
+            value = present = self._resolve(value_hint, use.part(VALUE, default=lambda: default.value))
         else:
             key = self._member(key_hint, use.part(ITEM, bounded=True, is_key=True))
-            options = options_of(self._resolve(value_hint, use.part(VALUE, is_key=False)))
+            options = options_of(present := self._resolve(value_hint, use.part(VALUE, is_key=False)))
             value = UnionType((*options, EnumType(Absent))) if options else EnumType(Absent)
         if key.count() > MAX_KEYS:
             raise SpecError(
@@ -400,7 +421,10 @@ class Resolver:
                 instead="Give the key tighter bounds, or store a set of (key, value) pairs.",
                 at=use.place.where(),
             )
-        return MapType(key, value, mutable=True)
+        if use.seen is not None and use.seen.is_ordered:
+            return SeqType(TupleType((key, present)), key.count(), mutable=True, is_dict=True)
+        self._dicts.append((kind := MapType(key, value, mutable=True), use.seen))
+        return kind
 
     def _member(self, hint: Any, use: _Use) -> FiniteType:
         """Resolve the type of a key, or of the members of a set or bag."""

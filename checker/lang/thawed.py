@@ -1,134 +1,167 @@
-"""The dicts and sets that a thawed state holds. They behave like Python's, and record where they are iterated.
+"""The dicts and sets that a thawed state holds. They behave like Python's, but an `Iteration` gives them their order.
 
-A state has no order of keys or members. So a function that iterated is run again in other orders, and must
-give the same result.
+A state has no order of members, nor of keys unless the spec observes it. `checker.frontend.orders` tries them all.
 """
 
 from __future__ import annotations
 
 import copy
-import sys
-from collections.abc import Callable, Container, Iterable, Iterator, Sized
-from types import CodeType
+from collections.abc import (
+    Callable,
+    Collection,
+    Hashable,
+    ItemsView,
+    Iterable,
+    Iterator,
+    KeysView,
+    Sequence,
+    Sized,
+    ValuesView,
+)
+from itertools import chain
 from typing import Any
 
 from checker.lang.plain import build, record_fields
 from checker.lang.shared import Each
+from checker.lang.types import FiniteType
 from checker.lang.values import Map, order
 
-Site = tuple[CodeType, int, int]
-"""Where code iterates: its code object, the instruction and the line."""
-
-Arrange = Callable[[list[Any]], list[Any]]
-
-OTHER_ORDERS: tuple[Arrange, ...] = (
-    lambda items: items[::-1],
-    lambda items: items[1:] + items[:1],
-    lambda items: items[-1:] + items[:-1],
-)
-"""The reversal and two rotations. The rotations put each of three items in each position."""
-
-SWAPS: tuple[Arrange, ...] = (
-    lambda items: items[1::-1] + items[2:],
-    lambda items: items[:-2] + items[:-3:-1],
-)
-"""The two remaining orders of three items."""
-
-
-def rotate(steps: int, items: list[Any]) -> list[Any]:
-    """Move the first `steps` items to the end."""
-    return items[steps:] + items[:steps]
+TIED = "tied"
+"""The identity of the collections that share one order, as do those that are computed from them."""
 
 
 class Iteration:
-    """The order of the dicts and sets in one call of a spec's function, and the `sites` that have read it.
+    """The order of the dicts and sets in one call of a spec's function: the canonical one, which `arrange` may change.
 
-    `arrange` changes the canonical order everywhere, or else `only_at` one site, or `only_in` the `parts` with
-    these indices. A part is the order of one collection, which is independent of the others unless its type
-    `is_tied`. `sites` has the largest number of items that each site has read, and `size` the largest that was
-    read in this very order. `objects` lists the mutable objects that are being thawed. Unless it `is_watched`, the dicts and
-    sets are Python's own.
+    `objects` lists the mutable objects that are being thawed. Unless it `is_watched`, the dicts and sets are Python's
+    own. It `is_paused` while Quorate reads a result.
     """
 
-    def __init__(
-        self,
-        arrange: Arrange = list,
-        only_at: Site | None = None,
-        only_in: Container[int] | None = None,
-        is_tied: Callable[[Any], bool] = lambda kind: True,
-        *,
-        is_watched: bool = True,
-    ) -> None:
-        self.is_watched = is_watched
+    def __init__(self, arrange: Callable[[list[Any]], list[Any]] = list, *, is_watched: bool = True) -> None:
+        self.arrange, self.is_watched, self.is_paused = arrange, is_watched, False
         self.objects: list[Any] = []
-        self.arrange: Arrange = arrange if only_in is None else list
-        self.only_at = only_at
-        self.sites: dict[Site, int] = {}
-        self.parts: list[Iteration] = []
-        self.size = 0
-        self._arrange, self._only_in, self._is_tied = arrange, only_in or (), is_tied
 
-    def split(self, kind: Any) -> Iteration:
-        """Return the order for one more collection of a type."""
-        if self._is_tied(kind):
-            return self
-        part = Iteration(self._arrange if len(self.parts) in self._only_in else self.arrange, self.only_at)
-        part.sites, part.objects = self.sites, self.objects
-        self.parts.append(part)
-        return part
+    def identify(self, kind: FiniteType) -> Hashable:
+        """Return the identity of one more collection of a type. Those with the same identity share their order."""
+        return None
 
-    def iterate(self, source: Sized, members: list[Any]) -> Iterator[Any]:
-        """Return an iterator over the arranged members of a set."""
-        return iter(members)
+    def order(self, members: list[Any], identity: Hashable, kind: FiniteType | None = None) -> Iterator[Any]:
+        """Iterate over two or more members of a set, or keys of a dict of the type `kind`."""
+        return iter(self.arrange(members))
 
-    def record(self, size: int) -> bool:
-        """Record the code that has called a container's method, which calls this. True if it is `only_at`."""
-        frame = sys._getframe(1)
-        while frame.f_back is not None and frame.f_globals is globals():
-            frame = frame.f_back
-        site = frame.f_code, frame.f_lasti, frame.f_lineno
-        self.sites[site] = max(size, self.sites.get(site, 0))
-        self.size = max(size, self.size)
-        return site == self.only_at
+
+def _while_unchanged(items: Iterator[Any], collection: Sized, size: int, noun: str) -> Iterator[Any]:
+    for item in items:
+        yield item
+        if len(collection) != size:
+            raise RuntimeError(f"{noun} changed size during iteration")
 
 
 class ThawedDict(dict[Any, Any]):
-    """A dict of a thawed state."""
+    """A dict of a thawed state. The keys that it had then are `unordered`, and come before all that are added later."""
 
     iteration = Iteration()
+    identity: Hashable = None
+    kind: FiniteType | None = None
+    unordered: Sequence[Any] = ()
+
+    def __iter__(self) -> Iterator[Any]:
+        keys, earlier = list(dict.keys(self)), iter(self.unordered)
+        count = sum(
+            key in earlier for key in keys
+        )  # the first one that is out of place exhausts the iterator
+        if count < 2:
+            return iter(dict.keys(self))
+        first = self.iteration.order(keys[:count], self.identity, self.kind)
+        return _while_unchanged(chain(first, keys[count:]), self, len(keys), "dictionary")
+
+    def __reversed__(self) -> Iterator[Any]:
+        return reversed(list(self))
+
+    def __repr__(self) -> str:
+        return repr(dict(self.items()))
 
     def __deepcopy__(self, memo: dict[int, Any]) -> ThawedDict:
-        result = type(self)({key: copy.deepcopy(value, memo) for key, value in dict.items(self)})
-        result.iteration = self.iteration
+        return self._with_values(lambda value: copy.deepcopy(value, memo))
+
+    def _with_values(self, change: Callable[[Any], Any], cls: type[ThawedDict] | None = None) -> ThawedDict:
+        """Return a dict with the same order of keys, without reading that order."""
+        result = (cls or type(self))({key: change(value) for key, value in dict.items(self)})
+        vars(result).update(vars(self))
         return result
 
+    def copy(self) -> ThawedDict:
+        """See `dict`."""
+        return self._with_values(lambda value: value, ThawedDict)
 
-def _reading_order(name: str) -> Callable[..., Any]:
-    method = getattr(dict, name)
+    def keys(self) -> Any:
+        """See `dict`."""
+        return _Keys(self, super().keys())
 
-    def read(self: ThawedDict) -> Any:
-        if len(self) > 1 and self.iteration.record(len(self)):
-            return method(dict(self.iteration.arrange(list(dict.items(self)))))
-        return method(self)
+    def values(self) -> Any:
+        """See `dict`."""
+        return _Values(self, super().values())
 
-    return read
+    def items(self) -> Any:
+        """See `dict`."""
+        return _Items(self, super().items())
+
+    def popitem(self) -> tuple[Any, Any]:
+        """See `dict`."""
+        for key in reversed(self):
+            return key, self.pop(key)
+        return super().popitem()
 
 
-for _name in ("__iter__", "__reversed__", "__repr__", "keys", "values", "items", "popitem"):
-    setattr(ThawedDict, _name, _reading_order(_name))
+class _View:
+    def __init__(self, table: ThawedDict, unwatched: Collection[Any]) -> None:
+        self._mapping, self.unwatched = table, unwatched
+
+    def __contains__(self, item: object) -> bool:
+        return item in self.unwatched
+
+    def __reversed__(self: Any) -> Iterator[Any]:
+        return iter([*self][::-1])
+
+    def __repr__(self: Any) -> str:
+        return f"{type(self.unwatched).__name__}({list(self)})"
+
+
+class _Keys(_View, KeysView[Any]):
+    pass
+
+
+class _Values(_View, ValuesView[Any]):
+    pass
+
+
+class _Items(_View, ItemsView[Any, Any]):
+    pass
+
+
+def list_unwatched(value: Any) -> list[Any] | None:
+    """Return the items of a set, or of a thawed dict or its view, in any order; None for any other value."""
+    if isinstance(value, set | frozenset):
+        return list(members_of(value))
+    if isinstance(value, ThawedDict):
+        return list(dict.keys(value))
+    return list(value.unwatched) if isinstance(value, _View) else None
 
 
 class _Members:
-    """Gives a set an order that does not depend on hashes. Sets that are computed from it inherit that."""
+    """Gives a set an order that does not depend on hashes. If it stands for an `original`, that must not change meanwhile."""
 
     iteration = Iteration()
+    identity: Hashable = None
+    original: Sized | None = None
 
     def __iter__(self: Any) -> Iterator[Any]:
-        members = sorted(members_of(self), key=order)
-        if len(members) > 1 and (self.iteration.record(len(members)) or self.iteration.only_at is None):
-            members = self.iteration.arrange(members)
-        iteration: Iteration = self.iteration
-        return iteration.iterate(self, members)
+        members = list(members_of(self))
+        size = len(members)
+        ordered = (
+            self.iteration.order(sorted(members, key=order), self.identity) if size > 1 else iter(members)
+        )
+        return _while_unchanged(ordered, self if self.original is None else self.original, size, "Set")
 
     def __repr__(self: Any) -> str:
         return "{" + ", ".join(map(repr, self)) + "}" if self else "set()"
@@ -159,6 +192,7 @@ def _deriving(name: str) -> Callable[..., Any]:
             return members
         result = type(self)(members_of(members))
         result.iteration = self.iteration
+        result.identity = self.identity if name == "copy" or self.identity == TIED else object()
         return result
 
     return derive
@@ -212,7 +246,7 @@ def seal(value: Any) -> Any:
         return build(cls, {name: seal(getattr(value, name)) for name in names})
     else:
         return value
-    sealed.iteration = getattr(value, "iteration", sealed.iteration)
+    vars(sealed).update(getattr(value, "__dict__", {}) if isinstance(value, ThawedDict | ThawedSet) else {})
     return sealed
 
 

@@ -273,13 +273,14 @@ class TupleType:
 
 @frozen(cache_hash=True)
 class SeqType:
-    """A tuple of any length up to `limit`, all items of one type."""
+    """A tuple of any length up to `limit`, all items of one type. If it `is_dict`, they are the entries of one."""
 
     item: FiniteType
     limit: int | None
     text: str = field(default="", eq=False)
     mutable: bool = field(default=False, eq=False, repr=False)
     guess: Guess = field(default=Guess.NONE, eq=False, repr=False)
+    is_dict: bool = field(default=False, eq=False, repr=False)
 
     @property
     def origin(self) -> str:

@@ -17,6 +17,7 @@ from checker.engine.temporal.hidden_deadlocks import warn_of_unchecked_hangs
 from checker.lang.plain import is_capped
 from checker.proofs.api import ProofRequest
 from checker.proofs.declared_instances import warn_of_unproved_claims
+from checker.proofs.kept_values import warn_of_kept_values
 from checker.proofs.reachable_states import search_in_session
 from checker.proofs.session import Session
 from checker.proofs.termination import always_terminates
@@ -29,7 +30,10 @@ def search_beyond_proof(request: ProofRequest, session: Session, result: Result)
     """Return the result of a proof with the violations, bounds and warnings that only a search finds."""
     declaration, proof = request.declaration, result.proof
     assert proof is not None
-    result = _add_warnings(result, list(warn_of_unproved_claims(declaration.model, result)))
+    result = _add_warnings(
+        result,
+        [*warn_of_unproved_claims(declaration.model, result), *warn_of_kept_values(declaration, result)],
+    )
     known = names_of(declaration)
     names = [
         prop.name

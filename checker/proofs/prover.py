@@ -370,9 +370,7 @@ class Prover:
     def _build_targets(self, names: Sequence[str], lemmas: Sequence[Candidate] = ()) -> list[Target]:
         predicates = [*self.program.properties, *(candidate.predicate for candidate in lemmas)]
         by_name = {predicate.name: predicate for predicate in predicates}
-        out_of_bounds = checked_out_of_bounds(
-            self.program, self.goals, [condition.name for condition in self._initial_conditions]
-        )
+        out_of_bounds = checked_out_of_bounds(self.program, self.goals)
         targets = []
         for name in names:
             if name == DEADLOCK:

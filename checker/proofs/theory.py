@@ -63,9 +63,7 @@ def initial_conditions(declaration: Declaration, program: Program) -> list[Predi
     return [initially(program, each.name) for each in declaration.refinements if each.name in names]
 
 
-def checked_out_of_bounds(
-    program: Program, goals: Container[str], refinements: Container[str]
-) -> frozenset[str]:
+def checked_out_of_bounds(program: Program, goals: Container[str]) -> frozenset[str]:
     """Return the conjuncts that must hold even in a successor that exceeds its type bounds.
 
     A search checks invariants, step properties and lemmas requested by name in such a state, so a proof must
@@ -74,8 +72,7 @@ def checked_out_of_bounds(
     return frozenset(
         prop.name
         for prop in program.properties
-        if prop.name not in refinements
-        and (prop.kind in ("always", "step") or (prop.kind == "lemma" and prop.name in goals))
+        if prop.kind in ("always", "step") or (prop.kind == "lemma" and prop.name in goals)
     )
 
 
@@ -104,7 +101,7 @@ class Theory:
         self.invariants = {p.name: p for p in predicates if p.kind in ("always", "lemma")}
         self.step_properties = {p.name: p for p in predicates if p.kind == "step"}
         self.initial_predicates = {p.name: p for p in begins}
-        self._out_of_bounds = checked_out_of_bounds(program, goals, self.initial_predicates)
+        self._out_of_bounds = checked_out_of_bounds(program, goals)
         self._holds: dict[tuple[str, Value], Lit] = {}
         self._deadlock: Claim | None = None
 

@@ -188,7 +188,7 @@ class SpecMachine(RuleBasedStateMachine):
         itself.
         """
         checks = [(predicate, (after,)) for predicate in self.checks.always]
-        steps = [(step, (self.current, after)) for step in self.checks.steps if not step.is_refinement]
+        steps = [(step, (self.current, after)) for step in self.checks.steps]
         for predicate, states in (*checks, *steps):
             if not holds_out_of_bounds(predicate, fault, *states):
                 self.calls, self.current = (*self.calls, self.system.describe(action, arguments)), after

@@ -51,7 +51,7 @@ class PaxosRegister(PaxosRegisterNode, Clients[Acceptor, Register, Message, Time
     crashes: Annotated[int, Between(0, 9)] = 0
     max_in_flight: Annotated[int, Between(1, 64)] = 2
 
-    serves = Goal.answers(everywhere=True)
+    serves = Goal.answers(matching="id", everywhere=True)
 
     @always
     def register_is_write_once(self, w: State) -> bool:

@@ -18,6 +18,7 @@ from quorate import (
     Durable,
     Map,
     NodeProtocol,
+    SearchBound,
     Send,
     SetTimer,
     Size,
@@ -102,7 +103,7 @@ class ZabRules(NodeProtocol[Node, S, Message | M, T, C, R], Generic[S, M, T, C, 
 
     nodes: Size[Node] = 3
     values: Size[Value] = 1
-    max_epoch: Annotated[int, Between(1, 9)] = 2
+    max_epoch: Annotated[SearchBound[int], Between(1, 9)] = 2
 
     def boot(self, me: Node) -> Server:
         return Server(

@@ -42,7 +42,7 @@ State = World[Node, StoreServer, Message, Timer, Answer[Value], StoreCalls[Node,
 class ZabClients(StoreClients[Node, StoreServer, Message, Timer, Value], ABC):
     """The properties of any store on Zab, however it serves reads."""
 
-    serves = Goal.answers()
+    serves = Goal.answers(matching="id")
     followers_catch_up = Goal.converges(lambda server: server.copies, connected="majority")
 
     @abstractmethod

@@ -19,6 +19,7 @@ from quorate import (
     MaxLen,
     NodeProtocol,
     Reply,
+    SearchBound,
     Send,
     SetTimer,
     Size,
@@ -83,7 +84,7 @@ class TimestampReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Ans
     replicas: Size[Replica] = 2
     keys: Size[Key] = 1
     values: Size[Data] = 2
-    max_id: Annotated[int, Between(1, 9)] = 2
+    max_id: Annotated[SearchBound[int], Between(1, 9)] = 2
     batch: Annotated[int, Between(1, 99)] = 1
 
     def boot(self, me: Replica) -> Local:

@@ -33,7 +33,7 @@ class TimestampReplicas(TimestampReplica, StoreClients[Replica, Local, Message, 
     """Replicas with Lamport clocks that crash and restart on a lossy network."""
 
     replicas_converge = Goal.converges(lambda local: local.vector, connected=2)
-    serves = Goal.answers(everywhere=True, connected=1)
+    serves = Goal.answers(matching="id", everywhere=True, connected=1)
 
     def applied(self, local: Local) -> frozenset[Put[Number]]:
         """The writes that a replica has applied."""

@@ -60,7 +60,7 @@ class TimestampSnapshots(
     """Replicas with Lamport clocks that discard superseded writes."""
 
     replicas_converge = Goal.converges(lambda local: local.copies, connected=2)
-    serves = Goal.answers(everywhere=True, connected=1)
+    serves = Goal.answers(matching="id", everywhere=True, connected=1)
 
     def begin_history(self) -> CallsAndUpdates:
         return CallsAndUpdates(frozenset(), frozenset())

@@ -30,7 +30,7 @@ class CounterReplicas(CounterReplica, Clients[Replica, Local, Counts, Timer, Com
     """PN-Counter replicas that crash and restart on a lossy network."""
 
     replicas_converge = Goal.converges(lambda local: local.counts, connected=2)
-    serves = Goal.answers(everywhere=True, connected=1)
+    serves = Goal.answers(matching="id", everywhere=True, connected=1)
 
     @always
     def converges_in_one_gossip_round(self, w: State) -> bool:

@@ -20,6 +20,7 @@ from quorate import (
     NodeProtocol,
     Provided,
     Reply,
+    SearchBound,
     Send,
     SetTimer,
     Size,
@@ -109,7 +110,7 @@ class QuorumReplica(NodeProtocol[Replica, Local, Message, Timer, Command, Answer
     values: Size[Data] = 1
     read_quorum: Annotated[int, Between(1, 9), Provided("read_quorum + write_quorum > replicas")] = 1
     write_quorum: Annotated[int, Between(1, 9), Provided("write_quorum <= replicas")] = 2
-    max_id: Annotated[int, Between(1, 9)] = 2
+    max_id: Annotated[SearchBound[int], Between(1, 9)] = 2
 
     def boot(self, me: Replica) -> Local:
         return Local(copies=frozenset())

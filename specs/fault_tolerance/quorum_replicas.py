@@ -35,7 +35,9 @@ State = World[Replica, Local, Message, Timer, Answer[Number], StoreCalls[Replica
 class QuorumReplicas(QuorumReplica, StoreClients[Replica, Local, Message, Timer, Number]):
     """Replicas with read and write quorums that crash and restart on a lossy network."""
 
-    serves = Goal.answers(everywhere=True, connected=lambda self, w, nodes: self.are_quorums(nodes))
+    serves = Goal.answers(
+        matching="id", everywhere=True, connected=lambda self, w, nodes: self.are_quorums(nodes)
+    )
 
     def are_quorums(self, nodes: frozenset[Replica]) -> bool:
         """True if these replicas are enough to read and to write."""

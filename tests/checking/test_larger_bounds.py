@@ -423,7 +423,7 @@ class Window:
 
 @frozen
 class Shrinking(Model[Window]):
-    """Its type is empty with `least=4`."""
+    """A larger `least` would leave out states."""
 
     least: int = 1
 
@@ -440,10 +440,10 @@ class Shrinking(Model[Window]):
         return s.n > 0
 
 
-def test_bounds_that_make_a_type_invalid_are_not_tried():
+def test_a_lower_bound_is_not_raised():
     result = check(Shrinking(), larger_bounds=True)
     assert result.holds
-    assert max(dict(one.constants)["least"] for one in result.larger_bounds) == 3
+    assert not result.larger_bounds
 
 
 @frozen

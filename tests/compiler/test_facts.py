@@ -161,7 +161,8 @@ def test_a_function_is_shown_pure_only_if_no_guard_can_fail(declaration, name, m
         state = declaration.freeze(State(members, table, log))
         arguments = [0] * len(getattr(method, "parameters", ()))
         try:
-            method.function(declaration.model, state, *arguments)
+            with declaration.adapter.without_widening():
+                method.function(declaration.model, state, *arguments)
         except Exception:
             failures += 1
     assert (is_shown, failures > 0) == ((True, False) if name.startswith("shown") else (False, True))

@@ -529,27 +529,12 @@ class Work(Shared):
     anything: Any = None
 
 
-def by_dict_order(self, s):
-    s.digit = sum(s.table.values()) % 2
-    for key in s.table:
-        s.last = key
-
-
 def by_set_order(self, s):
     s.last = (s.names - {"c"}).pop()
 
 
-def by_middle_key(self, s):
-    s.digit = list(s.three)[1] % 2
-
-
 def by_middle_member(self, s):
     s.digit = list(s.digits)[1] % 2
-
-
-def by_last_value(self, s):
-    for value in s.three.values():
-        s.digit = value
 
 
 def drops_coroutine(self, s):
@@ -606,11 +591,8 @@ def pops(self, s):
 @pytest.mark.parametrize(
     ("mark", "function", "code", "line"),
     [
-        (action, by_dict_order, "action/order-dependent", "for key in s.table:"),
         (action, by_set_order, "action/order-dependent", "s.last = (s.names"),
-        (action, by_middle_key, "action/order-dependent", "s.digit = list(s.three)"),
         (action, by_middle_member, "action/order-dependent", "s.digit = list(s.digits)"),
-        (action, by_last_value, "action/order-dependent", "for value in"),
         (action, drops_coroutine, "process/not-awaited", "s.jobs[0].finish()"),
         (sometimes, compares_coroutine, "process/not-awaited", "return s.jobs[0].finish()"),
         (sometimes, returns_coroutine, "process/not-awaited", "return s.jobs[0].finish()"),

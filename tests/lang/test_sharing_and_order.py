@@ -1,4 +1,4 @@
-"""A stored state has no aliases and no order of keys. A plain action that depends on either is refused."""
+"""A stored state has no aliases, so a plain action that depends on one is refused. It keeps the order of keys if that shows."""
 
 from __future__ import annotations
 
@@ -211,10 +211,9 @@ def test_harmless_sharing_passes_with_a_warning_only_if_unconfirmed(second, budg
     ],
 )
 def test_each_dict_has_its_own_order(holds, tmp_path):
-    assert (
-        refusal(build_model(tmp_path, "s.a[1] = s.a.pop(1)", "s.a[3] = s.a.pop(3)", holds=holds))
-        == "action/order-dependent"
-    )
+    assert in_python(
+        build_model(tmp_path, "s.a[1] = s.a.pop(1)", "s.a[3] = s.a.pop(3)", holds=holds)
+    ).violated
 
 
 @pytest.mark.parametrize(
@@ -233,11 +232,3 @@ def test_an_exception_in_the_state_is_reported(tmp_path):
     text = SPEC.format(first="s.current = OSError(5)", second="pass", holds="s.n <= 2", grid="[]")
     result = in_python(load(text.replace("Job | None", "OSError | None"), tmp_path).Spec())
     assert any(warning.code is WarningCode.MODEL_LIMIT for warning in result.warnings)
-
-
-@pytest.mark.parametrize(
-    ("pick", "warns"), [("list(names)[0]", True), ("names.pop()", True), ("sorted(names)[0]", False)]
-)
-def test_a_pick_from_a_local_set_is_reported(pick, warns, tmp_path):
-    result = in_python(build_model(tmp_path, f"names = {{s.pair[0], 'b'}}; s.old = ({pick}, 0)"))
-    assert any(warning.code is WarningCode.ORDER_DEPENDENT_CHOICE for warning in result.warnings) == warns

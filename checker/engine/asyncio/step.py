@@ -10,7 +10,7 @@ import linecache
 import os
 import sys
 import warnings
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence, Sized
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from functools import lru_cache
 from random import Random
@@ -78,20 +78,6 @@ def list_scripts() -> Iterator[Script]:
         script = script.advance()
 
 
-class _StrictIteration(Iteration):
-    """As in Python, a set must not change its size while code iterates over it."""
-
-    def iterate(self, source: Sized, members: list[Any]) -> Iterator[Any]:
-        return _iterate(source, len(source), members)
-
-
-def _iterate(source: Sized, size: int, members: list[Any]) -> Iterator[Any]:
-    for member in members:
-        yield member
-        if len(source) != size:
-            raise RuntimeError("Set changed size during iteration")
-
-
 class ProcessStep:
     """The host and the scheduler of the user's code. `notes` describe the choices of the current step."""
 
@@ -100,7 +86,7 @@ class ProcessStep:
         self.state = RealState(
             context.layout,
             context.statics.objects,
-            _StrictIteration(self.arrange),
+            Iteration(self.arrange),
             is_at or self._refuse_labels,
         )
         self.aborted: BaseException | None = None

@@ -244,6 +244,10 @@ class NativeGraph:
         row = view.state_bits[offset : offset + width]
         return bits_of(row[: view.atom_words]), bits_of(row[view.atom_words :])
 
+    def atoms_of(self, number: int) -> int:
+        """Return the atoms that are true in a state, as a bit set."""
+        return self.letter(number)[0]
+
     def steps(self, number: int) -> list[tuple[int, int]]:
         """Return the target and label of each edge from a state, omitting out-of-bounds steps."""
         beyond = 1 << self.search.letters.beyond

@@ -121,7 +121,7 @@ class Host:
         for kind, states in ((Kind.ALWAYS, (after,)), (Kind.STEP, (before, after))):
             for number, predicate in self.predicates.of(kind):
                 try:
-                    if not predicate.is_refinement and not holds_out_of_bounds(predicate, fault, *states):
+                    if not holds_out_of_bounds(predicate, fault, *states):
                         yield kind, number
                 except SpecError:
                     if not self._is_violated(kind, number, running):

@@ -2,7 +2,7 @@
 
 CPython iterates over `frozenset({1, 8})` as 8, 1, and generated code as 1, 8. So a loop or a dict comprehension whose
 result may depend on the order is compiled to be stuck, and the search leaves that step to CPython. In a plain spec the
-reference engine compares the same orders and could not decide more, so such a loop stays native and gets a warning.
+reference engine then tries every order.
 
 A position, as in `list(items)[-1]`, has no such test. Released specs with immutable types may use one, so they run in
 canonical order, with a warning. `tests/engine/native/test_set_order.py` compares the engines.
@@ -12,9 +12,8 @@ from __future__ import annotations
 
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.program import Program
-from checker.compiler.loop_orders import in_every_order, list_sampled_loops
+from checker.compiler.loop_orders import in_every_order
 from checker.compiler.short_circuits import remove_short_circuits
-from checker.engine.reference.sampled_orders import warn_of_sampled_loops
 from checker.engine.temporal.alphabet import Letters
 from checker.engine.temporal.refinement.program import with_refinements
 from checker.frontend.declared import Declaration
@@ -32,9 +31,7 @@ def compile_for_search(
         return with_refinements(program, declaration, letters, checks_order=checks_order)
 
     if declaration.plain:
-        program = attempt(checks_order=True)
-        warnings = warn_of_sampled_loops(list_sampled_loops(program))
-        return remove_short_circuits(in_every_order(program, may_sample=True)), warnings
+        return remove_short_circuits(in_every_order(attempt(checks_order=True))), ()
     at = None
     try:
         if checks_order:

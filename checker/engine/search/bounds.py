@@ -18,6 +18,8 @@ def holds_out_of_bounds(predicate: Predicate, fault: Fault, *states: State) -> b
     try:
         return predicate.holds(*states)
     except SpecError as error:
+        if predicate.is_refinement:  # the state has no image within the bounds of the abstract model
+            return True
         error.add(
             f"That state exceeds the bound `{bound_text(fault)}`. It is not explored, but invariants are checked in it. "
             f"Make `{predicate.name}` handle the value, or guard the action so that it stays within the bound."

@@ -291,7 +291,7 @@ class ExhaustiveSearch:
         depth = self._depth_after(parent)
         self._bounds.record(fault, action, arguments, depth)
         checks = [(predicate, (state,), refutes) for predicate in self._always]
-        steps = [(step, (before, state), refutes_step) for step in self._steps if not step.is_refinement]
+        steps = [(step, (before, state), refutes_step) for step in self._steps]
         for predicate, states, shows in (*checks, *steps):
             if predicate.name not in self._violations and not holds_out_of_bounds(predicate, fault, *states):
                 build_trace = partial(self._path_to, state, parent, action, arguments, shows(predicate))

@@ -171,7 +171,7 @@ class Simulation:
             return True
         self._bounds.record(fault, action, arguments, len(path) + 1)
         checks = [(predicate, (state,)) for predicate in self.checks.always]
-        steps = [(step, (before, state)) for step in self.checks.steps if not step.is_refinement]
+        steps = [(step, (before, state)) for step in self.checks.steps]
         for predicate, states in (*checks, *steps):
             if self.violation is None and not holds_out_of_bounds(predicate, fault, *states):
                 self.violation = Violation(predicate.name, (*path, move))

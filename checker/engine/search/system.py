@@ -25,7 +25,7 @@ Transition = tuple[int, Arguments, State]
 class Predicate:
     """A named predicate over one state, or over two for a step property.
 
-    A refinement is not evaluated on a step that leaves the bounds of a type: the abstract model has no such state.
+    A refinement holds on a step that leaves the bounds of a type if the abstract model has no such state either.
     """
 
     name: str

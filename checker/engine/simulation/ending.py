@@ -120,7 +120,7 @@ class Ending(ABC):
     def pursue(
         self,
         find_unmet: Callable[[], Unmet | None],
-        submit: Callable[[], None] | None = None,
+        submit: Callable[[int], None] | None = None,
         *,
         check_first: bool = False,
     ) -> None:
@@ -129,7 +129,7 @@ class Ending(ABC):
         self.rounds = []
         for number in count():
             if submit is not None and number in (0, 2, 6, 14, 62):
-                submit()
+                submit(number)
             # Otherwise a round comes first: it tells a deposed leader, and may show that a goal does not last.
             if (submit is not None or check_first) and find_unmet() is None:
                 break

@@ -1,12 +1,16 @@
 """Checks the goals of a `Cluster` in a fault-free ending, from the last state of a run.
 
 A timer is routine if it only sends. Any other timer waits while the messages of a round keep setting it again, as a
-follower's election timer does. Each ending draws one group of nodes, and one type of request for each goal.
+follower's election timer does. Each ending draws one group of nodes, and one request for each goal that wants an answer.
+
+That request stays the same in every schedule, or an answered read would excuse a write. Once a node has accepted it, the
+client waits for that node's reply, and sends another request only if the goal rejects the reply.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections import Counter
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from random import Random
 from typing import Any, NamedTuple
 
@@ -34,6 +38,9 @@ from checker.lang.world import Packet
 SPARE_REQUESTS = 3
 """How many request ids a run leaves for its ending."""
 
+DELAYS = (2, 0, 6, 14)
+"""The rounds after which a client settles for a node that does not answer at once. Schedules take them in turn."""
+
 
 class Stall(NamedTuple):
     """The faults have stopped after `healed` states of the trace, but the `connected` nodes do not reach a goal."""
@@ -47,19 +54,25 @@ class Stall(NamedTuple):
 class Progress:
     """Checks some goals for one group of nodes. Every call with the same `seed` asks the same of the nodes.
 
-    The last call has `reached` some goals with a `schedule`, or else found one `unmet`.
+    The last call has `reached` some goals with a `schedule`, found one `unmet`, or given up on one that is `flooded`.
+    `mismatched` is a goal that has counted a reply with another `id` than its request, although nothing declares ids.
     """
 
     def __init__(self, goals: Mapping[str, Goal], group: Sequence[int], seed: int) -> None:
         self.goals, self.group, self.seed = goals, group, seed
         self.reached: list[str] = []
-        self.schedule, self.unmet = FAIR, ""
+        self.schedule, self.unmet, self.flooded, self.mismatched = FAIR, "", "", ""
+        self.requests: dict[str, Any] = {}
+        self.unanswered = Counter[
+            tuple[str, int]
+        ]()  # how often each node has been asked in vain, for each goal
 
     def check(
         self, instance: Instance, trace: Sequence[Taken], schedules: Sequence[Schedule] = SCHEDULES
     ) -> Stall | None:
         """Return a stall if every schedule fails. Raises Violated."""
         failed = []
+        self.requests, self.unanswered = {}, Counter()
         for schedule in schedules:
             ending, self.schedule = _Ending(ClusterNodes(instance, trace), self, schedule), schedule
             try:
@@ -67,7 +80,10 @@ class Progress:
                 return None
             except Stuck:
                 failed.append(ending)
-            except (_Excused, Flooded):
+            except _Excused:
+                return None
+            except Flooded:
+                self.flooded = ending.name
                 return None
         # An unlucky schedule may fail earlier than the bug. Among the others, a fair one shows most.
         ending = max(failed, key=lambda each: (each.reached, each.schedule == FAIR))
@@ -106,16 +122,23 @@ def is_quorum(nodes: ClusterNodes, goal: Goal, group: Sequence[int]) -> bool:
 
 def count_usable_requests(nodes: ClusterNodes) -> int:
     """Return how many requests a run may make, so that some ids are left for its ending."""
-    ids, most = len(set(map(identify_request, nodes.list_commands(0)))), nodes.instance.model.requests
+    ids, most = (
+        len({identify_request(nodes, each) for each in nodes.list_commands(0)}),
+        nodes.instance.model.requests,
+    )
     requests: int = min(most, ids) if ids > SPARE_REQUESTS else most
     return max(requests - SPARE_REQUESTS, (requests + 1) // 2)
 
 
-def identify_request(value: Any) -> Hashable:
+def identify_request(nodes: ClusterNodes, value: Any) -> Hashable:
     """Return the id of a command or a reply; the whole value if it has none."""
-    field = find_id_field(type(value))
+    field = _find_id_field(nodes, value)
     identity: Hashable = value if field is None else getattr(value, field)
     return identity
+
+
+def _find_id_field(nodes: ClusterNodes, value: Any) -> str | None:
+    return find_id_field(type(nodes.instance.declaration.model), type(value))
 
 
 class _Excused(Exception):
@@ -128,6 +151,8 @@ class _Ending(Ending):
         self.cluster, self._progress, cluster.may_leave = cluster, progress, True
         self._names = [cluster.names[node] for node in self.nodes]
         self._routine: dict[tuple[int, Any], tuple[Any, bool]] = {}  # for the last state of each node
+        self.name = next(iter(progress.goals), "")
+        self._max_in_flight = MAX_IN_FLIGHT + len(list_in_flight(cluster.world))
 
     def run(self) -> list[str]:
         """Pursue the goals that apply to the group, and return their names."""
@@ -137,9 +162,11 @@ class _Ending(Ending):
             cluster.restart(node)
         self.drain()
         for name, goal in self._progress.goals.items():
-            self._name, self._goal = name, goal
+            self.name, self._goal = name, goal
             if all(map(cluster.is_up, self.nodes)) and is_quorum(cluster, goal, self.nodes):
-                if goal.makes_requests:
+                if goal.kind == "answers":
+                    self._pursue_answer(goal)
+                elif goal.makes_requests:
                     self._pursue_with_requests(goal)
                 else:
                     self.pursue(self._find_unmet)
@@ -153,72 +180,128 @@ class _Ending(Ending):
         assert function is not None
         if self._goal.kind == "reaches":
             holds = cluster.evaluate(function, cluster.world, frozenset(self._names), returns=bool)
-            return None if holds else Unmet(self._name, "its condition stays false")
+            return None if holds else Unmet(self.name, "its condition stays false")
         values = [cluster.evaluate(function, cluster.world.nodes[name]) for name in self._names]
         other = next((index for index, value in enumerate(values) if value != values[0]), None)
         if other is None:
             return None
         first, second = (f"{self._names[index]} has {show(values[index])}" for index in (0, other))
-        return Unmet(self._name, f"{first}, while {second}")
+        return Unmet(self.name, f"{first}, while {second}")
 
     def _pursue_with_requests(self, goal: Goal) -> None:
-        cluster, start, choice = self.cluster, self.length, Random(self._progress.seed)
-        servers = [node for node in self.nodes if _takes_requests(cluster.world.nodes[cluster.names[node]])]
-        targets = [choice.choice(servers)] if goal.everywhere and servers else self.nodes
-        offered = (type(command) for node in targets for command in self._list_commands(node))
-        types = sorted(set(offered), key=lambda cls: cls.__name__)
-        choice.shuffle(types)
-        types = types[:1] if goal.requests and goal.kind == "answers" else types
-        baseline = (
-            cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple)
-            if goal.kind == "grows" and goal.function
-            else None
-        )
-        where = f"at {cluster.names[targets[0]]}" if goal.everywhere else "at any of them"
+        cluster, start, function = self.cluster, self.length, goal.function
+        assert function is not None
+        types = self._shuffle_types(self.nodes, Random(self._progress.seed))
+
+        def measure() -> Any:
+            return cluster.evaluate(function, cluster.world, returns=int | float | tuple)
+
+        baseline = measure() if goal.kind == "grows" else None
 
         def find_unmet() -> Unmet | None:
-            requests = _list_requests(cluster.trace[start:])
             if goal.kind == "reaches":
                 return self._find_unmet()
-            if goal.kind == "grows":
-                assert goal.function is not None
-                is_met = (
-                    cluster.evaluate(goal.function, cluster.world, returns=int | float | tuple) > baseline
-                )
-                reason = f"the number stays {baseline}"
-            elif requests:
-                is_met = self._is_answered(cluster.trace[start:])
-                reason = f"a new `{type(requests[0]).__name__}` {where} gets no reply"
-            else:
-                is_met, reason = False, f"no request is accepted {where}"
-            return None if is_met else Unmet(self._name, reason)
+            return None if measure() > baseline else Unmet(self.name, f"the number stays {baseline}")
 
-        def submit() -> None:
-            groups = [types]
-            if goal.kind == "answers":
-                # The first type that is accepted stays, or an answered read would excuse a write.
-                accepted = [type(request) for request in _list_requests(cluster.trace[start:])]
-                groups = [[cls] for cls in accepted[:1] or types]
-            for group in groups:
-                if self._submit(targets, group, find_unmet):
+        def submit(_: int) -> None:
+            nodes = self.random.sample(self.nodes, len(self.nodes))
+            offers = ((node, self._draw_commands(node, cls, self.random)) for node in nodes for cls in types)
+            self._submit(offers, find_unmet)
+
+        try:
+            self.pursue(find_unmet, submit)
+        except Stuck:
+            if self._lacks_requests(self.nodes, start) and not _list_requests(cluster.trace[start:]):
+                raise _Excused from None
+            raise
+
+    def _pursue_answer(self, goal: Goal) -> None:
+        cluster, start, progress = self.cluster, self.length, self._progress
+        choice = Random(f"{progress.seed} {list(progress.goals).index(self.name)}")
+        servers = [node for node in self.nodes if _takes_requests(cluster.world.nodes[cluster.names[node]])]
+        targets = [choice.choice(servers)] if goal.everywhere and servers else self.nodes
+        types = self._shuffle_types(targets, choice)[: 1 if goal.requests else None]
+        where = f"at {cluster.names[targets[0]]}" if goal.everywhere else "at any of them"
+        delay, seed = DELAYS[SCHEDULES.index(self.schedule) % len(DELAYS)], choice.random()
+        used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
+
+        def find_unmet() -> Unmet | None:
+            if not (requests := _list_requests(cluster.trace[start:])):
+                return Unmet(self.name, f"no request is accepted {where}")
+            replies = self._list_replies(start)
+            if any(
+                not goal.function or cluster.evaluate(goal.function, each, returns=bool) for each in replies
+            ):
+                return None
+            return Unmet(self.name, f"a new `{type(requests[0]).__name__}` {where} gets no reply")
+
+        def submit(number: int) -> None:
+            requests = _list_requests(cluster.trace[start:])
+            if requests and not self._list_replies(start):
+                return
+            nodes = self.random.sample(targets, len(targets))
+            nodes.sort(key=lambda node: progress.unanswered[self.name, node])
+            for commands in self._list_candidates(targets[0], types, seed, used, requests):
+                if accepted := self._submit(
+                    ((node, commands) for node in nodes), find_unmet, waits=number >= delay
+                ):
+                    progress.requests.setdefault(self.name, accepted[0])
+                    self.rounds.clear()  # a stall is shown after its request
                     break
 
         try:
             self.pursue(find_unmet, submit)
         except Stuck:
-            if self._lacks_requests(targets) and not _list_requests(cluster.trace[start:]):
+            steps = [step for step in cluster.trace[start:] if step.action == REQUEST]
+            progress.unanswered.update((self.name, cluster.names.index(step.arguments[0])) for step in steps)
+            if self._lacks_requests(targets, start):
                 raise _Excused from None
             raise
+        request = _list_requests(cluster.trace[start:])[-1]
+        ids = [getattr(each, "id", None) for each in (request, *self._list_replies(start))]
+        if None not in ids and ids[0] not in ids[1:]:
+            progress.mismatched = self.name
 
-    def _lacks_requests(self, nodes: Sequence[int]) -> bool:
-        """True if every id has been used, and none twice. Nodes may then refuse all requests with good reason."""
+    def _list_candidates(
+        self,
+        node: int,
+        types: Sequence[type],
+        seed: float,
+        used: Collection[Hashable],
+        earlier: Sequence[Any],
+    ) -> Iterable[list[Any]]:
+        """Yield the requests to try, until some node accepts one. Every schedule tries the same ones."""
+        chosen = self._progress.requests.get(self.name)
+        if chosen is not None and not earlier and identify_request(self.cluster, chosen) not in used:
+            return [[chosen]]
+        types = types if chosen is None else [type(chosen)]
+        return ([command] for cls in types for command in self._draw_commands(node, cls, Random(seed)))
+
+    def _list_replies(self, start: int) -> list[Any]:
+        """Return what the client of the last request since `start` has heard."""
+        cluster, replies = self.cluster, list[Any]()
+        index = max(n for n in range(start, self.length) if cluster.trace[n].action == REQUEST)
+        asked, request = cluster.trace[index].arguments
+        for me, effects in (pair for step in cluster.trace[index:] for pair in step.effects):
+            replies += [each.value for each in effects if isinstance(each, Reply) and me == asked]
+        return [
+            reply
+            for reply in replies
+            if None in (_find_id_field(cluster, reply), _find_id_field(cluster, request))
+            or identify_request(cluster, reply) == identify_request(cluster, request)
+        ]
+
+    def _lacks_requests(self, nodes: Sequence[int], start: int) -> bool:
+        """True if every id was used before `start`, and none twice. Nodes may then ignore requests with good reason."""
+        cluster = self.cluster
         commands = [command for node in nodes for command in self._list_commands(node)]
         if not commands:
             return self._goal.kind == "answers"
-        used = [identify_request(command) for command in _list_requests(self.cluster.trace)]
-        ids = {identify_request(command) for command in commands if find_id_field(type(command))}
-        is_unique = len(ids) > 1 or isinstance(self.cluster.instance.model, RecordingCluster)
-        return is_unique and not any(map(self._list_new_commands, nodes)) and len(set(used)) == len(used)
+        used = [identify_request(cluster, command) for command in _list_requests(cluster.trace[:start])]
+        ids = {identify_request(cluster, command) for command in commands if _find_id_field(cluster, command)}
+        is_unique = len(ids) > 1 or isinstance(cluster.instance.model, RecordingCluster)
+        is_spent = {identify_request(cluster, command) for command in commands} <= set(used)
+        return is_unique and is_spent and len(set(used)) == len(used)
 
     def _list_commands(self, node: int) -> list[Any]:
         return [
@@ -227,47 +310,49 @@ class _Ending(Ending):
             if isinstance(each, self._goal.requests or object)
         ]
 
-    def _list_new_commands(self, node: int) -> list[Any]:
-        used = set(map(identify_request, _list_requests(self.cluster.trace)))
-        return [each for each in self._list_commands(node) if identify_request(each) not in used]
+    def _shuffle_types(self, nodes: Sequence[int], random: Random) -> list[type]:
+        types = list(dict.fromkeys(type(command) for node in nodes for command in self._list_commands(node)))
+        random.shuffle(types)
+        return types
+
+    def _draw_commands(self, node: int, cls: type, random: Random) -> list[Any]:
+        """Return a few commands of a type: new ones if there are any, and then some with larger values."""
+        cluster = self.cluster
+        used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
+        every, spare = (
+            [command for command in offer if type(command) is cls]
+            for offer in (self._list_commands(node), cluster.instance.spare_commands)
+        )
+        new, new_spare = (
+            [x for x in each if identify_request(cluster, x) not in used] for each in (every, spare)
+        )
+        groups = (new, new_spare) if new else (new_spare, every)
+        return [command for group in groups for command in random.sample(group, min(8, len(group)))]
 
     def _submit(
-        self, nodes: Sequence[int], types: Sequence[type], find_unmet: Callable[[], Unmet | None]
-    ) -> bool:
-        """Submit one request, and prefer one that succeeds at once. The others are undone, since ids are scarce."""
-        cluster, accepted = self.cluster, None
-        start, world = list(cluster.trace), cluster.world
-        for node in self.random.sample(nodes, len(nodes)):
-            offers = self._list_new_commands(node), self._list_commands(node), cluster.instance.spare_commands
-            for cls in self.random.sample(types, len(types)):
-                new, every, spare = ([command for command in each if type(command) is cls] for each in offers)
-                chosen = [
-                    x for each in (new or every, spare) for x in self.random.sample(each, min(8, len(each)))
-                ]
-                if any(cluster.take(REQUEST, cluster.names[node], command) for command in chosen):
-                    self.drain()
-                    if find_unmet() is None:
-                        return True
-                    accepted = accepted or (cluster.trace, cluster.world)
-                    cluster.trace, cluster.world = list(start), world
-        if accepted:
-            cluster.trace, cluster.world = accepted
-        return accepted is not None
+        self,
+        offers: Iterable[tuple[int, Sequence[Any]]],
+        find_unmet: Callable[[], Unmet | None],
+        *,
+        waits: bool = True,
+    ) -> list[Any]:
+        """Submit one request, and prefer one that succeeds at once. The others are undone, since ids are scarce.
 
-    def _is_answered(self, steps: Sequence[Taken]) -> bool:
-        requests, where = list[Any](), self._goal.function
-        for step in steps:
-            requests += _list_requests([step])
-            outputs = (each for _, effects in step.effects for each in effects)
-            for reply in (each.value for each in outputs if isinstance(each, Reply)):
-                is_new = any(
-                    identify_request(reply) == identify_request(command)
-                    or None in map(find_id_field, (type(reply), type(command)))
-                    for command in requests
-                )
-                if is_new and (where is None or self.cluster.evaluate(where, reply, returns=bool)):
-                    return True
-        return False
+        Unless the client `waits`, they all are. Return the requests that a node has accepted.
+        """
+        cluster, accepted, kept = self.cluster, [], None
+        start, world = list(cluster.trace), cluster.world
+        for node, commands in offers:
+            if any(cluster.take(REQUEST, cluster.names[node], command) for command in commands):
+                accepted.append(cluster.trace[-1].arguments[-1])
+                self.drain()
+                if find_unmet() is None:
+                    return accepted
+                kept = kept or (cluster.trace, cluster.world)
+                cluster.trace, cluster.world = list(start), world
+        if kept and waits:
+            cluster.trace, cluster.world = kept
+        return accepted
 
     # -- rounds --
 
@@ -280,7 +365,7 @@ class _Ending(Ending):
         packets = [
             x for x in list_in_flight(self.cluster.world) if x.sender in self._names and x.to in self._names
         ]
-        if len(packets) > MAX_IN_FLIGHT:
+        if len(packets) > self._max_in_flight:
             raise Flooded
         return packets
 

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
-from checker.engine.simulation.scheduler import DUEL, RATES, TURNS, Run, Style
+from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, TURNS, Run, Style
 from checker.engine.simulation.shortening import drop_duplicates
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
@@ -47,6 +47,8 @@ class Runs:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
         self.count = self.steps = self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
+        self.flooded: set[str] = set()
+        self.mismatched: set[str] = set()
         self.broken: Violated | None = None
         self.error: Violated | None = None
 
@@ -56,13 +58,10 @@ class Runs:
         is_plain = self.count % (6 if is_suspect else 2) == 1
         instance = self.instance if is_plain or self._duplicates >= MAX_SETBACKS else self._duplicating
         steps, random = instance.steps, Random(f"{seed} {self.count}")
+        has_ending = is_plain and bool(self._goals) and self._excuses < 2
+        styles = [DUEL] if is_suspect and not is_plain else [RATES, DUEL, *[CROWD] * has_ending]
         try:
-            return self._play(
-                instance,
-                random,
-                [DUEL] if is_suspect and not is_plain else [RATES, DUEL],
-                has_ending=is_plain and self._excuses < 2,
-            )
+            return self._play(instance, random, styles, has_ending=has_ending)
         except Violated as violation:
             return self._make_real(instance, violation, instance.properties)
         finally:
@@ -88,7 +87,7 @@ class Runs:
             with suppress(Flooded):
                 Run(nodes, random, styles).play()
             self._check_lemmas(nodes, random)
-            return self._end(nodes, random) if has_ending and self._goals else None
+            return self._end(nodes, random) if has_ending else None
         except Violated as violation:
             if not violation.name.startswith(RAISES):
                 raise
@@ -105,6 +104,8 @@ class Runs:
         if group and progress.check(nodes.instance, nodes.trace) is not None:
             return Stalled(progress, nodes.trace)
         self.endings.update(progress.reached)
+        self.flooded.update(filter(None, [progress.flooded]))
+        self.mismatched.update(filter(None, [progress.mismatched]))
         return None
 
     def _check_lemmas(self, nodes: ClusterNodes, random: Random) -> None:

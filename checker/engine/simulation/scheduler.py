@@ -76,6 +76,9 @@ STORM: Style = {
 }
 """The same for a storm, in which all nodes act, and single messages are late. It suits clients and servers."""
 
+CROWD: Style = {"hurry": (0.3, 0.6), "noise": (0.5, 1), "request": (0.6,)}
+"""The same for a crowd of clients, whose requests at different nodes overlap."""
+
 PATIENCE, MAX_ISOLATION = 3, 7
 """Maximum number of further turns for a patient driver, and for one whose group has shrunk, which piles up requests."""
 

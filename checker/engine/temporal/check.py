@@ -59,7 +59,7 @@ from checker.engine.temporal.vacuity import (
 from checker.frontend.declared import Declaration, Temporal
 from checker.lang.errors import InternalError, counted
 from checker.lang.values import Sort
-from checker.result.diagnostics import Diagnostic
+from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.exploration import BoundReached, Exploration, TemporalOutcome
 
 MIN_HINT_S = 2.0
@@ -201,7 +201,11 @@ class _PropertyChecker:
                 return TemporalOutcome(name, None, empty)
             tested = [claim for claim in claims if all(claim is not vacuous.claim for vacuous in untested)]
             at_start = next(filter(None, (first_state_warning(claim, self.source) for claim in tested)), None)
-            hidden = next(filter(None, map(self.cut_loops.warning, claims)), None)
+            hidden = None
+            for warning in filter(None, map(self.cut_loops.warning, claims)):
+                if warning.code is WarningCode.LOOP_BEYOND_BOUND:
+                    return TemporalOutcome(name, None, "it may fail beyond the bounds", warnings=(warning,))
+                hidden = hidden or warning
             if hidden is not None and (cap := self.cut_loops.find_cap()) is not None:
                 return TemporalOutcome(
                     name, None, f"no fair lasso refutes it, but one may lie beyond `{cap.bound}`"

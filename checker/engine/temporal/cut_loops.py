@@ -9,6 +9,8 @@ out.
 3. Only an exact unrolling without such a lasso clears the claim. Any other case is undecided and also gives a
 warning.
 
+A claim is inconclusive if there is such a lasso, or a state from which its goal is out of reach (`lost_goals`).
+
 A cluster's limits on crashes and requests are assumptions, not bounds, unless fairness demands more requests.
 """
 
@@ -24,10 +26,12 @@ from checker.engine.search.system import State
 from checker.engine.temporal.automaton import Automaton, Edge, automaton_of
 from checker.engine.temporal.claims import Claim
 from checker.engine.temporal.graph import Source, StateGraph
+from checker.engine.temporal.lost_goals import find_lost_goal
 from checker.engine.temporal.normal_form import Bit
 from checker.engine.temporal.steps import NonStutteringStep
 from checker.engine.temporal.unrolling import Unrolling
 from checker.lang.cluster import Cluster
+from checker.lang.errors import counted
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.exploration import BoundReached
 
@@ -71,6 +75,8 @@ class CutLoops:
             leaving = None if lasso is None else unrolled.exit_of(lasso)
             if leaving is not None:
                 return _bound_warning(WarningCode.LOOP_BEYOND_BOUND, claim.name, self._describe(*leaving))
+        if (details := self._describe_lost_goal(claim, bounds)) is not None:
+            return _bound_warning(WarningCode.LOOP_BEYOND_BOUND, claim.name, details)
         names = ", ".join(BOUNDARY if bound.kind == "boundary" else f"`{bound.bound}`" for bound in bounds)
         details = (
             f"a violation beyond {names} could not be ruled out, though none was found. Check with larger bounds too, "
@@ -82,6 +88,19 @@ class CutLoops:
         """Return a bound of ours on running coroutines. Nothing is known beyond it, and it is what cuts a livelock."""
         is_run = self.source.letters.declaration.tabulation is not None
         return next((bound for bound in self.bounds if is_run and bound.guessed), None)
+
+    def _describe_lost_goal(self, claim: Claim, bounds: Sequence[BoundReached]) -> str | None:
+        declaration = self.source.letters.declaration
+        depth = None if declaration.tabulation else find_lost_goal(claim, self.graph, self.source, bounds)
+        if depth is None:
+            return None
+        advice = "Raise the bounds and check the property again."
+        if isinstance(declaration.model, Cluster):
+            advice = "Write it as `Goal.reaches(...)`, which is checked beyond the bounds."
+        return (
+            f"after {counted(depth, 'step')}, its goal can be out of reach although half of each bound is left. "
+            f"Every fair behaviour from there runs into a bound. {advice}"
+        )
 
     def _is_assumption(self, bound: BoundReached) -> bool:
         letters = self.source.letters

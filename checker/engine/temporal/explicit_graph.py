@@ -68,6 +68,10 @@ class ExplicitGraph:
         """Return the stored state with this number."""
         return self.source.states[number]
 
+    def atoms_of(self, number: int) -> int:
+        """Return the atoms that are true in a state, as a bit set."""
+        return self.atoms[number]
+
     def roots(self) -> list[int]:
         """Return the numbers of the initial states."""
         return self.initial

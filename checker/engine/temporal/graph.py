@@ -59,6 +59,9 @@ class StateGraph(Protocol):
     def state(self, number: int) -> State:
         """Return the stored state with this number; with symmetry reduction, a canonical form."""
 
+    def atoms_of(self, number: int) -> int:
+        """Return the atoms that are true in a state, as a bit set."""
+
     def roots(self) -> Sequence[int]:
         """Return the numbers of the initial states."""
 

@@ -23,10 +23,9 @@ from checker.engine.twin.values import fingerprint, walk
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.bindings import ITEM, Path
 from checker.frontend.lowering.lowered import Await, Join, Lowering, Outcome, ProcessStep
-from checker.frontend.misuse import MisuseError
 from checker.frontend.owners import Owner, is_spec_file, owner_of
 from checker.lang import source
-from checker.lang.errors import Location, SpecError
+from checker.lang.errors import Location, MisuseError, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.plain import is_mutable_value
 from checker.lang.processes import Service, snapshot

@@ -22,7 +22,7 @@ from checker.engine.twin.values import checkpoint, walk
 from checker.frontend.confinement.guard import Guard
 from checker.frontend.lowering.lowered import Outcome, Process
 from checker.frontend.lowering.support import free_key
-from checker.frontend.misuse import MisuseError
+from checker.lang.errors import MisuseError
 from checker.lang.introspection import signature
 from checker.lang.processes import Service, scheduler, serving, snapshot
 from checker.lang.thawed import ThawedFrozenSet

@@ -15,7 +15,6 @@ from typing import Any
 
 from attrs import frozen
 
-from checker.engine.reference.projection import shared_fields
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.witnesses import Enumerator
 from checker.engine.search.system import State
@@ -53,11 +52,11 @@ class _Node:
 
 
 def compare_shared_objects(
-    declaration: Declaration, poll: Callable[[], None], *, tests_identity: bool, tests_order: bool = False
+    declaration: Declaration, poll: Callable[[], None], *, tests_identity: bool
 ) -> bool:
     """Raise SpecError if copying shared objects changes a step. Return True if every transition was compared.
 
-    If the spec `tests_identity`, immutable objects count too. If it `tests_order`, so does the order of each dict.
+    If the spec `tests_identity`, immutable objects count too.
     """
     system = ReferenceSystem(declaration, poll=poll)
     frontier: Frontier[_Node] = Frontier()
@@ -71,21 +70,19 @@ def compare_shared_objects(
         nonlocal size
         sharing = _find_sharing(real, tests_identity, borrowed)
         size += before is None or state is not before.state or sharing != before.sharing
-        key = state, sharing, fingerprint(borrowed), tests_order and _list_orders(real)
+        key = state, sharing, fingerprint(borrowed)
         if key not in seen and system.fault(state, None) is None and system.inside(state):
             seen.add(key)
             cause = before.cause if before and len(sharing) <= len(before.sharing) else action
             frontier.add(_Node(state, real, borrowed, sharing, cause, steps), state, bool(sharing))
 
-    for action, state, build in islice(
-        _list_real_initial_states(system, as_ordered=tests_order), MAX_TRANSITIONS
-    ):
+    for action, state, build in islice(_list_real_initial_states(system), MAX_TRANSITIONS):
         add(state, build(), {}, action, None)
     while frontier and max(size, len(seen)) < MAX_TRANSITIONS:
         poll()
         node = frontier.pop()
         has_borrowed |= bool(node.borrowed)
-        may_differ = node.sharing or node.borrowed or tests_order
+        may_differ = node.sharing or node.borrowed
         for prop in list_state_properties(declaration) if may_differ else ():
             try:
                 expected = prop.function(declaration.model, node.state)
@@ -109,15 +106,13 @@ def list_state_properties(declaration: Declaration) -> list[Property]:
     return [prop for prop in (*declaration.properties, *declaration.final) if prop.kind != "step"]
 
 
-def _list_real_initial_states(
-    system: ReferenceSystem, *, as_ordered: bool
-) -> Iterator[tuple[Action, State, Callable[[], Any]]]:
+def _list_real_initial_states(system: ReferenceSystem) -> Iterator[tuple[Action, State, Callable[[], Any]]]:
     """Yield each initial state after its method, with a function that builds its Python value."""
     declaration = system.declaration
 
     def build(action: Action, arguments: Sequence[Any]) -> Any:
         assert declaration.adapter is not None
-        draft = _default_state(declaration, as_ordered) if action.draft else None
+        draft = _default_state(declaration) if action.draft else None
         real = declaration.adapter.run_in_place(action.function, action.parameters, draft, arguments)
         # Like a default, a mutable global or constant is only the template of an initial state.
         immutable = (
@@ -182,10 +177,6 @@ def _difference(
     return misuse.changed_shared(cause, name, _changed_paths(node, after), declaration.state, steps)
 
 
-def _list_orders(value: Any) -> Hashable:
-    return tuple(fingerprint([*dict.keys(part)]) for _, part in walk(value) if isinstance(part, dict))
-
-
 def _attempts(system: ReferenceSystem, node: _Node) -> Iterator[tuple[int, tuple[Any, ...], State]]:
     """Yield each call of an action with its successor. One that changes no value may still share an object."""
     with suppress(SpecError):  # a search that gets this far reports it
@@ -195,15 +186,15 @@ def _attempts(system: ReferenceSystem, node: _Node) -> Iterator[tuple[int, tuple
                 yield index, arguments, successors.get(arguments, node.state)
 
 
-def _default_state(declaration: Declaration, as_ordered: bool) -> Any:
-    """Return `State()`, with the objects that a default such as `[[]] * 2` shares, and perhaps its order of keys."""
+def _default_state(declaration: Declaration) -> Any:
+    """Return `State()`, with the objects that a default such as `[[]] * 2` shares."""
     assert declaration.adapter is not None
     state = declaration.thaw(declaration.adapter.default_state)
     written = python_class(declaration.state.cls)()
     for name, _ in declaration.state.fields:
         value = getattr(written, name)
         value = {key: value[key] for key in getattr(state, name)} if isinstance(value, Each) else value
-        if _find_sharing(value) or (as_ordered and name in shared_fields(declaration)):
+        if _find_sharing(value):
             object.__setattr__(state, name, value)
     return state
 

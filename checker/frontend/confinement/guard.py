@@ -36,6 +36,7 @@ from checker.frontend.confinement.reach import find_objects_of_threads, locate_u
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.owners import Owner, is_spec_file, is_user_class, owner_of
+from checker.lang.errors import MisuseError
 from checker.lang.goals import Goal
 from checker.lang.hints import memoize
 from checker.lang.model import ROLE, Universe
@@ -203,7 +204,7 @@ class Guard:
         """Like `call`, for an explanation, which may run lines that no step does. Return None if it is refused."""
         try:
             return (self._spare if self.is_needed else self).call(function, *arguments)
-        except misuse.MisuseError:
+        except MisuseError:
             return None
 
     @cached_property

@@ -83,22 +83,6 @@ def functions_of(declaration: Declaration) -> Iterator[LintTarget]:
             yield target
 
 
-def has_unsorted_loop(declaration: Declaration) -> bool:
-    """True if a `for` statement of a model may take items in the order of a set or dict."""
-    return any(
-        not _has_fixed_order(loop.iter)
-        for target in functions_of(declaration)
-        for loop in source.nodes_in(target.node, ast.For)
-    )
-
-
-def _has_fixed_order(items: ast.expr) -> bool:
-    match items:
-        case ast.Call(ast.Name("range" | "sorted"), keywords=keywords):
-            return all(keyword.arg == "reverse" for keyword in keywords)  # a key may tie
-    return isinstance(items, ast.List | ast.Tuple) and not source.nodes_in(items, ast.Starred)
-
-
 class _Collector(Walker):
     """Follows the functions and record classes that a function names, and the methods that it calls with `super()`."""
 

@@ -25,6 +25,7 @@ from checker.engine.temporal.refinement.step_property import prepare_refinements
 from checker.frontend.declared import STEPS, Declaration
 from checker.frontend.marks import marked_methods
 from checker.frontend.network_lemmas import proof_fields_in
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, may_send_negatives
 from checker.lang.errors import MANUAL, SpecError
 from checker.lang.guesses import restart_if_outgrown
 from checker.lang.model import constants_of
@@ -71,7 +72,8 @@ _PROVED = (Evidence.PROVED, Evidence.PROVED_ANY)
 def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) -> Result:
     """Prove the properties of a cluster."""
     if any_size:
-        return _ClusterProver(request, session, any_size=True).run()
+        signed = _prove_with_negatives(request, session)
+        return _ClusterProver(request, session, any_size=True).run() if signed is None else signed
     # At a fixed size, an abstraction serves only to find lemmas, or to use those about its network.
     plan, declaration = request.plan, request.declaration
     if plan.method != "bmc" and _fields_in_lemmas(cast(AnyCluster, declaration.model)):
@@ -102,6 +104,24 @@ def prove_cluster(request: ProofRequest, session: Session, *, any_size: bool) ->
                 return _merge(real, abstract)
     is_decided = all(prop.name in proved or prop.kind == "sometimes" for prop in real.properties)
     return real if is_decided or real.violated or session.out_of_budget() else proof_of(request, session)
+
+
+def _prove_with_negatives(request: ProofRequest, session: Session) -> Result | None:
+    """Return the result for clients that also send negative numbers, if they may and it decides every property."""
+    own = request.declaration
+    if not may_send_negatives(own.model) or own.refinements:
+        return None
+    model = evolve(cast(Any, own.model), **{SMALLEST_INT: -1})
+    with session.time_share(DETOUR_SHARE):
+        result = _ClusterProver(
+            evolve(request, declaration=declare_like(model, own)), session, any_size=True
+        ).run()
+    if result.violated or not result.holds:
+        return result if result.violated else None
+    assert result.proof is not None
+    free = [SMALLEST_INT] if SAMPLE_CONSTANTS[int] in result.proof.any_bound else []
+    proof = evolve(result.proof, any_bound=(*free, *result.proof.any_bound))
+    return evolve(result, proof=proof, constants=tuple(constants_of(own.model).items()))
 
 
 def _sends_plain_integers(declaration: Declaration) -> bool:

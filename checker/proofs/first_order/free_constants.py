@@ -26,7 +26,7 @@ from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import marks_of_constants, relaxed_constants
 from checker.lang import source
 from checker.lang.arithmetic import evaluate_bound, evaluate_condition
-from checker.lang.bounds import Provided, SizeOf
+from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT, Provided, SizeOf
 from checker.lang.errors import SpecError
 from checker.lang.hints import Place, field_hints
 from checker.lang.model import Model, constants_of
@@ -87,7 +87,9 @@ class FreeConstants:
             raise Unsupported(
                 f"the bound `{type_}`", 'Write one mark with both ends: Between(0, "max_ballot").'
             )
-        return self._bound(sides[0], type_.low), self._bound(sides[1], type_.high)
+        # A proof with one negative request is attempted for all of them.
+        is_open = sides[1] == SAMPLE_CONSTANTS[int] and type_.low == self.values.get(SMALLEST_INT) == -1
+        return None if is_open else self._bound(sides[0], type_.low), self._bound(sides[1], type_.high)
 
     def max_length(self, type_: SeqType | SetType) -> BoundOf | None:
         """Return the maximum length of a sequence or set, None if it has none."""

@@ -283,7 +283,11 @@ class _Ending(Ending):
             self._progress.unwritable += 1
 
     def _submit(
-        self, list_nodes: Callable[[], Sequence[int]], name: str, find_unmet: Callable[[], Unmet | None]
+        self,
+        list_nodes: Callable[[], Sequence[int]],
+        name: str,
+        find_unmet: Callable[[], Unmet | None],
+        _round: int,
     ) -> None:
         """Try one node after another, as a client does that is redirected."""
         for node in list_nodes():

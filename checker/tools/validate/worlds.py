@@ -21,9 +21,8 @@ from checker.engine.reference.system import ReferenceSystem
 from checker.files.journal import Stepped
 from checker.frontend.confinement.guard import confine_methods
 from checker.frontend.marks import marked_methods
-from checker.frontend.misuse import MisuseError
 from checker.lang import Cluster, Receive, Request, Send, Start, Timeout
-from checker.lang.errors import CallError
+from checker.lang.errors import CallError, MisuseError
 from checker.lang.introspection import signature
 from checker.lang.thawed import seal
 from checker.lang.world import Asking, Copy, Firing, Outgoing, Packet, Starting

@@ -1,4 +1,4 @@
-"""A loop over a plain set that depends on its order is an error, or the result says that only some were tried."""
+"""A loop over a plain set that depends on its order is an error."""
 
 from collections import Counter
 from dataclasses import dataclass, field
@@ -303,34 +303,34 @@ def test_three_members_are_tried_in_every_order(engine):
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-def test_a_dependent_loop_over_more_members_warns_at_its_line(engine):
-    (warning,) = order_warnings(check_model(OneOrder(), engine=engine))
-    assert warning.at.line == OneOrder.choose.__code__.co_firstlineno + 2
-
-
-@pytest.mark.parametrize("engine", ENGINES)
-def test_a_loop_that_reads_under_another_key_warns(engine):
-    assert len(order_warnings(check_model(OtherKeys(), engine=engine))) == 1
+def test_a_dependent_loop_over_more_members_is_refused_at_its_line(engine):
+    with pytest.raises(SpecError, match="depends on the order") as raised:
+        check_model(OneOrder(), engine=engine)
+    assert raised.value.problem.at.line == OneOrder.choose.__code__.co_firstlineno + 2
 
 
 def test_the_asyncio_engine_does_not_hide_what_the_lowered_process_has_shown():
     assert len(order_warnings(check_model(InProcess()))) == 1
 
 
-def test_a_spec_outside_the_subset_warns_too():
-    with pytest.raises(SpecError, match="subset"):
-        check_model(OutsideTheSubset(), engine="native")
-    assert len(order_warnings(check_model(OutsideTheSubset()))) == 1
-
-
 @pytest.mark.parametrize(
     "spec",
-    [InFormula, InMapping, InAbstractModel, TakesTwo, Reduces, OverOwnSet, InBothModels, InStandardLibrary],
+    [
+        OutsideTheSubset,
+        InFormula,
+        InMapping,
+        InAbstractModel,
+        TakesTwo,
+        Reduces,
+        OverOwnSet,
+        InBothModels,
+        InStandardLibrary,
+    ],
 )
-def test_an_order_that_is_read_in_any_other_way_warns(spec):
-    result = check_model(spec(), engine="python")
-    assert result.holds
-    assert [warning.at.file for warning in order_warnings(result)] == [__file__]
+def test_an_order_that_is_read_in_any_other_way_is_refused(spec):
+    with pytest.raises(SpecError, match="depends on the order") as raised:
+        check_model(spec(), engine="python")
+    assert raised.value.problem.at.file == __file__
 
 
 @pytest.mark.parametrize("spec", [SumsOutsideTheSubset, RefinesWithIndependentLoop])
@@ -340,12 +340,13 @@ def test_uncompiled_code_that_discards_the_order_gets_no_warning(spec):
     assert not order_warnings(result)
 
 
-def test_a_proof_that_depends_on_a_search_repeats_its_warning():
-    assert len(order_warnings(prove_model(OneOrder()))) == 1
+def test_a_proof_refuses_it_too():
+    with pytest.raises(SpecError, match="depends on the order"):
+        prove_model(OneOrder())
 
 
 @pytest.mark.parametrize("engine", ENGINES)
-@pytest.mark.parametrize("spec", [Picks, Sorted, Tally, OwnKeys])
+@pytest.mark.parametrize("spec", [Picks, Sorted, Tally, OwnKeys, OtherKeys])
 def test_a_loop_that_is_covered_in_every_order_gets_no_warning(spec, engine):
     result = check_model(spec(), engine=engine)
     assert result.holds

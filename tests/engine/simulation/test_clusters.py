@@ -118,7 +118,7 @@ def test_an_unusual_spec_does_not_hide_its_mistake(cls, name):
         (oddities.Flood, ""),
         (oddities.Ticks, ""),
         (oddities.TwoSlots, "beyond the crashes that the spec declares, the spec raises IndexError"),
-        (oddities.Tolerant, "`one_leader` is violated: with max_faulty=2"),
+        (oddities.Tolerant, ""),
     ],
 )
 def test_an_unusual_spec_raises_no_false_alarm(cls, note):
@@ -140,7 +140,7 @@ def test_the_range_of_a_size_limits_the_simulated_clusters():
     assert {attempt.sample.nodes for attempt in simulation.list_attempts()} == {2, 3}
 
 
-def test_a_guard_that_only_refuses_steps_is_a_bound():
+def test_a_marked_guard_is_a_bound():
     assert dict(simulate(epochs.GuardedSevenEpochs)[1].constants)["max_epoch"] == 7
 
 

@@ -10,8 +10,8 @@ import pytest
 import checker
 from checker.engine.symmetry import reduction, validation
 from checker.lang import Map, frozen
-from checker.lang.errors import SpecError
 from checker.report.errors import render_error
+from checker.result.diagnostics import NoteCode
 from tests.conftest import Golden
 from tests.engine.symmetry.models import Flaw, Peer, Waiting, Web
 from tests.engine.symmetry.test_search import assert_traces_show
@@ -52,12 +52,23 @@ FLAWS = [
 ]
 
 
+@pytest.fixture
+def breaches(monkeypatch):
+    """The errors that end a search with symmetry. Only a search on disk or with Ray passes them on."""
+    errors, original = [], validation.SymmetryValidator._error
+    monkeypatch.setattr(
+        validation.SymmetryValidator, "_error", lambda *given: errors.append(original(*given)) or errors[-1]
+    )
+    return errors
+
+
 @pytest.mark.parametrize(("flaw", "culprit"), FLAWS)
-def test_a_breach_names_its_culprit(flaw: Flaw, culprit: str) -> None:
+def test_a_breach_names_its_culprit(flaw: Flaw, culprit: str, breaches) -> None:
     """Whoever names a member is named, at the place where it is defined, with two peers exchanged."""
-    with pytest.raises(SpecError) as raised:
-        check(Waiting(flaw=flaw), keep_going=True)
-    problem = raised.value.problem
+    result, unreduced = (check(Waiting(flaw=flaw), keep_going=True, symmetry=each) for each in (True, False))
+    assert (result.symmetry, result.states, result.verdict) == (None, unreduced.states, unreduced.verdict)
+    assert any(note.code is NoteCode.NO_SYMMETRY and f"`{culprit}`" in note for note in result.notes)
+    problem = breaches[0].problem
     assert problem.code == "symmetry/broken"
     assert problem.what == f"`{culprit}` of `Waiting` tells the members of `Peer` apart"
     assert problem.at is not None
@@ -92,11 +103,10 @@ def test_a_spec_without_flaw_keeps_the_law() -> None:
 
 
 @pytest.mark.parametrize("flaw", [Flaw.ACTION, Flaw.STEP, Flaw.INITIAL, Flaw.PROPERTY])
-def test_a_breach_as_a_reader_sees_it(flaw: Flaw, golden: Golden) -> None:
+def test_a_breach_as_a_reader_sees_it(flaw: Flaw, golden: Golden, breaches) -> None:
     """The law, the state, the permutation, what differs, and what to write instead."""
-    with pytest.raises(SpecError) as raised:
-        check(Waiting(flaw=flaw), keep_going=True)
-    golden(f"symmetry/{flaw.value}.txt", render_error(raised.value))
+    check(Waiting(flaw=flaw), keep_going=True)
+    golden(f"symmetry/{flaw.value}.txt", render_error(breaches[0]))
 
 
 def test_later_states_are_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -110,19 +120,12 @@ def test_later_states_are_sampled(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_breach_that_no_sample_met_gives_no_false_behaviour(monkeypatch: pytest.MonkeyPatch) -> None:
-    """A path through orbits that nothing follows is the same error, not a trace."""
+    """A path through orbits that nothing follows is never reported as a trace."""
     monkeypatch.setattr(reduction, "VALIDATE_FIRST", 0)
     monkeypatch.setattr(reduction, "SAMPLE_INTERVAL", 10**9)
-    told = []
     for gate in (1, 2, 3):
         model = Waiting(flaw=Flaw.GATE, gate=gate)
-        try:
-            result = check(model, properties=["all_are_there", "deadlock_freedom"])
-        except SpecError as error:
-            told.append(error.problem.code)
-        else:
-            assert_traces_show(model, result)
-    assert set(told) == {"symmetry/broken"}
+        assert_traces_show(model, check(model, properties=["all_are_there", "deadlock_freedom"]))
 
 
 # -- constants --
@@ -153,19 +156,17 @@ def test_a_sort_of_one_has_nothing_to_exchange() -> None:
     assert not any("symmetry" in note for note in result.notes)
 
 
-def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_of_a_long_state_only_what_differs_is_shown(monkeypatch: pytest.MonkeyPatch, breaches) -> None:
     """What is the same in both states is left out."""
     monkeypatch.setattr(validation, "MAX_STATE_LENGTH", 5)
-    with pytest.raises(SpecError) as raised:
-        check(Waiting(flaw=Flaw.PROPERTY), keep_going=True)
-    assert raised.value.problem.notes == (
+    check(Waiting(flaw=Flaw.PROPERTY), keep_going=True)
+    assert breaches[-1].problem.notes == (
         "The first state is an initial state except for come +p3.",
         "Under p1 -> p3, p3 -> p1 it becomes the second: come -p3, come +p1.",
         "`the_first_is_not_alone`: it is True in the first state and False in the other.",
     )
-    with pytest.raises(SpecError) as raised:
-        check(Waiting(flaw=Flaw.ACTION), keep_going=True)
-    assert raised.value.problem.notes[2] == (
+    check(Waiting(flaw=Flaw.ACTION), keep_going=True)
+    assert breaches[-1].problem.notes[2] == (
         "`peer_comes`: from the first it changes come +p2; so from the second it should change come +p1, and changes "
         "come +p2 instead."
     )

@@ -134,7 +134,7 @@ def warned(result: Result) -> list[Diagnostic]:
 def test_a_bound_that_hides_a_violation_is_named(engine: str, model: Model[Any], bound: str) -> None:
     """With the property, the step and the bound; of what holds whatever lies beyond nothing is said."""
     result = run(model, engine)
-    assert result.exit_code == 0
+    assert result.exit_code == 3
     (warning,) = warned(result)
     assert warning.startswith("`arrives` ")
     assert f"send() leads beyond {bound}" in warning
@@ -259,7 +259,8 @@ class UndefinedBeyond(GivingUp):
 
 def doubted(result: Result) -> list[str]:
     """The properties that have a warning about a bound."""
-    assert result.exit_code == 0
+    is_refuted_beyond = any(warning.code is WarningCode.LOOP_BEYOND_BOUND for warning in warned(result))
+    assert result.exit_code == (3 if is_refuted_beyond else 0)
     return [warning.name for warning in warned(result)]
 
 

@@ -76,8 +76,8 @@ def decide(folder, header, body, holds="s.n < 9", command=check, engine="python"
         (PAIR, "s.a[key] = 1; await step(); s.b[key] = 1", SAME, False),
         (PAIR, "s.n = 1", "list(s.up) == list(s.down)", False),
         (ACTION, "s.a[key] = s.b[key] = 1", SAME, True),
-        (ACTION, "s.a.pop(key, 0); s.a[key] = s.b[key] = 1", SAME, "action/order-dependent"),
-        (ACTION, "s.n = 1", "list(s.up) == list(s.down)", "action/order-dependent"),
+        (ACTION, "s.a.pop(key, 0); s.a[key] = s.b[key] = 1", SAME, False),
+        (ACTION, "s.n = 1", "list(s.up) == list(s.down)", False),
         (
             ALONE,
             "old = s.config; await step(); s.config = Config(1); s.n += s.config is old",

@@ -47,7 +47,7 @@ def _states_in_bounds(predicate: Predicate) -> FactSet:
 
     Invariants and step properties are also evaluated on successors that exceed their type bounds.
     """
-    sees_overflow = predicate.kind in ("always", "lemma", "step") and not predicate.is_refinement
+    sees_overflow = predicate.kind in ("always", "lemma", "step")
     return frozenset(predicate.states[:-1] if sees_overflow else predicate.states)
 
 

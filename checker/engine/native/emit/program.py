@@ -62,13 +62,6 @@ def _temporal_defines(program: Program) -> dict[str, int]:
     return {"LETTERS": 1, "ATOMS": len(program.atoms), "MARKS": program.marks}
 
 
-def _refinement_defines(program: Program) -> dict[str, str]:
-    mask = sum(
-        1 << number for number, step in enumerate(program.properties_of_kind("step")) if step.is_refinement
-    )
-    return {"REFINEMENTS": f"UINT64_C({mask})"} if mask else {}
-
-
 def _fault_defines(program: Program) -> dict[str, str]:
     tests = [f"(action) == {number}" for number, action in enumerate(program.actions) if action.fault]
     is_needed = tests and has_optional_faults(program.state)
@@ -92,7 +85,6 @@ def _format_defines(unit: Unit, packed: PackedState, symmetry: SymmetryCode | No
         "SYMMETRY": int(symmetry is not None),
         **(symmetry.defines if symmetry else {}),
         **_temporal_defines(program),
-        **_refinement_defines(program),
         **_fault_defines(program),
     }
     return "".join(f"#define {name} {value}\n" for name, value in values.items())

@@ -21,7 +21,6 @@
 typedef struct Shape {
     int words, bits, actions, bounds, always, steps, sometimes, symmetry, atoms, marks;
     size_t state_bytes;
-    uint64_t refinements;
 } Shape;
 
 LINKED extern const Shape model_shape;

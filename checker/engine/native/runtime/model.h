@@ -57,10 +57,6 @@
 #define IS_OPTIONAL_FAULT(action) 0                   /* true for a fault that never prevents a deadlock */
 #endif
 
-#ifndef REFINEMENTS
-#define REFINEMENTS 0                                 /* mask of the step properties that are refinements */
-#endif
-
 #ifndef RUNTIME_UNIT
 _Static_assert(ALWAYS <= 64 && STEPS <= 64 && SOMETIMES <= 64, "at most 64 properties of a kind");
 #endif

@@ -26,7 +26,7 @@ _Static_assert(STATE_WORDS <= MAX_WORDS && ACTIONS <= MAX_ACTIONS && BOUNDS <= M
 
 const Shape model_shape = {
     STATE_WORDS, STATE_BITS, ACTIONS, BOUNDS, ALWAYS, STEPS, SOMETIMES, SYMMETRY, ATOMS, MARKS,
-    sizeof(State), REFINEMENTS
+    sizeof(State)
 };
 
 LINKED bool linked_is_optional_fault(int action) { return (void)action, IS_OPTIONAL_FAULT(action); }

@@ -211,7 +211,7 @@ LINKED __attribute__((noinline)) void left_type(Worker *w, const State *t, int b
 {
     ASSERT(w->state);
     if (ALWAYS) check_overflow(w, KIND_ALWAYS, w->asked[KIND_ALWAYS] & model_affected(w->state, t), t, NULL);
-    if (STEPS) check_overflow(w, KIND_STEP, w->asked[KIND_STEP] & ~(uint64_t)REFINEMENTS, w->state, t);
+    if (STEPS) check_overflow(w, KIND_STEP, w->asked[KIND_STEP], w->state, t);
     w->pending[bound]++;
     w->hits++;
 }

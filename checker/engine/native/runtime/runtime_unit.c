@@ -16,7 +16,6 @@
 #define SYMMETRY model_shape.symmetry
 #define ATOMS model_shape.atoms
 #define MARKS model_shape.marks
-#define REFINEMENTS model_shape.refinements
 #define IS_OPTIONAL_FAULT linked_is_optional_fault
 
 #define state_unpack linked_unpack

@@ -10,9 +10,8 @@ from checker.engine.reference.faults import place_of
 from checker.engine.search.system import State
 from checker.frontend.declared import Declaration, Refinement
 from checker.frontend.display.show import show
-from checker.frontend.misuse import MisuseError
 from checker.lang import source
-from checker.lang.errors import InternalError, SpecError
+from checker.lang.errors import InternalError, MisuseError, SpecError
 from checker.lang.types import Fault
 
 

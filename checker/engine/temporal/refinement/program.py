@@ -181,22 +181,23 @@ class _RefinementCompiler:
         same = Equal(here, there, type=BOOL)
         steps = [Call(function.name, (here, there), type=BOOL) for function in taken]
         condition: Expr = Or((same, *steps), type=BOOL)
-        if not Analysis(program).fits_type(
-            mapping.body, self._abstract.state, frozenset({mapping.parameters[0].name})
-        ):
-            within = both([part for part in (self._within(here), self._within(there)) if part is not YES])
-            condition = If(
-                within,
-                condition,
-                Stuck("the mapped state is outside the types of the abstract model", type=BOOL),
-                type=BOOL,
-            )
+        condition = self._handle_bounds(program, mapping, condition, after)
         second = Let(THERE, Call(mapping.name, (after,), type=there.type), condition, type=BOOL)
         body = Let(HERE, Call(mapping.name, (before,), type=here.type), second, type=BOOL)
         doc = self._refinement.doc
         return Predicate(
             self._refinement.name, "step", (BEFORE, AFTER), body, doc, self._at, is_refinement=True
         )
+
+    def _handle_bounds(self, program: Program, mapping: Function, condition: Expr, after: Expr) -> Expr:
+        """An image must be within the abstract types, unless its own state is out of bounds too."""
+        here, there = (self._within(Local(name, type=self._abstract.state)) for name in (HERE, THERE))
+        facts = frozenset({mapping.parameters[0].name})
+        if Analysis(program).fits_type(mapping.body, self._abstract.state, facts):
+            return Or((condition, Not(there, type=BOOL)), type=BOOL)
+        stuck = Stuck("the mapped state is outside the types of the abstract model", type=BOOL)
+        outside = If(self._inside(after, program.state), stuck, YES, type=BOOL)
+        return If(both([part for part in (here, there) if part is not YES]), condition, outside, type=BOOL)
 
     def _within(self, state: Expr) -> Expr:
         return self._inside(state, self._abstract.state)

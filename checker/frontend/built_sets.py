@@ -1,0 +1,176 @@
+"""Lets an `Order` choose the items of Python's own sets too: those that the code builds, and globals and constants.
+
+Python has no hook for iterating over a set. So while a call runs, the spec's functions have code in which `for x in xs`,
+`max(xs)` and the like first pass `xs` through `_watch`. That returns a copy which only this place sees, so nothing else
+changes. Sets of a sort's members, and frozensets of integers, have the same order in every process, and keep it.
+"""
+
+from __future__ import annotations
+
+import ast
+import copy
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from functools import lru_cache
+from types import CodeType, FunctionType
+from typing import Any
+
+from checker.frontend.bytecode import nested_code
+from checker.frontend.confinement.barrier import lock
+from checker.frontend.orders import Order
+from checker.frontend.owners import is_spec_file
+from checker.lang import source
+from checker.lang.thawed import ThawedFrozenSet, list_unwatched
+from checker.lang.values import Sort
+
+_READERS = frozenset(
+    """accumulate all any batched chain combinations combinations_with_replacement compress Counter cycle deque dict
+    dropwhile enumerate extend extendleft filter filterfalse format from_iterable fromkeys fsum groupby islice iter join
+    list map max min mode nlargest nsmallest OrderedDict pairwise permutations prod product reduce repr sorted starmap
+    str sum takewhile tee tuple zip zip_longest""".split()  # noqa: SIM905 - a list would take a page
+)
+"""The functions and methods of the standard library that iterate over their arguments."""
+
+_current: ContextVar[Order | None] = ContextVar("order", default=None)
+
+
+def _watch(value: Any) -> Any:
+    order, cls = _current.get(), type(value)
+    if order is None or cls not in (set, frozenset) or len(value) < 2:
+        return value
+    if all(_has_fixed_hash(each, has_integers=cls is frozenset) for each in value):
+        return value
+    watched = ThawedFrozenSet(value)
+    watched.iteration, watched.identity, watched.original = order, id(value), value
+    order.built[id(value)] = value  # so that no other set gets its id
+    return watched
+
+
+def _has_fixed_hash(value: Any, *, has_integers: bool) -> bool:
+    if type(value) in (tuple, frozenset):
+        return all(_has_fixed_hash(each, has_integers=has_integers) for each in value)
+    return isinstance(value, Sort) or (has_integers and type(value) in (int, bool))
+
+
+def _watch_all(value: Any) -> Any:
+    """A function such as `chain.from_iterable` also iterates over the items of its argument."""
+    return map(_watch, _watch(value)) if isinstance(value, Iterable) else value
+
+
+def _sort(value: Any) -> Any:
+    """For `sorted`, `min`, `max` and `sum`, no order matters if the items are integers, strings, or tuples of those."""
+    items = list_unwatched(value)
+    return (
+        items
+        if items is not None and len(shapes := {*map(_shape, items)}) == 1 and None not in shapes
+        else _watch(value)
+    )
+
+
+def _shape(value: Any) -> Any:
+    if type(value) is tuple:
+        return None if None in (parts := tuple(map(_shape, value))) else parts
+    return type(value) if type(value) in (int, str) else None
+
+
+def _collect(value: Any) -> Any:
+    """For `set` and `frozenset`, it never does."""
+    return value if (items := list_unwatched(value)) is None else items
+
+
+class _Popping:
+    def __init__(self, members: set[Any]) -> None:
+        self._members = members
+
+    def pop(self) -> Any:
+        self._members.remove(member := next(iter(_watch(self._members))))
+        return member
+
+
+def _pop(value: Any) -> Any:
+    return _Popping(value) if type(value) is set and value else value
+
+
+_HOOKS = {f"\0{hook.__name__}": hook for hook in (_watch, _watch_all, _sort, _collect, _pop)}
+
+
+def _insert_hooks(tree: ast.Module) -> None:
+    def hook(name: str, operand: ast.expr) -> ast.expr:
+        if isinstance(operand, ast.Starred) or (
+            name == "_watch" and isinstance(operand, ast.List | ast.Tuple | ast.Lambda)
+        ):
+            return operand
+        call = ast.Call(ast.Attribute(ast.Constant(f"\0{name}"), "__call__", ast.Load()), [operand], [])
+        return ast.fix_missing_locations(ast.copy_location(call, operand))
+
+    for node in list(ast.walk(tree)):
+        match node:
+            case ast.For() | ast.comprehension():
+                node.iter = hook("_watch", node.iter)
+            case (
+                ast.Starred(ctx=ast.Load())
+                | ast.YieldFrom()
+                | ast.FormattedValue()
+                | ast.AugAssign(op=ast.Add())
+                | ast.Assign([ast.Tuple() | ast.List()])
+            ):
+                node.value = hook("_watch", node.value)
+            case ast.Call(ast.Attribute(owner, "pop") as method, []):
+                method.value = hook("_pop", owner)
+            case ast.Call(ast.Name("set" | "frozenset"), [items]):
+                node.args = [hook("_collect", items)]
+            case ast.Call(ast.Name("sorted" | "min" | "max" | "sum"), [items], keywords) if all(
+                each.arg in ("reverse", "default") for each in keywords
+            ):
+                node.args = [hook("_sort", items)]
+            case ast.Call(ast.Attribute(_, "from_iterable"), [items]):
+                node.args = [hook("_watch_all", items)]
+            case ast.Call(ast.Name("map"), [ast.Name(name) as function, items]) if name in _READERS:
+                node.args = [function, hook("_watch_all", items)]
+            case ast.Call(ast.Name(name) | ast.Attribute(_, name)) if name in _READERS:
+                node.args = [hook("_watch", each) for each in node.args]
+
+
+def _bind(code: CodeType) -> CodeType:
+    constants = (
+        _bind(x) if isinstance(x, CodeType) else _HOOKS.get(x, x) if type(x) is str else x
+        for x in code.co_consts
+    )
+    return code.replace(co_consts=tuple(constants))
+
+
+@lru_cache(maxsize=64)
+def _compile_with_hooks(tree: ast.Module, file: str) -> dict[CodeType, CodeType]:
+    """Map each code object of a file to its counterpart. A function that differs from its file has none."""
+    changed = copy.deepcopy(tree)
+    _insert_hooks(changed)
+    old, new = (list(nested_code(compile(each, file, "exec", dont_inherit=True))) for each in (tree, changed))
+    return {a: _bind(b) for a, b in zip(old, new, strict=True) if a != b}
+
+
+class BuiltSets:
+    """The functions among some objects that may iterate over a set."""
+
+    def __init__(self, objects: Iterable[Any]) -> None:
+        self._codes: list[tuple[FunctionType, CodeType, CodeType]] = []
+        for function in (each for each in objects if type(each) is FunctionType):
+            code, file = function.__code__, function.__code__.co_filename
+            tree = source.module_tree(file) if is_spec_file(file) or source.is_generated(file) else None
+            if tree is not None and (hooked := _compile_with_hooks(tree, file).get(code)):
+                self._codes.append((function, code, hooked))
+
+    @contextmanager
+    def watched_by(self, order: Order) -> Iterator[None]:
+        """Let an order choose their items in this block."""
+        with lock:
+            current = [each for each in self._codes if each[0].__code__ is each[1]]
+            token = _current.set(order)
+            try:
+                for function, _, hooked in current:
+                    function.__code__ = hooked
+                yield
+            finally:
+                for function, code, _ in current:
+                    function.__code__ = code
+                _current.reset(token)

@@ -1,0 +1,111 @@
+"""Finds the strings and numbers that node classes compare values with. Clients send those too."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator, Sequence
+from inspect import isclass, isfunction
+from types import FunctionType
+from typing import Any
+
+from checker.lang import source
+from checker.lang.hints import field_hints
+from checker.lang.node_class import BaseNode, Role, handled_types
+from checker.lang.plain import hints_in, unbounded_fields
+
+_STRING_TESTS = ("startswith", "endswith", "get", "count", "index")
+
+
+def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
+    """Return the values in the comparisons, patterns and lookups of these classes, and of the functions that they call."""
+    trees = [(f, node) for f in _list_functions(classes) if (node := source.code_node(f.__code__))]
+    textual = _find_text_fields(classes, [tree for _, tree in trees])
+    mentions: set[str | int] = set()
+    for function, tree in trees:
+        scope = {
+            **function.__globals__,
+            **{name: value for cls in classes for name, value in vars(cls).items() if name.isupper()},
+        }
+        for operands in _list_tests(tree):
+            # A test of `self.role` says nothing about requests, and every further string multiplies the states.
+            is_closed = any(
+                isinstance(x, ast.Attribute) and x.attr not in textual and x.attr not in scope
+                for x in operands
+            )
+            values = (value for operand in operands for value in _evaluate(operand, scope))
+            mentions.update(x for x in values if type(x) is int or (type(x) is str and not is_closed))
+    return frozenset(mentions)
+
+
+def _list_functions(classes: Iterable[type[Any]]) -> list[FunctionType]:
+    owners = [base for cls in classes for base in cls.__mro__ if base not in Role.__mro__]
+    found: list[Any] = [*dict.fromkeys(owners)]
+    for item in found:  # the list grows
+        if isclass(item):
+            parts = [getattr(x, "fget", None) or getattr(x, "__func__", x) for x in vars(item).values()]
+        else:
+            tree = source.code_node(item.__code__)
+            parts = [item.__globals__.get(x.id) for x in (source.nodes_in(tree, ast.Name) if tree else ())]
+        new = (x for x in parts if (isfunction(x) or isclass(x)) and x.__module__ == item.__module__)
+        found += [x for x in dict.fromkeys(new) if x not in found]
+    return [item for item in found if isfunction(item)]
+
+
+def _find_text_fields(classes: Sequence[type[BaseNode]], trees: Sequence[ast.AST]) -> set[str]:
+    """Return the names of the fields that can hold a client's string."""
+    records = [
+        each for cls in classes for kind in ("request", "message") for each in handled_types(cls, kind)
+    ]
+    hints = [(name, hint) for cls in classes for name, hint in field_hints(cls).items()]
+    fields = {
+        name for _, name, kind in unbounded_fields([*records, *(hint for _, hint in hints)]) if kind is str
+    }
+    with_literals = {
+        target
+        for tree in trees
+        for node in source.nodes_in(tree, ast.Assign)
+        if isinstance(node.value, ast.Constant)
+        for target in node.targets
+    }
+    attributes = [node for tree in trees for node in source.nodes_in(tree, ast.Attribute)]
+    copied = {
+        node.attr for node in attributes if isinstance(node.ctx, ast.Store) and node not in with_literals
+    }
+    for name, hint in hints:
+        parts = [part for part, _, _ in hints_in(hint)]
+        if str in parts and (name in copied or not {list, set, dict}.isdisjoint(parts)):
+            fields.add(name)
+    return fields
+
+
+def _list_tests(tree: ast.AST) -> Iterator[Sequence[ast.AST]]:
+    """Yield the operands of each test."""
+    for node in ast.walk(tree):
+        match node:
+            case ast.Compare(left, _, comparators):
+                yield left, *comparators
+            case ast.Match(subject, cases):
+                yield (
+                    subject,
+                    *(x.value for case in cases for x in source.nodes_in(case.pattern, ast.MatchValue)),
+                )
+            case ast.Call(ast.Attribute(owner, name), [first, *_]) if name in _STRING_TESTS:
+                yield owner, first
+            case ast.Subscript(table, key, ast.Load()) if not isinstance(key, ast.Slice | ast.UnaryOp):
+                yield table, key
+
+
+def _evaluate(node: ast.AST, scope: dict[str, Any]) -> Iterator[Any]:
+    """Yield the constants in an operand. A collection stands for its members."""
+    match node:
+        case ast.Constant(value):
+            yield value
+        case ast.Name(name) | ast.Attribute(_, name):
+            value = scope.get(name)
+            yield from value if isinstance(value, tuple | list | set | frozenset | dict) else [value]
+        case ast.UnaryOp(ast.USub(), operand):
+            yield from (-value for value in _evaluate(operand, scope) if type(value) is int)
+        case ast.Dict(keys):
+            yield from (value for key in keys if key for value in _evaluate(key, scope))
+        case ast.Tuple() | ast.List() | ast.Set() | ast.BinOp():
+            yield from (value for part in ast.iter_child_nodes(node) for value in _evaluate(part, scope))
