@@ -76,7 +76,8 @@ class ThawedDict(dict[Any, Any]):
         return _while_unchanged(chain(first, keys[count:]), self, len(keys), "dictionary")
 
     def __reversed__(self) -> Iterator[Any]:
-        return reversed(list(self))
+        keys: list[Any] = list(self)
+        yield from keys[::-1]
 
     def __repr__(self) -> str:
         return repr(dict(self.items()))

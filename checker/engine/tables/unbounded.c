@@ -1,6 +1,6 @@
 /* Searches a system on a network that loses, duplicates and reorders any number of messages.
  *
- * The network is the growing set of sent messages. docs/clusters.md says why the reductions are exact.
+ * The network is the growing set of sent messages. checker/engine/network says why the reductions are exact.
  */
 
 enum { MAX_IMAGES = 10000 }; /* boxes and evaluations to spend on checking that the properties are symmetric */

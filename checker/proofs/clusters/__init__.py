@@ -1,4 +1,4 @@
-"""Proves a `Cluster` by way of an ordinary model that simulates it. docs/clusters.md has the design.
+"""Proves a `Cluster` by way of an ordinary model that simulates it. docs/proofs-any-size.md has the design.
 
 worlds        the abstract states, in which the network is a set
 environment   the abstract steps, in the specification language

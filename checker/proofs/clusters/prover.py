@@ -247,7 +247,7 @@ class _ClusterProver:
                 CODE,
                 f"`{self._request.declaration.name}` cannot be proved for any number of messages: {reason}",
                 why="The proof replaces the network by a set of messages, which needs the environment of `Cluster`.",
-                instead=f"See the conditions in {MANUAL}/clusters.md, or prove it without --any-size.",
+                instead=f"See the conditions in {MANUAL}/proofs-any-size.md, or prove it without --any-size.",
             ) from None
         counters = [set(), {"requests"}, {"crashes"}, COUNTERS] if self._any_size else [set(), COUNTERS]
         precisions = list(
