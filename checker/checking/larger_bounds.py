@@ -87,6 +87,9 @@ MAX_GROWTH = 10
 FIFO_GROWTH = 2
 """The same for the capacity of FIFO links, whose messages cannot be reordered."""
 
+MISTAKES = ("action/order-dependent", "type/ambiguous-union")
+"""The errors that a raised bound can only reveal. Any other may mean that the spec was not written for that bound."""
+
 ROUNDS = 4
 """Maximum amount by which an exhaustive search raises a bound."""
 
@@ -357,7 +360,8 @@ class _Plan:
         try:
             result = run_check(model, evolve(options, skips_trial=is_large))
         except (SpecError, CallError) as error:
-            if larger in self.declared and isinstance(error, SpecError) and not is_native_obstacle(error):
+            is_mistake = larger in self.declared or error.problem.code in MISTAKES
+            if is_mistake and isinstance(error, SpecError) and not is_native_obstacle(error):
                 error.add(explain_error(larger))
                 raise
             self.recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what))

@@ -49,8 +49,7 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
     cls = type(model)
     marks = relaxed_constants(cls)
     types, written = written_types(model), written_constants(cls)
-    hints = (pair for base in cls.__mro__ if attrs.has(base) for pair in field_hints(base).items())
-    marked = {name for name, hint in hints if BoundsSearch() in getattr(hint, "__metadata__", ())}
+    marked = list_search_bounds(cls)
     bounds = {}
     for name in free:
         value = getattr(model, name)
@@ -63,6 +62,12 @@ def bounds_among(model: Model[Any], free: Collection[str]) -> dict[str, int]:
             ):
                 bounds[name] = value
     return bounds
+
+
+def list_search_bounds(cls: type[Any]) -> list[str]:
+    """Return the constants that the class, or a base, has marked `SearchBound`."""
+    hints = (pair for base in cls.__mro__ if attrs.has(base) for pair in field_hints(base).items())
+    return [*{name: None for name, hint in hints if BoundsSearch() in getattr(hint, "__metadata__", ())}]
 
 
 def _narrows(old: Sequence[FiniteType], new: Sequence[FiniteType]) -> bool:

@@ -168,7 +168,11 @@ class Simulation:
             )
             text = f"the goal `{name}` was not checked. {reason}"
             diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
-        for name in self._goals:
+        commands = [command for each in self._subjects[:1] for command in each.runs.instance.list_commands()]
+        for name, goal in self._goals.items():
+            if goal.matching and not any(hasattr(command, goal.matching) for command in commands):
+                text = f"the goal `{name}` counted any reply. No request has the field `{goal.matching}`."
+                diagnostics.append(Diagnostic(WarningCode.GOAL_NOT_CHECKED, text, name=name))
             if any(name in each.runs.flooded for each in self._subjects if each.setting.is_meant):
                 text = (
                     f"the goal `{name}` may be violated. In some endings the nodes kept answering each other, until "

@@ -107,6 +107,20 @@ def compile_model(
     return ModelCompiler(declaration, checks_order=checks_order).program(letters)
 
 
+def _reject_ordered_dicts(state: RecordType) -> None:
+    records = [part for part in all_parts(state) if isinstance(part, RecordType)]
+    for record in reversed(records):  # the innermost is the user's
+        for name, type_ in record.fields:
+            if any(isinstance(part, SeqType) and part.is_dict for part in all_parts(type_)):
+                raise subset_error(
+                    "subset/order",
+                    f"the spec depends on the order of a dict in `{name}`",
+                    "Generated code and proofs store a dict without its order.",
+                    "For speed or a proof, keep the order in a list.",
+                    locations.at_field(python_class(record.cls), name),
+                )
+
+
 class ModelCompiler:
     """Compiles the decorated methods of one model: initial states, actions and predicates."""
 
@@ -119,16 +133,9 @@ class ModelCompiler:
         for part in all_parts(declaration.state):
             with errors.collect():
                 self.unit.types.check_class(part)
+        _reject_ordered_dicts(declaration.state)
         for name, type_ in declaration.state.fields:
             with errors.collect():
-                if any(isinstance(part, SeqType) and part.is_dict for part in all_parts(type_)):
-                    raise subset_error(
-                        "subset/order",
-                        f"the spec depends on the order of a dict in `{name}`",
-                        "Generated code and proofs store a dict without its order.",
-                        "Keep the order in a list, or iterate over sorted(...).",
-                        locations.at_field(python_class(declaration.state.cls), name),
-                    )
                 self.unit.types.check_keys(
                     type_, locations.at_field(python_class(declaration.state.cls), name)
                 )

@@ -11,6 +11,7 @@ import ast
 from collections import defaultdict
 from collections.abc import Iterator
 from functools import partial
+from itertools import filterfalse
 from types import FunctionType
 from typing import Any
 
@@ -19,6 +20,7 @@ from checker.frontend.per_class import once_per_class
 from checker.frontend.picture_hooks import picture_hooks
 from checker.frontend.references import lookup, static_value
 from checker.frontend.traversal import reach
+from checker.lang.node_handlers import is_generated_cluster, parts_of
 from checker.lang.source import function_node
 
 LIMIT_FUNCTIONS = {"range", "min", "max", "len"}
@@ -34,7 +36,9 @@ _STATE = "<state>"
 def written_constants(cls: type[Any]) -> frozenset[str]:
     """Return the names of the attributes that the model's methods store in an object or pass to a call."""
     flow, hooks = _DataFlow(), picture_hooks(cls)
-    for owner in cls.__mro__:
+    # The generated class passes every constant to the nodes, so their own methods are read in its place.
+    nodes = (base for part in parts_of(cls) for base in part.code.__mro__)
+    for owner in (*filterfalse(is_generated_cluster, cls.__mro__), *nodes):
         for name, member in vars(owner).items():
             function = member.fget if isinstance(member, property) else member
             if isinstance(function, FunctionType) and not name.startswith("__") and name not in hooks:

@@ -306,7 +306,8 @@ def order_dependent(function: Function, collection: str, at: Location | None, st
         f"the result of {_describe(function)} depends on the order of {collection}",
         "That order is not part of the state, so the other orders would not be explored.",
         "Iterate over sorted(...), or keep the order in a list. To explore every choice, use a parameter with "
-        "one_of(...) in an action, and choose(...) or any_order(...) in a process.",
+        "one_of(...) in an action, and choose(...) or any_order(...) in a process. A node can rank its peers with a "
+        "field of the type `Ordering`.",
         at if at and is_spec_file(at.file) else source.at_function(function),
         state,
     )

@@ -20,6 +20,8 @@ def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
     """Return the values in the comparisons, patterns and lookups of these classes, and of the functions that they call."""
     trees = [(f, node) for f in _list_functions(classes) if (node := source.code_node(f.__code__))]
     textual = _find_text_fields(classes, [tree for _, tree in trees])
+    requests = [each for cls in classes for each in handled_types(cls, "request")]
+    requested = {name for _, name, kind in unbounded_fields(requests) if kind is str}
     mentions: set[str | int] = set()
     for function, tree in trees:
         scope = {
@@ -34,7 +36,17 @@ def list_mentions(classes: Sequence[type[BaseNode]]) -> frozenset[str | int]:
             )
             values = (value for operand in operands for value in _evaluate(operand, scope))
             mentions.update(x for x in values if type(x) is int or (type(x) is str and not is_closed))
+        conditions = (x for node in ast.walk(tree) for x in _list_conditions(node))
+        mentions.update("" for x in conditions if isinstance(x, ast.Attribute) and x.attr in requested)
     return frozenset(mentions)
+
+
+def _list_conditions(node: ast.AST) -> Sequence[ast.expr]:
+    """Return the operands whose truth a node tests."""
+    match node:
+        case ast.If(test) | ast.IfExp(test) | ast.While(test) | ast.UnaryOp(ast.Not(), test):
+            return [test]
+    return node.values if isinstance(node, ast.BoolOp) else ()
 
 
 def _list_functions(classes: Iterable[type[Any]]) -> list[FunctionType]:

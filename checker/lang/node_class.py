@@ -25,7 +25,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NoReturn, T
 from attrs import frozen
 
 from checker.lang import source
-from checker.lang.bounds import Between, Bound, Durability, Durable, MaxLen
+from checker.lang.bounds import Between, Bound, BoundsSearch, Durability, Durable, MaxLen
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import Place, evaluate_hint, members, memoize, module_names, readable_hints
 from checker.lang.introspection import is_record_class, own_annotations, set_annotations, signature
@@ -223,7 +223,7 @@ def _declare_fields(cls: type[BaseNode]) -> None:
             fields |= {name: hint} if name in own else {}
         elif value is dataclasses.MISSING:
             raise node_error(f"`{name}` has no first value", f"Write {name}: ... = ...", at())
-        elif IS_CONSTANT in marks:
+        elif IS_CONSTANT in marks or BoundsSearch() in marks:
             constants[name] = hint, value
             setattr(cls, name, attribute := _OnlyInHandlers())
             attribute.__set_name__(cls, name)

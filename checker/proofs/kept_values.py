@@ -1,4 +1,4 @@
-"""Warns if a proof for any size keeps a limit on what clients send, which a running node does not have.
+"""Warns if a proof for any size keeps a `SearchBound` or a limit on what clients send, which a running system lacks.
 
 A few strings stand for all others if the code only copies them, and compares them with each other or with strings that
 clients send too. Every other use counts, such as a length, an order, a truth value or a method.
@@ -11,6 +11,7 @@ import builtins
 from collections.abc import Iterator
 from typing import Any
 
+from checker.checking.larger_instances import list_search_bounds
 from checker.compiler.expression_types import ExpressionTypes
 from checker.compiler.ir.typing import strings_of
 from checker.frontend.declared import Declaration
@@ -51,13 +52,20 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
     """Yield a warning for each such limit."""
     model, proof = declaration.model, result.proof
     is_general = any(prop.verdict.evidence is Evidence.PROVED_ANY for prop in result.properties)
-    if not isinstance(model, Cluster) or proof is None or result.violated or not is_general:
+    if proof is None or result.violated or not is_general:
         return
     kinds = {kind for _, _, kind in getattr(model, SAMPLED, ())}
-    reasons = {}
-    if model.requests and "client_requests" in (action.name for action in declaration.actions):
+    reasons = dict.fromkeys(
+        list_search_bounds(type(model)),
+        "That is marked `SearchBound`. To cover all values, use it only in types.",
+    )
+    if (
+        isinstance(model, Cluster)
+        and model.requests
+        and "client_requests" in (action.name for action in declaration.actions)
+    ):
         reasons["requests"] = (
-            "It failed for any number of requests; `quorate check` looks for a violation with more."
+            "It did not succeed for any number of requests; `quorate check` looks for a violation with more."
         )
     if int in kinds:
         reasons[SAMPLE_CONSTANTS[int]] = (
@@ -65,14 +73,14 @@ def warn_of_kept_values(declaration: Declaration, result: Result) -> Iterator[Di
         )
     if may_send_negatives(model):
         reasons[SMALLEST_INT] = (
-            f"It failed for negative numbers. If clients send none, write `{SMALLEST_INT}: int = 0` in the model."
+            f"It did not succeed for negative numbers. If clients send none, write `{SMALLEST_INT}: int = 0` in the model."
         )
     if str in kinds and (at := _find_inspection(declaration)) is not None:
         reasons[SAMPLE_CONSTANTS[str]] = (
             f"Other strings may behave differently at {format_place(at)}. List those that clients send with `Literal`."
         )
     for name, reason in reasons.items():
-        if name not in proof.any_bound:
+        if name not in (*proof.any_bound, *proof.any_size):
             yield Diagnostic(
                 WarningCode.CLAIM_NOT_PROVED, f"the proof keeps {name}={getattr(model, name)}. {reason}"
             )

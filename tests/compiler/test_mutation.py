@@ -44,7 +44,8 @@ def outcomes(bodies: list[str], folder: Path, variants: int = 4) -> list[str]:
         verify(compiled)
         system, seen = InterpretedSystem(compiled), set()
         for state in states:
-            expected = _attempt(Exception, action.function, declaration.model, state)
+            with declaration.adapter.without_widening():
+                expected = _attempt(Exception, action.function, declaration.model, state)
             actual = _attempt(Stuck, system.apply, 0, state, ())
             assert actual in ("fails", expected), body
             seen.add("raises" if expected == "fails" else "stuck" if actual == "fails" else "equal")

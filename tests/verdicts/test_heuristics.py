@@ -11,8 +11,8 @@ from click.testing import CliRunner
 
 from checker.api import check
 from checker.cli.app import group
-from checker.library.discovery import find
 from checker.result.diagnostics import WarningCode
+from tests.engine.simulation.epochs import Epochs
 
 CASES = Path(__file__).parent / "cases"
 
@@ -61,10 +61,48 @@ def test_a_goal_that_stays_in_reach_passes(tmp_path):
 
 def test_a_marked_bound_is_raised(tmp_path):
     changes = [
-        ("    max_retries: Constant[int] = 2", "    max_retries: Constant[SearchBound[int]] = 2"),
+        ("    max_retries: Constant[int] = 2", "    max_retries: SearchBound[int] = 2"),
         ("    BaseNode,", "    BaseNode, SearchBound,"),
     ]
     assert run(tmp_path, "check", "retries_named_max", changes=changes)[0] == 1
+
+
+FLUSH = """
+    @on_timer
+    def flush(self) -> None:
+        for id in self.batch[:{}]:
+            self.reply(Done(id))
+        self.batch = []
+
+    @on_message"""
+
+
+@pytest.mark.parametrize(("answered", "code"), [(1, 1), (9, 0)])
+def test_a_request_must_be_answered_beside_another(answered, code, tmp_path):
+    changes = [
+        ("len(self.batch) == 2", "len(self.batch) == 3"),
+        ("self.broadcast(Seen())", "self.broadcast(Seen())\n        self.set_timer('flush')"),
+        ("\n    @on_message", FLUSH.format(answered)),
+        ("    on_request,", "    on_request, on_timer,"),
+    ]
+    assert run(tmp_path, "check", "goal_half_full_batch", changes=changes)[0] == code
+
+
+def test_an_order_that_matters_only_with_larger_bounds_is_refused(tmp_path):
+    changes = [
+        ("dict[str, int] = {}", "set[str] = set()"),
+        ("self.waiting[r.name] = 1", "self.waiting.add(r.name)"),
+        ("del self.waiting[next(iter(self.waiting))]", "self.waiting.pop()"),
+        ("requests: int = 2", "requests: int = 1"),
+    ]
+    code, output = run(tmp_path, "check", "order_ok_oldest_entry", changes=changes)
+    assert (code, "depends on the order of a set" in output) == (2, True)
+
+
+def test_clients_send_an_empty_string_if_a_handler_tests_for_it(tmp_path):
+    assert (
+        run(tmp_path, "check", "request_string_literal", changes=[('r.op == "delete"', "not r.op")])[0] == 1
+    )
 
 
 def test_a_refinement_that_cannot_judge_a_step_says_so(tmp_path):
@@ -95,7 +133,7 @@ def test_a_declared_least_number_is_kept(tmp_path):
     [
         ("request_string_literal", [], 1, "Cmd('delete')"),
         ("request_string_literal", [('r.op == "delete"', "len(r.op) > 5")], 3, "the proof keeps strings=2"),
-        ("request_string_literal", [('r.op == "delete"', "not r.op")], 3, "the proof keeps strings=2"),
+        ("request_string_literal", [('r.op == "delete"', "r.op.isdigit()")], 3, "the proof keeps strings=2"),
         ("request_string_literal", [('r.op == "delete"', "r.op not in [r.op]")], 0, "proved for any size"),
         ("request_negative_amount", [], 1, "Deposit(amount=-1)"),
         ("request_negative_amount", [("+= r.amount", "= max(0, r.amount)")], 0, "any smallest_int"),
@@ -107,7 +145,7 @@ def test_a_declared_least_number_is_kept(tmp_path):
         ),
         ("proof_falls_back_to_one_request", [], 3, "the proof keeps requests=1"),
     ],
-    ids=["literal", "length", "truth", "opaque", "negative", "any-negative", "far-negative", "requests"],
+    ids=["literal", "length", "method", "opaque", "negative", "any-negative", "far-negative", "requests"],
 )
 def test_a_proof_for_any_size_names_what_it_keeps(name, changes, code, text, tmp_path):
     actual, output = run(tmp_path, "prove", name, "--any-size", changes=changes)
@@ -115,7 +153,7 @@ def test_a_proof_for_any_size_names_what_it_keeps(name, changes, code, text, tmp
 
 
 def test_a_goal_that_the_api_skips_is_a_warning():
-    model = find("counter-replicas")(crashes=0, requests=1)
+    model = Epochs()
     assert WarningCode.GOAL_NOT_CHECKED in {warning.code for warning in check(model).warnings}
     assert WarningCode.GOAL_NOT_CHECKED not in {
         warning.code for warning in check(model, temporal=False).warnings

@@ -38,6 +38,9 @@ from checker.lang.world import Packet
 SPARE_REQUESTS = 3
 """How many request ids a run leaves for its ending."""
 
+RIVALS = 0.4
+"""The share of the endings in which another client's request arrives just before the one that must be answered."""
+
 DELAYS = (2, 0, 6, 14)
 """The rounds after which a client settles for a node that does not answer at once. Schedules take them in turn."""
 
@@ -122,11 +125,10 @@ def is_quorum(nodes: ClusterNodes, goal: Goal, group: Sequence[int]) -> bool:
 
 def count_usable_requests(nodes: ClusterNodes) -> int:
     """Return how many requests a run may make, so that some ids are left for its ending."""
-    ids, most = (
-        len({identify_request(nodes, each) for each in nodes.list_commands(0)}),
-        nodes.instance.model.requests,
-    )
-    requests: int = min(most, ids) if ids > SPARE_REQUESTS else most
+    commands, most = nodes.list_commands(0), nodes.instance.model.requests
+    ids = len({identify_request(nodes, each) for each in commands})
+    has_ids = ids > 1 and all(_find_id_field(nodes, each) for each in commands)
+    requests: int = min(most, ids) if ids > SPARE_REQUESTS or has_ids else most
     return max(requests - SPARE_REQUESTS, (requests + 1) // 2)
 
 
@@ -223,6 +225,7 @@ class _Ending(Ending):
         types = self._shuffle_types(targets, choice)[: 1 if goal.requests else None]
         where = f"at {cluster.names[targets[0]]}" if goal.everywhere else "at any of them"
         delay, seed = DELAYS[SCHEDULES.index(self.schedule) % len(DELAYS)], choice.random()
+        has_rival = choice.random() < RIVALS
         used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
 
         def find_unmet() -> Unmet | None:
@@ -233,7 +236,9 @@ class _Ending(Ending):
                 not goal.function or cluster.evaluate(goal.function, each, returns=bool) for each in replies
             ):
                 return None
-            return Unmet(self.name, f"a new `{type(requests[0]).__name__}` {where} gets no reply")
+            return Unmet(
+                self.name, f"a new `{type(requests[-1]).__name__}` {where} {self._describe_replies(start)}"
+            )
 
         def submit(number: int) -> None:
             requests = _list_requests(cluster.trace[start:])
@@ -242,8 +247,9 @@ class _Ending(Ending):
             nodes = self.random.sample(targets, len(targets))
             nodes.sort(key=lambda node: progress.unanswered[self.name, node])
             for commands in self._list_candidates(targets[0], types, seed, used, requests):
+                offers = ((node, commands) for node in nodes)
                 if accepted := self._submit(
-                    ((node, commands) for node in nodes), find_unmet, waits=number >= delay
+                    offers, find_unmet, waits=number >= delay, has_rival=has_rival and not requests
                 ):
                     progress.requests.setdefault(self.name, accepted[0])
                     self.rounds.clear()  # a stall is shown after its request
@@ -291,8 +297,25 @@ class _Ending(Ending):
             or identify_request(cluster, reply) == identify_request(cluster, request)
         ]
 
+    def _describe_replies(self, start: int) -> str:
+        if self._list_replies(start):
+            return "gets only replies that `where` rejects"
+        steps = self.cluster.trace[
+            max(n for n in range(start, self.length) if self.cluster.trace[n].action == REQUEST) :
+        ]
+        repliers = {
+            me
+            for step in steps
+            for me, effects in step.effects
+            for each in effects
+            if isinstance(each, Reply)
+        }
+        if steps[0].arguments[0] in repliers:
+            return "gets no reply with its id"
+        return "gets no reply from the node that was asked" if repliers else "gets no reply"
+
     def _lacks_requests(self, nodes: Sequence[int], start: int) -> bool:
-        """True if every id was used before `start`, and none twice. Nodes may then ignore requests with good reason."""
+        """True if every id was used before `start`. Nodes may then ignore requests with good reason."""
         cluster = self.cluster
         commands = [command for node in nodes for command in self._list_commands(node)]
         if not commands:
@@ -301,7 +324,7 @@ class _Ending(Ending):
         ids = {identify_request(cluster, command) for command in commands if _find_id_field(cluster, command)}
         is_unique = len(ids) > 1 or isinstance(cluster.instance.model, RecordingCluster)
         is_spent = {identify_request(cluster, command) for command in commands} <= set(used)
-        return is_unique and is_spent and len(set(used)) == len(used)
+        return is_unique and is_spent and (len(ids) > 1 or len(set(used)) == len(used))
 
     def _list_commands(self, node: int) -> list[Any]:
         return [
@@ -335,6 +358,7 @@ class _Ending(Ending):
         find_unmet: Callable[[], Unmet | None],
         *,
         waits: bool = True,
+        has_rival: bool = False,
     ) -> list[Any]:
         """Submit one request, and prefer one that succeeds at once. The others are undone, since ids are scarce.
 
@@ -343,7 +367,7 @@ class _Ending(Ending):
         cluster, accepted, kept = self.cluster, [], None
         start, world = list(cluster.trace), cluster.world
         for node, commands in offers:
-            if any(cluster.take(REQUEST, cluster.names[node], command) for command in commands):
+            if any(self._request(node, command, has_rival) for command in commands):
                 accepted.append(cluster.trace[-1].arguments[-1])
                 self.drain()
                 if find_unmet() is None:
@@ -353,6 +377,23 @@ class _Ending(Ending):
         if kept and waits:
             cluster.trace, cluster.world = kept
         return accepted
+
+    def _request(self, node: int, command: Any, has_rival: bool) -> bool:
+        """Give a node a request, if possible just after one with another id. Return False if it is not accepted."""
+        cluster, name = self.cluster, self.cluster.names[node]
+        length, world = self.length, cluster.world
+        if has_rival and _find_id_field(cluster, command):
+            used = {identify_request(cluster, each) for each in (command, *_list_requests(cluster.trace))}
+            rivals = (x for x in self._list_commands(node) if identify_request(cluster, x) not in used)
+            rival = next((each for each in rivals if type(each) is type(command)), None)
+            if (
+                rival is not None
+                and cluster.take(REQUEST, name, rival)
+                and cluster.take(REQUEST, name, command)
+            ):
+                return True
+            cluster.rewind(length, world)
+        return bool(cluster.take(REQUEST, name, command))
 
     # -- rounds --
 

@@ -275,3 +275,12 @@ class Guarded(Lax):
 
 @frozen
 class GuardedSevenEpochs(Epochs, System[Guarded]): ...
+
+
+class Jumping(Guarded):
+    def campaign(self) -> None:
+        self.epoch = self.max_epoch
+
+
+@frozen
+class JumpsToTheLastEpoch(Epochs, System[Jumping]): ...

@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from quorate import Between, Cluster, Goal, NodeId, Size, evolve, frozen
 
 from checker.api import check
+from checker.checking.larger_instances import bounds_among
 from checker.checking.simulation import Simulation
 from checker.cli.app import group
 from checker.engine.search.options import CheckOptions
@@ -140,8 +141,12 @@ def test_the_range_of_a_size_limits_the_simulated_clusters():
     assert {attempt.sample.nodes for attempt in simulation.list_attempts()} == {2, 3}
 
 
-def test_a_marked_guard_is_a_bound():
+def test_a_guard_that_a_type_names_is_a_bound():
     assert dict(simulate(epochs.GuardedSevenEpochs)[1].constants)["max_epoch"] == 7
+
+
+def test_a_constant_that_a_node_stores_is_no_bound():
+    assert bounds_among(epochs.JumpsToTheLastEpoch(), ["max_epoch"]) == {}
 
 
 def test_a_goal_that_cannot_be_simulated_is_a_warning_and_is_undecided_if_selected():
