@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from inspect import isfunction
-from typing import Any
+from typing import Any, cast
 
 from attrs import evolve
 
@@ -18,8 +18,10 @@ from checker.frontend.declared import Declaration, Property
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import lint
 from checker.frontend.lint.blocking_calls import find_blocking_calls
+from checker.frontend.lint.drawn_on_import import DEADLINE, ID, TIME, find_drawn_values
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
+from checker.frontend.user_code import list_roots
 from checker.lang import source
 from checker.lang.model import Model
 from checker.lang.wrappers import as_written
@@ -38,14 +40,38 @@ NO_SOMETIMES = (
 def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
     """Return the warnings about the functions of a spec. Raises SpecError for definite errors."""
     warnings = all_with_code(WarningCode.SUSPICIOUS_CODE, lint(declaration))
+    warnings += tuple(_warn_of_drawn_values(declaration))
     if (calls := find_blocking_calls(_written_class(declaration))) is None:
         return warnings
     text = (
         f"blocking calls of a service at {' and '.join(dict.fromkeys(map(format_place, calls)))} are not interleaved. "
         "A plain `def` method is part of its caller's step, so no other process or fault comes between two calls. "
-        "Make the methods `async def`, or put `await step()` between the calls. If they are atomic, make them one method."
+        "Make the methods `async def`, or the process a plain `def`, or put `await step()` between the calls. If they are atomic, make them one method."
     )
     return *warnings, Diagnostic(WarningCode.BLOCKING_CALLS, text, calls[1])
+
+
+def _warn_of_drawn_values(declaration: Declaration) -> Iterator[Diagnostic]:
+    cls, tabulation = _written_class(declaration), cast(Any, declaration.tabulation)
+    instances = ProcessView(declaration).instances
+    if not instances:
+        return
+    kinds = {
+        ID: len(instances) > 1 or instances[0].process.restart,
+        TIME: has_blocking_process(cls),
+        DEADLINE: True,
+    }
+    for name, kind, at in find_drawn_values(
+        list_roots(cls, tabulation.tables.context.facts.tracked if tabulation else ())
+    ):
+        if kinds[kind]:
+            what = (
+                "is drawn on import, so all processes have the same value. Real interpreters would each draw their own"
+                if kind == ID
+                else "is read from the real clock on import, and the processes have a virtual one"
+            )
+            text = f"{format_place(at)}: `{name}` {what}. Compute it inside the process."
+            yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
 
 
 def with_packages(result: Result, model: Model[Any] | Declaration) -> Result:

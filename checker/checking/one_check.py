@@ -129,6 +129,8 @@ def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare
         return _check(declaration, unreduced, start_meter, compare, trial, note, may_tabulate=may_tabulate)
 
     is_blocking = has_blocking_process(type(model.model if isinstance(model, Declaration) else model))
+    if is_blocking and isinstance(model, Model):
+        return widening.search_with_pauses(attempt, start_meter, options)
     states = widening.BLOCKING_STATES if is_blocking else widening.PYTHON_STATES
     result = search_with_widening(attempt, start_meter, options, states)
     is_cut = not result.violated and any(bound.guessed for bound in result.bounds_reached)

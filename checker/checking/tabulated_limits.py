@@ -50,6 +50,7 @@ def list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnost
 def list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]:
     """Name the functions that were replaced. Sampling is a warning, unless there is no pass to qualify."""
     groups, (pauses, seconds) = defaultdict(list), tables.context.pauses
+    pauses *= tables.context.skipped_pauses is None
     for name, how in tables.context.replaced.items():
         groups[how].append(f"`{name}`")
     texts = {

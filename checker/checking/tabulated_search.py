@@ -9,11 +9,12 @@ from attrs import evolve
 
 from checker.checking.tabulated_limits import list_notes, list_replacements, list_warnings
 from checker.checking.task import Explored, Task
-from checker.engine.asyncio.declaration import Tabulation
+from checker.engine.asyncio.declaration import Tabulation, can_count_as_end
 from checker.engine.asyncio.hangs import HangFinder
+from checker.engine.asyncio.tables import Tables
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.vacuity import untested_properties
-from checker.engine.search.search import ExhaustiveSearch
+from checker.engine.search.search import Checks, ExhaustiveSearch
 from checker.engine.search.simulate import Simulation
 from checker.engine.search.system import OutOfBudget
 from checker.engine.temporal.check import check_liveness, liveness_of
@@ -48,6 +49,8 @@ def search_tables(task: Task) -> Explored:
             exploration = search.run()
             if exploration.complete and (options.keep_going or not exploration.violations):
                 exploration = _find_hangs(HangFinder(tabulation, system, checks, search.states), exploration)
+            if exploration.complete and not exploration.violations:
+                exploration = _require_end(tabulation.tables, checks, search.states, exploration)
             if exploration.complete or exploration.stopped:
                 exploration = _check_temporal(task, system, search.states, exploration)
             if (
@@ -73,6 +76,20 @@ def search_tables(task: Task) -> Explored:
     notes += (each for each in replacements if isinstance(each.code, NoteCode))
     warnings += (each for each in replacements if isinstance(each.code, WarningCode))
     return Explored(exploration, "tables", (), tuple(notes), tuple(warnings))
+
+
+def _require_end(
+    tables: Tables, checks: Checks, states: Sequence[Any], exploration: Exploration
+) -> Exploration:
+    """Leave the invariants undecided if a cap has cut off every run, since the code after the loop has never run."""
+    cut = next((bound.path for bound in exploration.bounds if bound.guessed), None)
+    if cut is None or any(can_count_as_end(tables, each) and tables.have_returned(each) for each in states):
+        return exploration
+    if any(status.is_endless for local in tables.locals for status in local.heap.statuses.values()):
+        return exploration
+    ground = f"no run ends, because {cut} is cut off; a process that never ends needs daemon=True"
+    undecided = (TemporalOutcome(each.name, None, ground) for each in (*checks.always, *checks.steps))
+    return evolve(exploration, findings=(*exploration.findings, *undecided))
 
 
 def _check_temporal(

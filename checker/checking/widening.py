@@ -18,9 +18,10 @@ from attrs import evolve
 from checker.checking.engines import is_native_obstacle
 from checker.engine.search.budget import Meter
 from checker.engine.search.options import CheckOptions
+from checker.frontend.processes import skipped_pauses
 from checker.lang.errors import SpecError
-from checker.lang.guesses import CAP_LEVELS, at_cap_level
-from checker.result.diagnostics import StopReason
+from checker.lang.guesses import CAP_LEVELS, at_cap_level, cap_level
+from checker.result.diagnostics import Diagnostic, NoteCode, StopReason, WarningCode
 from checker.result.result import Result
 
 PYTHON_STATES, NATIVE_STATES = 20_000, 1_000_000
@@ -28,6 +29,9 @@ PYTHON_STATES, NATIVE_STATES = 20_000, 1_000_000
 
 BLOCKING_STATES = 600
 """The same with blocking processes, whose states cost milliseconds each."""
+
+PAUSE_STATES = 1_500
+"""The default state budget of the search with pauses."""
 
 MULTIPLE = 4
 """A wider search may always have this many times the states of the first one."""
@@ -54,9 +58,65 @@ def search_with_widening(
         with at_cap_level(level):
             wider = _search_within_budget(search, start_meter(), min_states, states, 4 ** (level - 1))
         if wider is None or (wider.stopped and len(wider.violated) <= len(result.violated)):
-            return evolve(result, seconds=start_meter().seconds)
+            text = f"a search with higher caps was abandoned{_describe_progress(wider)}. A larger --max-states lets it go on."
+            note = Diagnostic(NoteCode.RECHECK_CUT_SHORT, text)
+            return evolve(result, seconds=start_meter().seconds, notes=(*result.notes, note))
         result, previous_caps = wider, caps
     return result
+
+
+def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options: CheckOptions) -> Result:
+    """Search a model with blocking processes without pauses of the clock, and then with them within a budget.
+
+    Packages read the clock for their bookkeeping, and a pause at each reading multiplies the states. A pause only adds
+    behaviours, so a violated invariant counts without it. A `sometimes` or a wait may need one, so those do not.
+    """
+    if options.walks:
+        return search(start_meter)
+    token = skipped_pauses.set(skipped := set[str]())
+    try:
+        first = search_with_widening(search, start_meter, options, BLOCKING_STATES)
+    finally:
+        skipped_pauses.reset(token)
+    kinds = {
+        prop.kind
+        for prop in first.properties
+        if not prop.holds and (prop in first.violated or not first.violated)
+    }
+    if not skipped or (kinds & {"always", "step"} and first.violated and not options.keep_going):
+        return first
+    limit = max(PAUSE_STATES, MULTIPLE * (first.states.distinct if first.states else 0))
+    is_optional = kinds <= {"deadlock"} and start_meter().budget.max_states is None
+
+    def search_paused(start: Callable[[], Meter]) -> Result:
+        return search(
+            (lambda: start().with_state_limit(limit)) if is_optional and not cap_level.get() else start
+        )
+
+    second = (
+        None if first.stopped else search_with_widening(search_paused, start_meter, options, BLOCKING_STATES)
+    )
+    if second and (second.holds or second.violated or not kinds <= {"deadlock"}):
+        return second
+    text = (
+        f"only the behaviours without a pause of the clock were covered. The search with pauses was abandoned"
+        f"{_describe_progress(second)}; a larger --max-states lets it go on."
+    )
+    warning = Diagnostic(WarningCode.MODEL_LIMIT, text)
+    return evolve(
+        first,
+        seconds=start_meter().seconds,
+        notes=(*first.notes, warning),
+        warnings=(*first.warnings, warning),
+    )
+
+
+def _describe_progress(result: Result | None) -> str:
+    return (
+        f" after {result.states.distinct:,} states, at depth {result.states.depth}"
+        if result and result.states
+        else ""
+    )
 
 
 def _search_within_budget(

@@ -9,15 +9,16 @@ from __future__ import annotations
 
 import ast
 import copy
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
 from types import CodeType, FunctionType
-from typing import Any
+from typing import Any, NamedTuple, cast
 
 from checker.frontend.bytecode import nested_code
-from checker.frontend.confinement.barrier import lock
+from checker.frontend.confinement.barrier import active, lock
+from checker.frontend.confinement.sandbox import is_salted
 from checker.frontend.orders import Order
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
@@ -35,10 +36,29 @@ _READERS = frozenset(
 _current: ContextVar[Order | None] = ContextVar("order", default=None)
 
 
+class _HostSet(frozenset[Any]):
+    """A set of a process that is run as it is. The host gives it its order."""
+
+    def __iter__(self) -> Iterator[Any]:
+        members, host = list(frozenset.__iter__(self)), cast(Any, active.host)
+        if {*map(type, members)} in ({str}, {bytes}):
+            members.sort()
+        return iter(members if host is None else host.order_set(members))
+
+    def __repr__(self) -> str:
+        return "{" + ", ".join(map(repr, self)) + "}"
+
+
 def _watch(value: Any) -> Any:
     order, cls = _current.get(), type(value)
-    if order is None or cls not in (set, frozenset) or len(value) < 2:
+    if cls not in (set, frozenset) or len(value) < 2:
         return value
+    if order is None:
+        return (
+            value
+            if not hasattr(active.host, "order_set") or not is_salted(frozenset(value))
+            else _HostSet(value)
+        )
     if all(_has_fixed_hash(each, has_integers=cls is frozenset) for each in value):
         return value
     watched = ThawedFrozenSet(value)
@@ -92,7 +112,20 @@ def _pop(value: Any) -> Any:
     return _Popping(value) if type(value) is set and value else value
 
 
-_HOOKS = {f"\0{hook.__name__}": hook for hook in (_watch, _watch_all, _sort, _collect, _pop)}
+_HOOKS = (_watch, _watch_all, _sort, _collect, _pop)
+
+
+class Extension(NamedTuple):
+    """Further hooks, and the function that inserts their calls."""
+
+    insert: Callable[[ast.Module], None]
+    hooks: tuple[Callable[..., Any], ...]
+
+
+def call_hook(name: str, operand: ast.expr) -> ast.expr:
+    """Return an expression that passes an operand through the hook of this name."""
+    call = ast.Call(ast.Attribute(ast.Constant(f"\0{name}"), "__call__", ast.Load()), [operand], [])
+    return ast.fix_missing_locations(ast.copy_location(call, operand))
 
 
 def _insert_hooks(tree: ast.Module) -> None:
@@ -101,8 +134,7 @@ def _insert_hooks(tree: ast.Module) -> None:
             name == "_watch" and isinstance(operand, ast.List | ast.Tuple | ast.Lambda)
         ):
             return operand
-        call = ast.Call(ast.Attribute(ast.Constant(f"\0{name}"), "__call__", ast.Load()), [operand], [])
-        return ast.fix_missing_locations(ast.copy_location(call, operand))
+        return call_hook(name, operand)
 
     for node in list(ast.walk(tree)):
         match node:
@@ -132,37 +164,45 @@ def _insert_hooks(tree: ast.Module) -> None:
                 node.args = [hook("_watch", each) for each in node.args]
 
 
-def _bind(code: CodeType) -> CodeType:
+def _bind(code: CodeType, hooks: dict[str, Any]) -> CodeType:
     constants = (
-        _bind(x) if isinstance(x, CodeType) else _HOOKS.get(x, x) if type(x) is str else x
+        _bind(x, hooks) if isinstance(x, CodeType) else hooks.get(x, x) if type(x) is str else x
         for x in code.co_consts
     )
     return code.replace(co_consts=tuple(constants))
 
 
 @lru_cache(maxsize=64)
-def _compile_with_hooks(tree: ast.Module, file: str) -> dict[CodeType, CodeType]:
+def _compile_with_hooks(tree: ast.Module, file: str, extension: Extension | None) -> dict[CodeType, CodeType]:
     """Map each code object of a file to its counterpart. A function that differs from its file has none."""
     changed = copy.deepcopy(tree)
     _insert_hooks(changed)
+    if extension is not None:
+        extension.insert(changed)
+    hooks = {f"\0{hook.__name__}": hook for hook in (*_HOOKS, *(extension.hooks if extension else ()))}
     old, new = (list(nested_code(compile(each, file, "exec", dont_inherit=True))) for each in (tree, changed))
-    return {a: _bind(b) for a, b in zip(old, new, strict=True) if a != b}
+    return {a: _bind(b, hooks) for a, b in zip(old, new, strict=True) if a != b}
 
 
 class BuiltSets:
     """The functions among some objects that may iterate over a set."""
 
-    def __init__(self, objects: Iterable[Any]) -> None:
+    def __init__(self, objects: Iterable[Any], extension: Extension | None = None) -> None:
         self._codes: list[tuple[FunctionType, CodeType, CodeType]] = []
         for function in (each for each in objects if type(each) is FunctionType):
             code, file = function.__code__, function.__code__.co_filename
             tree = source.module_tree(file) if is_spec_file(file) or source.is_generated(file) else None
-            if tree is not None and (hooked := _compile_with_hooks(tree, file).get(code)):
+            if tree is not None and (hooked := _compile_with_hooks(tree, file, extension).get(code)):
                 self._codes.append((function, code, hooked))
 
+    def install(self) -> None:
+        """Let the host choose their items from now on."""
+        for function, _, hooked in self._codes:
+            function.__code__ = hooked
+
     @contextmanager
-    def watched_by(self, order: Order) -> Iterator[None]:
-        """Let an order choose their items in this block."""
+    def watched_by(self, order: Order | None) -> Iterator[None]:
+        """Let an order, or else the host, choose their items in this block."""
         with lock:
             current = [each for each in self._codes if each[0].__code__ is each[1]]
             token = _current.set(order)

@@ -32,6 +32,9 @@ _LIMITS = (
 is_lowering_optional = ContextVar("is_lowering_optional", default=False)
 """True while a failure to lower only means that the coroutines are run."""
 
+skipped_pauses: ContextVar[set[str] | None] = ContextVar("skipped_pauses", default=None)
+"""While this is a set, the clock has no pauses. The set gets each function before which it could have had one."""
+
 REQUESTED = Problem("process/requested", "--engine asyncio was given")
 
 

@@ -11,12 +11,18 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from types import FunctionType, ModuleType
+from typing import Any
 
 from checker.frontend.owners import Owner, owner_of_module
 from checker.lang.wrappers import strip_wrappers
 from checker.library.dependencies import Dependencies
 from checker.library.imports import finder, forget_fallbacks
 from checker.library.spec_imports import spec_folders
+
+CONFIGURED = "django"
+"""A package that can be configured only once. Each spec has a copy of it, and of the packages that are built on it."""
+
+copied_packages = {CONFIGURED}
 
 
 @contextmanager
@@ -36,6 +42,8 @@ def separate_modules() -> Iterator[Dependencies]:
         if "quorate.impl" in owners:  # it stays loaded, and holds classes of the library
             owners = {name: owner for name, owner in owners.items() if owner is not Owner.LIBRARY}
         reloadable = dependencies.searched if dependencies.certain else set()
+        if CONFIGURED in owners:
+            remove_configured(name for name, owner in owners.items() if owner is not Owner.USER)
         remove_modules(
             name
             for name, owner in owners.items()
@@ -44,6 +52,25 @@ def separate_modules() -> Iterator[Dependencies]:
         library_finder.folders[:], sys.path[:] = folders, path
         spec_folders.intersection_update(neighbours)
         forget_fallbacks()
+
+
+def remove_configured(names: Iterable[str]) -> dict[str, ModuleType]:
+    """Unload those of some modules that belong to `CONFIGURED`, or to an installed package that uses it."""
+    modules = {name: sys.modules[name] for name in sorted(names)}
+    for name, module in modules.items():
+        package = name.partition(".")[0]
+        is_candidate = package not in copied_packages and owner_of_module(module) is Owner.INSTALLED
+        if is_candidate and any(map(is_copied, vars(module).values())):
+            copied_packages.add(package)
+    return remove_modules(name for name in modules if name.partition(".")[0] in copied_packages)
+
+
+def is_copied(value: object) -> bool:
+    """True for a module of a package of which each spec has a copy, and for what derives from its classes."""
+    # `isinstance` would wake a lazy object.
+    cls: Any = value if issubclass(type(value), type) else type(value)
+    names = [value.__name__] if type(value) is ModuleType else [base.__module__ for base in cls.__mro__]
+    return any(str(name).partition(".")[0] in copied_packages for name in names)
 
 
 def remove_modules(names: Iterable[str]) -> dict[str, ModuleType]:

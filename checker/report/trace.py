@@ -3,7 +3,10 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from difflib import SequenceMatcher
+from itertools import takewhile
+from operator import eq
 from typing import Any
 
 import attrs
@@ -14,6 +17,9 @@ from checker.frontend.display.show import call, entries_of, mark_lists, show
 from checker.lang.plain import ABSENT as NO_ENTRY
 from checker.lang.values import Map
 from checker.result.trace import Step
+
+LONG_VALUE, CONTEXT = 100, 16
+"""Of a value with more characters, a trace shows only the changed part, with some on each side."""
 
 SHORT_PAIR = 24
 """Maximum length of an old and a new value for which a step's only change shows both."""
@@ -115,6 +121,8 @@ def format_changes(diffs: Sequence[Change], *, full: bool = False) -> list[tuple
             texts[path] = f"{texts.get(path, path)} {member}"
         elif not full and are_sequences and (edit := _format_edit(path, old, new)):
             texts[path] = edit
+        elif not full and type(old) is type(new) in (str, bytes) and len(new) > LONG_VALUE:
+            texts[path] = f"{path} {' -> '.join(_cut_to_difference(old, new))}"
         else:
             is_cheap = len(diffs) == 1 and len(show(old) + show(new)) <= SHORT_PAIR
             is_useful = old is not None and old is not NO_ENTRY and not isinstance(old, bool) and is_cheap
@@ -136,4 +144,29 @@ def _format_edit(path: str, old: tuple[Any, ...], new: tuple[Any, ...]) -> str:
         return ", ".join(
             text for _, text in format_changes(changes(old[index], new[index], f"{path}[{index}]"))
         )
-    return ""
+    return _format_rows(path, old, new) if len(show(new)) > LONG_VALUE else ""
+
+
+def _format_rows(path: str, old: tuple[Any, ...], new: tuple[Any, ...]) -> str:
+    """Format only the items of a long sequence that were changed, removed or added."""
+    texts = []
+    matcher = SequenceMatcher(None, [*map(show, old)], [*map(show, new)], autojunk=False)
+    for _, start, stop, first, last in (each for each in matcher.get_opcodes() if each[0] != "equal"):
+        for index, (before, after) in enumerate(zip(old[start:stop], new[first:last], strict=False), first):
+            texts += [text for _, text in format_changes(changes(before, after, f"{path}[{index}]"))]
+        texts += [f"{path} - {show(each)}" for each in old[start + last - first : stop]]
+        texts += [f"{path} + {show(each)}" for each in new[first + stop - start : last]]
+    return min(", ".join(texts), f"{path} = {show(new)}", key=len)
+
+
+def _cut_to_difference(*values: Any) -> Iterator[str]:
+    """Yield two long strings without most of what they share at both ends."""
+    start = _count_shared(*values)
+    tail = _count_shared(*(each[start:][::-1] for each in values))
+    for each in values:
+        yield "…" * bool(start) + show(each[start : len(each) - tail]) + "…" * bool(tail)
+
+
+def _count_shared(first: Any, second: Any) -> int:
+    """Return how much of a common prefix can be left out."""
+    return max(sum(takewhile(bool, map(eq, first, second))) - CONTEXT, 0)

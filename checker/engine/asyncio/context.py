@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
+from functools import cached_property
 from typing import Any, NoReturn
 
 from attrs import define, field
 
+from checker.engine.asyncio.orders import SetHooks
 from checker.engine.asyncio.readings import Site
 from checker.engine.asyncio.shared_state import Layout
 from checker.engine.asyncio.snapshots import Path
@@ -15,6 +17,8 @@ from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.reach import find_objects_of_threads
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.display.process_view import format_place
+from checker.frontend.processes import skipped_pauses
+from checker.frontend.user_code import list_roots
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
@@ -66,6 +70,7 @@ class Context:
     aliased: set[Path] = field(factory=set)
     moved: set[Path] = field(factory=set)
     """The objects of the state that a blocking process has kept across a wait, and those that any step has replaced."""
+    skipped_pauses: set[str] | None = field(factory=skipped_pauses.get)
     has_object_sets: bool = False
     has_sampled_order: bool = False
     """True once a step has iterated over a set that has more orders than the two that are explored."""
@@ -77,6 +82,16 @@ class Context:
     ) -> None:
         """Record a limit of the check."""
         self.warnings.setdefault(text, Diagnostic(code, text, at))
+
+    def warn_of_call(self, at: Location | None, text: str) -> None:
+        """Record a limit of a service once, at the first line that has met it."""
+        shown = f"{format_place(at)}: {text}" if at else text
+        self.warnings.setdefault(text, Diagnostic(WarningCode.MODEL_LIMIT, shown, at))
+
+    @cached_property
+    def hooks(self) -> SetHooks:
+        """The hooks for the user's code."""
+        return SetHooks(list_roots(type(self.model), self.facts.tracked))
 
     @contextmanager
     def without_learning(self) -> Iterator[None]:
@@ -107,6 +122,11 @@ class Context:
             at,
             WarningCode.ORDER_DEPENDENT_CHOICE,
         )
+
+    def warn_of_built_set(self, at: Location) -> None:
+        """Report that another order of a set outside the state has given another result."""
+        text = f"{format_place(at)} depends on the order of a set: the other orders are not explored. Use sorted(...) or any_order(...)."
+        self.warn(text, at, WarningCode.ORDER_DEPENDENT_CHOICE)
 
     def watch_model(self) -> None:
         """Watch what the code reaches through `self` and `s`: the constants, and the attributes of classes."""

@@ -27,7 +27,7 @@ from checker.frontend.declared import Action, Declaration, Fairness, Property
 from checker.frontend.display.show import show
 from checker.frontend.marks import Marked, list_service_lemmas
 from checker.frontend.parameters import Parameter
-from checker.frontend.processes import is_blocking, read_identity
+from checker.frontend.processes import is_blocking, read_identity, skipped_pauses
 from checker.lang import freezing
 from checker.lang.errors import Problem
 from checker.lang.guesses import Guesses, Outgrown, cap_level
@@ -107,7 +107,9 @@ class Tabulation:
 
     def is_current(self) -> bool:
         """True unless a fact has been learnt, or the caps have been raised, since the tables were made."""
-        return _facts[self._guesses] is self.tables.context.facts and self.level >= cap_level.get()
+        context = self.tables.context
+        has_same_pauses = context.skipped_pauses is skipped_pauses.get()
+        return _facts[self._guesses] is context.facts and self.level >= cap_level.get() and has_same_pauses
 
     def list_codes(self) -> list[CodeType]:
         """Return the functions that have run so far."""

@@ -60,6 +60,8 @@ class Atomic:
         self._context, self._function, self._written = context, function, written
         self._is_reader, self._is_external = reader, external
         self._memo: Memo[tuple[Outcome, ...]] = Memo()
+        self.caller: Location | None = None
+        """The line that a warning of a service names."""
 
     def run(self, view: View) -> tuple[Outcome, ...]:
         """Return the distinct outcomes in a view. There are none if the function is blocked."""
@@ -73,6 +75,9 @@ class Atomic:
             outcome = contextvars.Context().run(self._attempt, step, view)
             reads |= step.state.reads
             if outcome is not None and (key := outcome._replace(notes=())) not in distinct:
+                if step.probe_site:
+                    context.warn_of_built_set(step.probe_site)
+                    continue
                 distinct[key] = outcome
                 if step.order_site:
                     context.warn_of_order(step.order_site)
@@ -80,7 +85,7 @@ class Atomic:
 
     def _attempt(self, step: ProcessStep, view: View) -> Outcome | None:
         scheduler.set(step)
-        limit_sink.set(self._context.warn)
+        limit_sink.set(partial(self._context.warn_of_call, self.caller))
         try:
             with self._entered(step, view):
                 call = partial(self._function, step.state.root)
@@ -209,11 +214,13 @@ class Call:
         step: Any = scheduler.get()
         arguments, keywords = thaw(self.request.arguments, step.state.iteration)
         try:
-            coroutine: Coroutine[Any, Any, Any] = self.request.method(service, *arguments, **keywords)
-            coroutine.send(None)
+            result = self.request.method(service, *arguments, **keywords)
+            if not isinstance(result, Coroutine):
+                return Reply(False, freeze(result))
+            result.send(None)
         except StopIteration as stop:
             return Reply(False, freeze(stop.value))
-        except SpecError:
+        except (SpecError, Unstorable):
             raise
         except Exception as error:
             if not _waits_on_loop(error):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from inspect import isfunction
 from typing import Any
 
 from attrs import frozen
@@ -45,7 +46,7 @@ def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> t
         f"{path}.{name}"
         for path, service in services.items()
         for name in dir(service)
-        if hasattr(getattr(service, name), "__quorate_local__")
+        if isfunction(getattr(service, name)) and not hasattr(Service, name)
     ]
     external = tuple(f"{path}." for path, service in services.items() if service.__quorate_external__)
     for name, hint in field_hints(cls).items():
@@ -65,6 +66,8 @@ def read_budgets(model: Any, state: RecordType, processes: Collection[str]) -> t
                     instead = suggestion(str(unknown[0]), known)
                 why, at = "No fault would ever be injected.", source.at_field(cls, name)
                 errors.add(SpecError("process/fault", what, why=why, instead=instead, at=at))
+            else:
+                _require_count(model, name)
             aimed = frozenset(mark.targets)
             budgets.append(
                 FaultBudget(name, mark, getattr(model, name), aimed & {*processes}, aimed - {*processes})
@@ -78,8 +81,15 @@ def read_pauses(model: Any) -> tuple[int, float]:
     for name, hint in field_hints(type(model)).items():
         for mark in getattr(hint, "__metadata__", ()):
             if isinstance(mark, Pauses):
+                _require_count(model, name)
                 return getattr(model, name), mark.seconds
     return 1, Pauses().seconds
+
+
+def _require_count(model: Any, name: str) -> None:
+    if type(value := getattr(model, name)) is not int or value < 0:
+        what, at = f"`{name}` counts faults, so it cannot be {value!r}", source.at_field(type(model), name)
+        raise SpecError("process/fault", what, instead="Give a whole number; 0 turns them off.", at=at)
 
 
 def _list_services(kind: FiniteType, path: str) -> Iterator[tuple[str, type[Service]]]:

@@ -196,6 +196,7 @@ class Mover:
             if wait.member != member or pending is None or pending[1] is not None:
                 continue
             call = pending[0]
+            call.effect.caller = wait.at
             for outcome in call.effect.run(self._view_of(move)):
                 part = Part(EFFECT, call, outcome.result, wait.at, outcome.notes)
                 yield self._answer(move, index, outcome, outcome.result, part)

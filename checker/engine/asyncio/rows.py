@@ -191,9 +191,13 @@ class Machine:
         reads: set[int] = set()
         distinct: dict[Any, Row] = {}
         for script in list_scripts():
-            row, order_site = self._compute(heap, event, view, script, reads)
+            row, order_site, probe_site = self._compute(heap, event, view, script, reads)
+            if probe_site is not None:
+                if row is not None and all(row.result != other.result for other in distinct.values()):
+                    self.context.warn_of_built_set(probe_site)
+                continue
             if (number := next(self._computed)) <= ALWAYS_TWICE or not number % SAMPLE:
-                again, _ = self._compute(heap, event, view, Script(script.given), reads)
+                again, *_ = self._compute(heap, event, view, Script(script.given), reads)
                 if (row and row.result) != (again and again.result):
                     raise self._nondeterministic(heap, event)
             if self.context.facts.reads_clock and not self.context.facts.shares_clock:
@@ -253,14 +257,14 @@ class Machine:
 
     def _compute(
         self, heap: Heap, event: Event, view: View, script: Script, reads: set[int]
-    ) -> tuple[Row | None, Location | None]:
+    ) -> tuple[Row | None, Location | None, Location | None]:
         with self.rerun(heap) as run:
             before = {wait: index for index, wait in enumerate(run.loop.waits)}
             try:
                 progress = run.take(event, view, script, heap.exposed, None)
                 writes, replaced = run.final_writes or run.commit()
             except Blocked:
-                return None, None
+                return None, None, run.probe_site
             except Unstorable as error:
                 self.context.make_live(*error.args)
             finally:
@@ -287,7 +291,7 @@ class Machine:
                 delays,
                 origin,
             )
-            return row, run.order_site
+            return row, run.order_site, run.probe_site
 
     def _intern(self, run: Run, origin: Origin) -> Heap:
         context, mover = self.context, origin.event.member
@@ -352,6 +356,8 @@ class Machine:
         )
         heap.ranks = measure_ranks(serialiser.objects, RANK_PER_REPEAT * self.max_repeats)
         heap.ranks[WaitKind.TIMER] = sum(wait.kind is WaitKind.TIMER for wait in heap.waits)
+        for own in (each for each in run.members.values() if each.point):
+            heap.ranks[own.position] = -own.point.count_progress()
         heap.iterations, heap.repeats = _count_iterations(heap, mover)
         heap.fault = self._find_fault(heap, mover)
         return self._heaps.setdefault(key, heap)

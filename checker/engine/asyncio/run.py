@@ -553,7 +553,8 @@ class Run(ProcessStep):
 
 
 def _to_request(call: RemoteCall) -> Request:
-    return Request(call.path, getattr(getattr(call.cls, call.method), LOCAL_METHOD), call.arguments)
+    method = getattr(call.cls, call.method)
+    return Request(call.path, getattr(method, LOCAL_METHOD, method), call.arguments)
 
 
 def _list_failed_gathers(callback: Any) -> list[Any]:

@@ -43,6 +43,9 @@ WALL_TICK, TIE = 1010, 1
 MAX_CHOICES = 40
 """Maximum number of choices in one step."""
 
+MAX_PROBES = 8
+"""Maximum number of orders that a step tries for the sets that its code builds."""
+
 
 class Blocked(BaseException):
     """A step cannot be taken: a condition is false, or a choice has no options."""
@@ -97,6 +100,9 @@ class ProcessStep:
         self.may_choose = True
         self.order_site: Location | None = None
         """Where the step has iterated in reverse over a set with further orders."""
+        self.probe_site: Location | None = None
+        """Where it has given a set outside the state another order, only to find out whether that matters."""
+        self._rotation: int | None = None
         self.own_time: Time | None = None
         self.generator: Random | None = None
         self._time: Time | None = None
@@ -109,7 +115,7 @@ class ProcessStep:
         """Start a step."""
         self.state.begin(view)
         self.script, self.notes, self._time, self._reverses, self._may_pause = script, [], None, None, True
-        self.order_site, self.samples = None, []
+        self.order_site, self.probe_site, self._rotation, self.samples = None, None, None, []
 
     def commit(self) -> tuple[tuple[tuple[int, Value], ...], frozenset[Path]]:
         """Return the new values of the fields and the clock, and the paths whose objects were replaced."""
@@ -133,6 +139,8 @@ class ProcessStep:
             stack.callback(statics.uninstall)
             stack.callback(statics.undo_changes)
             statics.install()
+            if not isinstance(sys.gettrace(), CodeTracer):  # it knows only the original instructions
+                stack.enter_context(self.context.hooks.installed())
             yield
 
     def _import_pending(self) -> None:
@@ -299,15 +307,23 @@ class ProcessStep:
 
     def read_shared_clock(self, name: str, *, is_wall: bool = True) -> float:
         """Read the clock for code in another interpreter, which no `Reading` can follow."""
-        if not (self.context.facts.shares_clock and self.is_tracked("clock")):
-            self.learn(shares_clock=True, tracked=self.context.facts.tracked | {"clock"})
+        self.require_shared_clock()
         return self._tick(name, is_wall=is_wall, may_pause=True)
+
+    def require_shared_clock(self, *aspects: str) -> None:
+        """Restart unless all processes have one clock, and services track it and these aspects."""
+        facts = self.context.facts
+        if not (facts.shares_clock and facts.tracked >= {"clock", *aspects}):
+            self.learn(shares_clock=True, tracked=facts.tracked | {"clock", *aspects})
 
     def _tick(self, name: str, *, is_wall: bool, may_pause: bool) -> float:
         self.context.replaced[name] = "clock"
         time, (limit, seconds) = self.time, self.context.pauses
         gaps = {WALL_TICK if is_wall else TIE: ""}
-        if self._may_pause and self.may_choose and time.was_read and time.pauses < limit:
+        has_choice = self._may_pause and self.may_choose and time.was_read and time.pauses < limit
+        if has_choice and self.context.skipped_pauses is not None:
+            self.context.skipped_pauses.add(name)
+        elif has_choice:
             if may_pause:
                 gaps[round(seconds * 1e6)] = f"after a pause of {format_duration(seconds)}"
             if is_wall and self.context.facts.shares_clock:
@@ -368,6 +384,18 @@ class ProcessStep:
             self.order_site = locate(frame)
             self.context.has_sampled_order = True
         return members[::-1] if self._reverses else members
+
+    def order_set(self, members: list[T]) -> list[T]:
+        """Give a set that the code has built its order. Further runs of the step put each member first, and reverse it."""
+        if self.may_choose and self._rotation is None:
+            self._rotation = self.script.pick(min(len(members) + (len(members) > 2), MAX_PROBES))
+            self.probe_site = locate(find_user_frame(sys._getframe(1))) if self._rotation else None
+        turn = (self._rotation or 0) % (len(members) + 1)
+        return members[::-1] if turn == 1 else members[max(turn - 1, 0) :] + members[: max(turn - 1, 0)]
+
+    def branch(self) -> bool:
+        """Return either value, without a note."""
+        return bool(self.script.pick(2))
 
     def _refuse_labels(self, who: object, label: str | None) -> bool:
         why = "Only a property or an action can see where the processes wait."

@@ -164,6 +164,8 @@ _RELAYS = (
     "_Loop.getaddrinfo",
     "default_of",
     "_print",
+    "_Sorter.__call__",
+    "_Sorter.__call__.<locals>.watch",
 )
 """Quorate's functions that call what the spec has given them, as in `call_soon(os.remove, path)`."""
 

@@ -20,7 +20,9 @@ import itertools
 import logging
 import os
 import random
+import re
 import secrets
+import signal
 import sys
 import threading
 import time
@@ -55,7 +57,15 @@ T = TypeVar("T")
 MAX_OPTIONS = 8
 """A random choice among more options than this is sampled."""
 
+ORDERS_IDS = "this orders random ids, and only one order is explored. Use `choose` for a tie-break."
+
 _FRACTIONS = (0.5, 0.001, 0.999)
+_RANDOM_TEXT = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4|(?=\d*[a-f])(?=[a-f]*\d)[0-9a-f]{16}")
+
+
+def is_random_text(text: str) -> bool:
+    """True if a string contains what looks like a UUID or a token."""
+    return _RANDOM_TEXT.search(text, 0, 200) is not None
 
 
 def _host_of_caller() -> Host | None:
@@ -213,9 +223,9 @@ _RANDOM |= {
 
 
 def _seed_module(host: Host, a: Any = None, version: int = 2) -> None:
-    """A float, bytes or a huge number usually comes from a clock or from entropy, so any outcome may follow it."""
+    """A float, bytes, an id or a huge number usually comes from a clock or from entropy, so any outcome may follow it."""
     host.generator = None
-    if isinstance(a, str) or (isinstance(a, int) and abs(a) < 10**9):
+    if (isinstance(a, str) and not is_random_text(a)) or (isinstance(a, int) and abs(a) < 10**9):
         host.generator = random.Random(0)
         host.generator.seed(a, version)
 
@@ -233,30 +243,37 @@ def _access_state(name: str, original: Callable[..., Any], host: Host, *argument
     return original(*arguments)
 
 
+def _set_alarm(host: Host, seconds: float) -> int:
+    if seconds:
+        host.report(
+            "this sets an alarm, which never rings. What happens when the time runs out is not checked."
+        )
+    return 0
+
+
 def _hash(host: Host, value: Any) -> int:
     """Inside `__hash__`, a hash only places an object in a table. A package also caches it in a constructor."""
     frame = sys._getframe(2)
     is_users = owner_of(frame.f_code.co_filename) is Owner.USER
     is_internal = frame.f_code.co_name in (("__hash__",) if is_users else ("__hash__", "__init__", "__new__"))
-    if not is_internal and _is_salted(value):
+    if not is_internal and is_salted(value):
         host.report(
             "`hash` of a string differs from one interpreter to the next, but is the same here. Use `zlib.crc32`."
         )
     return hash(value)
 
 
-def _is_salted(value: Any) -> bool:
+def is_salted(value: Any) -> bool:
+    """True if the hash of a value may differ between two interpreters."""
     if type(value) in (tuple, frozenset):
-        return any(map(_is_salted, value))
+        return any(map(is_salted, value))
     return type(value) not in (int, float, bool)
 
 
 def _ordering(original: Callable[..., Any]) -> Callable[..., Any]:
     def compare(left: uuid.UUID, right: object) -> Any:
         if (host := _host_of_caller()) is not None and left.version == 4:
-            host.report(
-                "this orders random ids, and only one order is explored. Use `choose` for a tie-break."
-            )
+            host.report(ORDERS_IDS)
         return original(left, right)
 
     return compare
@@ -398,8 +415,10 @@ def _seed(generator: Any, a: Any = None, version: int = 2, seed: Any = random.Ra
     """Without a seed, a generator would take one from the operating system."""
     if type(generator) is _Generator:
         vars(generator).clear()
-    if a is None and (host := find_host(sys._getframe(1))):
-        a = host.draw("random.Random")
+    is_random = a is None or (isinstance(a, str) and is_random_text(a))
+    if is_random and (host := find_host(sys._getframe(1))):
+        drawn = host.draw("random.Random")
+        a = drawn if a is None else a
     seed(generator, a, version)
 
 
@@ -429,6 +448,9 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     for name, position in (("gmtime", 0), ("localtime", 0), ("ctime", 0), ("asctime", 0), ("strftime", 1)):
         yield patch(time, name, _with_default_time(name, position))
     yield patch(time, "sleep", lambda host, seconds: host.block(seconds))
+    if hasattr(signal, "alarm"):
+        yield patch(signal, "alarm", _set_alarm)
+        yield patch(signal, "setitimer", lambda host, which, seconds, *_: (_set_alarm(host, seconds), 0))
     yield patch(os, "urandom", _draw_bytes)
     for name in ("uuid1", "uuid4", "uuid6", "uuid7"):
         if hasattr(uuid, name):

@@ -28,10 +28,10 @@ from checker.lang.node_handlers import is_generated_cluster
 from checker.lang.plain import field_names
 from checker.lang.protocol import NodeProtocol, S
 from checker.lang.shared import default_of
+from checker.library.separation import is_copied
 from checker.result.difference import ChangedMethod
 from checker.tools.diff.reached_code import ReachedCode
 from checker.tools.diff.step_code import StepCode
-from checker.tools.diff.version_modules import is_copied
 
 
 def changed_methods(old: type[Any], new: type[Any], same: SameCode) -> tuple[ChangedMethod, ...]:

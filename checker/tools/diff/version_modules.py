@@ -41,17 +41,19 @@ from checker.lang.model import Model
 from checker.library.dependencies import Dependencies, recording
 from checker.library.imports import finder, forget_fallbacks
 from checker.library.interception import IMPORT, IMPORT_MODULE, Call, Handler, Target, intercepting
-from checker.library.separation import remove_modules, rename_module, restore_modules
+from checker.library.separation import (
+    CONFIGURED,
+    copied_packages,
+    remove_configured,
+    remove_modules,
+    rename_module,
+    restore_modules,
+)
 from checker.tools.diff.git_files import Snapshot
 from checker.tools.diff.module_state import ModuleStates
 from checker.tools.diff.twin_classes import TwinLoader, Twins
 
 _numbers = itertools.count(1)
-
-CONFIGURED = "django"
-"""A package that can be configured only once. Each version has a copy of it, and of the packages that are built on it."""
-
-_copied = {CONFIGURED}
 
 
 class VersionModules:
@@ -150,7 +152,7 @@ class VersionModules:
     def _replaced(self) -> list[str]:
         """Return the loaded modules of the installed packages of which this version has its own copy."""
         own = (name for name in self.modules if owner_of_module(sys.modules.get(name)) is Owner.INSTALLED)
-        packages = tuple(f"{name}." for name in (*_copied, *own))
+        packages = tuple(f"{name}." for name in (*copied_packages, *own))
         return [name for name in sys.modules if f"{name}.".startswith(packages)]
 
     def _own(self) -> dict[str, ModuleType]:
@@ -171,12 +173,7 @@ class VersionModules:
         names = [name for name in users if not _is_unique(name)]
         if CONFIGURED in added:
             installed = added.keys() - users.keys() - self.modules.keys()
-            _copied.update(
-                name.partition(".")[0] for name in installed - self.copies.keys() if _uses_copy(added[name])
-            )
-            self.copies.update(
-                remove_modules(name for name in sorted(installed) if name.partition(".")[0] in _copied)
-            )
+            self.copies.update(remove_configured(installed))
         for name, module in remove_modules([*names, *self.modules]).items():
             if name not in self.modules:
                 self.modules[name] = module
@@ -213,18 +210,6 @@ class VersionModules:
 _current: list[VersionModules] = []
 _running: list[VersionModules] = []
 _for_good = ExitStack()
-
-
-def is_copied(value: object) -> bool:
-    """True for a module of a package of which each version has a copy, and for what derives from its classes."""
-    # `isinstance` would wake a lazy object.
-    cls: Any = value if issubclass(type(value), type) else type(value)
-    names = [value.__name__] if type(value) is ModuleType else [base.__module__ for base in cls.__mro__]
-    return any(str(name).partition(".")[0] in _copied for name in names)
-
-
-def _uses_copy(module: ModuleType) -> bool:
-    return owner_of_module(module) is Owner.INSTALLED and any(map(is_copied, vars(module).values()))
 
 
 def _find_version(cls: type[Any]) -> VersionModules | None:

@@ -16,7 +16,7 @@ from typing import Any, NoReturn, Protocol, TypeVar
 from checker.engine.asyncio.blocking import guest_loop
 from checker.engine.asyncio.blocking.forks import Template
 from checker.engine.asyncio.blocking.isolation import FAILURES, Descriptors, replace_references
-from checker.engine.asyncio.blocking.messages import Channel, Kind, Message
+from checker.engine.asyncio.blocking.messages import Channel, Frame, Kind, Message
 from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.stacks import is_program, list_frames
 from checker.frontend.confinement import sandbox
@@ -39,6 +39,8 @@ PLUMBING = (
     "sqlmodel.",
 )
 """A trace shows the line that has called these packages."""
+
+_STAND_INS = ("checker.engine.servers.", "redis.connection", "redis.asyncio.connection", "redis._parsers.")
 
 SETUP_S = 600
 """Time limit for a function that runs alone, such as a project's migrations."""
@@ -87,6 +89,7 @@ class Guest:
         self._channel, self._thread = channel, threading.get_ident()
         self._seconds, self._draws = 0.0, 0
         self._files: list[str] = []
+        self._serials: dict[int, int] = {}
         sys.addaudithook(self._audit)
         self.descriptors = Descriptors()
         # The sandbox exempts imports, whose threads could use the moments in which the limit is lifted.
@@ -126,6 +129,12 @@ class Guest:
             message = str(error).strip().partition("\n")[0]
         if isinstance(error, SpecError):
             self.abort(error)
+        if (module := _find_failed_stand_in(error)) is not None:
+            what = f"this uses a part of `{module}` that the checker does not replace ({type(error).__name__}: {message})"
+            why = "The connection has no real socket, so this says nothing about your code."
+            self.abort(
+                SpecError("process/service", what, why=why, instead="Use its documented methods.", at=at)
+            )
         mentioned = [failure for number, failure in FAILURES.items() if os.strerror(number) in str(error)]
         for what, why, instead in mentioned or failures:  # libpq's message can be empty
             self.abort(SpecError("process/outside", f"this {what}", why=why, instead=instead, at=at))
@@ -146,9 +155,21 @@ class Guest:
 
     def _compose(self, kind: Kind, subject: Any) -> Message:
         stack = [line for stack in self.list_stacks() for line in stack]
-        lines = [(frame.f_code.co_filename, line) for frame, line in stack if not is_plumbing(frame, DRIVERS)]
-        position = hash((*lines, getattr(subject, "method", None)))
-        return Message(kind, subject, _locate(stack), position)
+        frames = tuple(
+            Frame(
+                frame.f_code.co_filename, frame.f_code.co_firstlineno, line, self._serials.get(id(frame), 0)
+            )
+            for frame, line in stack
+            if not is_plumbing(frame, DRIVERS)
+        )
+        position = hash((*(each[:3] for each in frames), getattr(subject, "method", None)))
+        return Message(kind, subject, _locate(stack), position, stack=frames if kind is not Kind.HOST else ())
+
+    def locate(self, *, in_users_code: bool = False) -> Location | None:
+        """Return the line of the program that is running."""
+        stack = [line for stack in self.list_stacks() for line in stack]
+        users = [each for each in stack if owner_of(each[0].f_code.co_filename) is Owner.USER]
+        return _locate(users if in_users_code else stack)
 
     def list_stacks(self) -> list[list[tuple[FrameType, int]]]:
         """Return the lines of the function and then those of each suspended task, outermost first."""
@@ -163,8 +184,7 @@ class Guest:
 
     def refuse(self, what: str, why: str, instead: str, code: str = "process/service") -> NoReturn:
         """End the check with an error at the program's line."""
-        at = _locate([line for stack in self.list_stacks() for line in stack])
-        self.abort(SpecError(code, what, why=why, instead=instead, at=at))
+        self.abort(SpecError(code, what, why=why, instead=instead, at=self.locate()))
 
     # -- the host --
 
@@ -223,6 +243,14 @@ class Guest:
 def is_plumbing(frame: FrameType, packages: tuple[str, ...] = PLUMBING) -> bool:
     """True for a frame of a driver or an ORM, and for one of Python or Quorate."""
     return not is_program(frame) or f"{frame.f_globals.get('__name__')}.".startswith(packages)
+
+
+def _find_failed_stand_in(error: BaseException) -> str | None:
+    """Return the module in which a redirected connection has failed in a way that no real one does."""
+    modules = [str(frame.f_globals.get("__name__")) for frame, _ in walk_tb(error.__traceback__)][-1:]
+    modules.append(type(getattr(error, "obj", None)).__module__ if isinstance(error, AttributeError) else "")
+    is_mistake = isinstance(error, AttributeError | TypeError | LookupError | AssertionError)
+    return next((each for each in modules if is_mistake and each.startswith(_STAND_INS)), None)
 
 
 def _drop_plumbing(stack: Sequence[tuple[FrameType, int]]) -> list[tuple[FrameType, int]]:

@@ -28,13 +28,32 @@ class Kind(Enum):
 
 
 class RemoteCall(NamedTuple):
-    """A call of the service at `path`. `arguments` is the snapshot of the positional and the keyword arguments."""
+    """A call of the service at `path`. `arguments` is the snapshot of the positional and the keyword arguments.
+
+    Each of the `sequels` has a reply that means "not yet", and the call by which the checker then asks again.
+    """
 
     path: Path
     cls: type[Any]
     method: str
     arguments: Snapshot
     deadline: float | None = None
+    sequels: tuple[tuple[Any, RemoteCall], ...] = ()
+    text: bytes = b""
+
+    @property
+    def topic(self) -> object:
+        """What is asked: the `text` of a statement, whose arguments differ each time, or else the arguments."""
+        return self.text or self.arguments
+
+
+class Frame(NamedTuple):
+    """A running function of the program. No other call in its guest has the same `serial`."""
+
+    file: str
+    first_line: int
+    line: int
+    serial: int
 
 
 class DeadlineError(Exception):
@@ -44,7 +63,7 @@ class DeadlineError(Exception):
 class Message(NamedTuple):
     """A request at the program's line `at`, with what the guest has done since the last one.
 
-    `position` identifies its stack. `posted` are calls whose replies it does not await, and `farewells` those that
+    `position` identifies the lines of its `stack`. `posted` are calls whose replies it does not await, and `farewells` those that
     its crash would cause, such as closing a connection. `files` and `covered` serve `diff`: the user's files that it
     has read, and what a `CodeTracer` has seen. It still refers to the objects of the state at `aliased`, and has
     replaced those at `moved`.
@@ -61,10 +80,13 @@ class Message(NamedTuple):
     covered: frozenset[int] = frozenset()
     aliased: frozenset[Path] = frozenset()
     moved: frozenset[Path] = frozenset()
+    stack: tuple[Frame, ...] = ()
 
     def without_remarks(self) -> Message:
         """Return the parts that a replay must repeat."""
-        return self._replace(at=None, position=0, files=(), covered=frozenset(), aliased=frozenset())
+        return self._replace(
+            at=None, position=0, files=(), covered=frozenset(), aliased=frozenset(), stack=()
+        )
 
 
 def index_classes() -> dict[int, type[Any]]:

@@ -7,13 +7,16 @@ import functools
 import sys
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, contextmanager
+from itertools import count
 from types import FrameType, ModuleType
 from typing import Any, NoReturn, TypeVar
 
 from checker.engine.asyncio.blocking.guest import Guest, current_guest, is_plumbing, prepare_template
 from checker.engine.asyncio.blocking.messages import Channel, Kind, Message, RemoteCall
+from checker.engine.asyncio.blocking.plain_methods import interleave_plain_methods
 from checker.engine.asyncio.context import Context
+from checker.engine.asyncio.orders import SetHooks
 from checker.engine.asyncio.shared_state import RealState, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable, freeze, thaw
 from checker.engine.asyncio.stacks import find_caller
@@ -28,6 +31,7 @@ from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement.barrier import paused
 from checker.frontend.display.show import show
 from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
+from checker.frontend.user_code import MODULE
 from checker.lang import processes
 from checker.lang.errors import Location, SpecError
 from checker.lang.processes import LOCAL_METHOD, Service, scheduler
@@ -38,13 +42,14 @@ from checker.lang.values import order
 T = TypeVar("T")
 
 MICROSECOND = 1e-6
+SET_ORDER = "the hash seed"
 MAX_DEPTH = 4
 """How deep the user's globals are compared."""
 
 _ENDS_STEP = (Kind.CALL, Kind.SLEEP, Kind.WAIT, Kind.END, Kind.FAIL)
 
 
-def prepare(context: Context) -> None:
+def prepare(context: Context, hooks: SetHooks | None) -> None:
     """Turn a fork of a run into the template of its blocking processes."""
     context.statics.undo_changes()
     context.statics.uninstall()
@@ -53,12 +58,15 @@ def prepare(context: Context) -> None:
         for name in dir(cls):
             if hasattr(method := getattr(cls, name), LOCAL_METHOD):
                 setattr(cls, name, functools.wraps(method)(_make_blocking(Process.call, name)))
+    interleave_plain_methods(services)
     waits: dict[Any, Any] = {processes.step: Process.step, processes.wait_until: Process.until}
     replacements = {id(original): _make_blocking(method) for original, method in waits.items()}
     until.__globals__["wait_until"] = replacements[id(processes.wait_until)]
     if (public := sys.modules.get("quorate")) is not None:
         vars(public).update(step=replacements[id(processes.step)])
     prepare_template(services, replacements)
+    if hooks is not None:
+        hooks.install()
 
 
 def _make_blocking(method: Callable[..., Any], *fixed: Any) -> Callable[..., Any]:
@@ -101,6 +109,12 @@ class Process(Guest):
         self.state = RealState(context.layout, (), Iteration(self.arrange), self._refuse_labels)
         self.state.wiring, self._stale = context.layout.wiring, stale
         self.farewells: dict[Any, RemoteCall] = {}
+        self.tracked, self.is_atomic = context.facts.tracked, False
+        self._hooks, self._orders = (
+            context.hooks if coverage is None else None,
+            dict[frozenset[Any], list[Any]](),
+        )
+        self._calls = count(1)
         self._posted: list[RemoteCall] = []
         self._watched: dict[int, dict[str, Any]] = {}
         self._globals: dict[str, Any] = {}
@@ -121,13 +135,24 @@ class Process(Guest):
     # -- exceptions --
 
     def _trace_call(self, frame: FrameType, event: str, argument: Any) -> Any:
+        if frame.f_lineno == frame.f_code.co_firstlineno:  # or a coroutine is only resumed
+            self._serials[id(frame)] = next(self._calls)
         is_covered = self._unrun and self._coverage(frame, event, argument)
         if not is_covered and not self._is_spec(frame.f_code.co_filename):
             return None
         frame.f_trace_lines = False
         if id(frame.f_globals) not in self._watched and frame.f_code.co_name != "<module>":
             self._watch(frame.f_globals)
+            if self._hooks and self._hooks.lacks(frame.f_globals):  # a framework has found it by its name
+                self.ask(Kind.HOST, ("require", (f"{MODULE}{frame.f_globals.get('__name__')}",)))
         return self._trace
+
+    def watch(self, module: object) -> None:
+        """Hook a module that the process has imported itself."""
+        if self._hooks and owner_of_module(module) is Owner.USER and self._hooks.lacks(vars(module)):
+            with paused():
+                self._hooks.add([module])
+                self._hooks.install()
 
     def _watch(self, names: dict[str, Any]) -> None:
         """Remember the globals of a module whose code runs, and of the modules that it names."""
@@ -289,7 +314,17 @@ class Process(Guest):
     def until(self, condition: Callable[[], object], label: str = "") -> None:
         """Continue in a state in which a condition holds."""
         self.ask(Kind.WAIT, label)
-        self.ask(Kind.TEST, bool(condition()))
+        with self.running_atomically():
+            self.ask(Kind.TEST, bool(condition()))
+
+    @contextmanager
+    def running_atomically(self) -> Iterator[None]:
+        """Let no other process run at the plain methods of services in this block."""
+        was_atomic, self.is_atomic = self.is_atomic, True
+        try:
+            yield
+        finally:
+            self.is_atomic = was_atomic
 
     def block(self, seconds: float | None) -> None:
         """Replace `time.sleep`, which lets other processes run."""
@@ -319,6 +354,17 @@ class Process(Guest):
             return members
         return self.pick("the order of a set", (members, members[::-1]), is_sample=len(members) > 2)
 
+    def order_set(self, members: list[T]) -> list[T]:
+        """Give a set that the code has built one of two orders, as a hash seed would. It keeps that one."""
+        if (key := frozenset(members)) not in self._orders:
+            if len(members) > 2:
+                self.report(
+                    "this iterates over a set, and only two of its orders are explored. Use sorted(...)."
+                )
+            is_reversed = self.pick(SET_ORDER, ("ascending", "descending"), is_sample=False) == "descending"
+            self._orders[key] = members[::-1] if is_reversed else members
+        return self._orders[key]
+
     def _ask_for_index(
         self, method: str, arguments: tuple[Any, ...], options: Sequence[Any], **keywords: Any
     ) -> int:
@@ -333,21 +379,25 @@ class Process(Guest):
 
     def report(self, limit: str) -> None:
         """Warn of a limit."""
-        self.ask(Kind.HOST, ("warn", (limit, Guest._compose(self, Kind.HOST, None).at)))
+        self.ask(Kind.HOST, ("warn", (limit, self.locate(in_users_code=True))))
 
     def note_target(self, category: str, name: str) -> None:
         """Warn if the processes believe that they have several servers or databases."""
-        self.ask(Kind.HOST, ("note_target", (category, name, Guest._compose(self, Kind.HOST, None).at)))
+        self.ask(Kind.HOST, ("note_target", (category, name, self.locate())))
 
     def read_clock(self, name: str, *, is_wall: bool) -> float:
         """Read the clock of all processes. A driver, and a package that only measures durations, get a private one."""
         frame = find_caller()
         is_statistic = f"{frame.f_globals.get('__name__')}.".startswith(_STATISTICS)
         if owner_of(frame.f_code.co_filename) is Owner.USER or (is_wall and not is_statistic):
-            seconds: float = self.ask(Kind.HOST, ("tick", (name, is_wall)))
-            return seconds
+            return self.tick(name, is_wall=is_wall)
         self._seconds += MICROSECOND * (not is_plumbing(frame))
         return self._seconds
+
+    def tick(self, name: str, *, is_wall: bool) -> float:
+        """Read the clock of all processes."""
+        seconds: float = self.ask(Kind.HOST, ("tick", (name, is_wall)))
+        return seconds
 
 
 _STATISTICS = (

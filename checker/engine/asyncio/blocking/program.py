@@ -17,13 +17,14 @@ from __future__ import annotations
 import asyncio
 import contextvars
 from functools import partial
-from itertools import count
+from itertools import count, pairwise, takewhile
 from typing import Any
 
 from attrs import define, field
 
 from checker.engine.asyncio.blocking import process
 from checker.engine.asyncio.blocking.forks import Template
+from checker.engine.asyncio.blocking.loops import is_progress
 from checker.engine.asyncio.blocking.messages import Channel, DeadlineError, Kind, Message, RemoteCall
 from checker.engine.asyncio.context import Context
 from checker.engine.asyncio.loop import Member, member
@@ -61,13 +62,22 @@ class Point:
             points.append(points[-1].parent)
         return points[::-1]
 
+    def count_progress(self) -> int:
+        """Return how many iterations in a row a finite loop has made at this position."""
+        same = [
+            each.message for each in self.list_history() if each.message.position == self.message.position
+        ]
+        requests = [each for each in same if each.kind is self.message.kind]
+        return sum(takewhile(bool, (is_progress(*pair) for pair in [*pairwise(requests)][::-1])))
+
 
 class Programs:
     """The blocking processes of one model. `view` is any view, in which a guest finds the services."""
 
     def __init__(self, context: Context, view: View, coverage: CodeTracer | None) -> None:
         self._context, self._view, self._coverage = context, view, coverage
-        self._template = Template(type(context.model), partial(process.prepare, context), self._run_guest)
+        prepare = partial(process.prepare, context, context.hooks if coverage is None else None)
+        self._template = Template(type(context.model), prepare, self._run_guest)
         self._roots: dict[tuple[Any, ...], Point] = {}
         self._guests: dict[tuple[Point, int], Channel] = {}
         self._verified: set[tuple[Any, ...]] = set()
@@ -164,7 +174,10 @@ async def drive(run: Run, instance: Instance) -> None:
 
 async def _send(run: Run, call: RemoteCall) -> Any:
     if call.deadline is None:
-        return await run.send(call)
+        reply = await run.send(call)
+        while sequel := next((each for value, each in call.sequels if reply == (False, value)), None):
+            reply = await run.send(sequel)
+        return reply
     try:
         async with asyncio.timeout(call.deadline):
             return await run.send(call)
@@ -249,6 +262,9 @@ class _Host:
 
     def tick(self, name: str, is_wall: bool) -> float:
         return self._run.read_shared_clock(name, is_wall=is_wall)
+
+    def require(self, fact: str) -> None:
+        self._run.is_tracked(fact, is_required=True)
 
     def pass_time(self, seconds: float) -> None:
         self._run.advance(self._run.now() + seconds)

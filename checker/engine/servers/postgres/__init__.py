@@ -4,4 +4,5 @@
        in the guest of a process      │            in the checker
 
 `wire` has the protocol, `sql` what the text of a statement says, `contents` the rows, and `display` the words of a trace.
+`limits` and `pools` warn of what the search leaves out.
 """

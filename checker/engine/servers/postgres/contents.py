@@ -8,18 +8,19 @@ truncated before dead rows could fill half of a page.
 from __future__ import annotations
 
 import json
+import re
 from collections import Counter
 from decimal import Decimal
 from typing import Any, NamedTuple
 
 import networkx
 
-from checker.engine.servers.postgres.sql import Statement
+from checker.engine.servers.postgres.sql import TIE_BREAKER, Statement
 from checker.engine.servers.postgres.wire import Backend
 
 HALF_PAGE, ROW_HEADER = 4096, 32
 
-_RELATIONS = "FROM pg_class WHERE oid >= 16384 AND oid <> 'quorate.clock'::regclass AND relkind"
+_RELATIONS = "FROM pg_class WHERE oid >= 16384 AND relnamespace <> 'quorate'::regnamespace AND relkind"
 _REFERENCES = """
     SELECT json_build_array(a::regclass, b::regclass) FROM (
         SELECT confrelid, conrelid FROM pg_constraint WHERE contype = 'f'
@@ -44,8 +45,27 @@ _CALLERS = f"""
     EXCEPT SELECT nspname::text FROM pg_namespace
 """
 _OPAQUE = f"SELECT proname::text {_OWN} UNION SELECT relname::text {_RELATIONS} = 'v'"
+_KEYS = """
+    SELECT json_build_array(indrelid::regclass, array_agg(lower(attname))) FROM pg_index
+    JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY(indkey)
+    WHERE indisunique AND indrelid >= 16384 AND indpred IS NULL AND indexprs IS NULL
+    GROUP BY indexrelid, indrelid HAVING bool_and(attnotnull)
+"""
+_GUARDED = f"SELECT relname::text {_RELATIONS} IN ('r', 'p', 'v') AND (relrowsecurity OR relacl IS NOT NULL)"
+
+GATE = 0x51554F52
+"""With the id of its backend, the advisory lock that a write passes after it has taken its snapshot."""
+
+_PASS_GATE = f"""
+    CREATE TRIGGER quorate_gate BEFORE INSERT OR UPDATE OR DELETE ON {{}} FOR EACH STATEMENT
+    WHEN (CASE pg_advisory_lock({GATE}, pg_backend_pid())::text WHEN '' THEN NOT pg_advisory_unlock({GATE}, pg_backend_pid()) END)
+    EXECUTE FUNCTION suppress_redundant_updates_trigger()
+"""
+"""Only its condition runs."""
+
 _UNSAFE = f"""
-    SELECT proname::text FROM pg_proc WHERE provolatile = 'v' UNION SELECT proname::text {_OWN}
+    SELECT proname::text FROM pg_proc WHERE provolatile = 'v' AND proname <> '{TIE_BREAKER}'
+    UNION SELECT proname::text {_OWN}
     UNION SELECT relname::text FROM pg_class WHERE relkind = 'v' OR relrowsecurity
 """
 
@@ -57,6 +77,11 @@ class Contents(NamedTuple):
     rows: tuple[str, ...]
     sequences: tuple[str, ...]
 
+    def list_random_columns(self) -> set[str]:
+        """Return the columns that hold a random UUID, also as text."""
+        pattern = r'"(\w+)":"[0-9a-f]{8}-?[0-9a-f]{4}-?4[0-9a-f]{3}'
+        return {name.lower() for rows in self.rows for name in re.findall(pattern, rows)}
+
 
 class Tables:
     """The tables of a database whose schema no longer changes.
@@ -64,7 +89,8 @@ class Tables:
     `programs` are the names that lead to the schema's own volatile functions, as by a trigger. If any of its
     functions may change a setting, `setters` lead to all of them, since one can call another. A query that has one of
     `unsafe_names` may have effects, and the `opaque` functions and views may read anything. `cached` are the sequences
-    of which a session reserves several values. `words` has the name of each table as a statement's `words` would.
+    of which a session reserves several values. `words` has the name of each table as a statement's `words` would,
+    and the `guarded` ones have grants or row security.
     """
 
     def __init__(self, admin: Backend) -> None:
@@ -83,10 +109,22 @@ class Tables:
         self._references.add_nodes_from(self.names)
         bodies = admin.ask(f"SELECT coalesce(nullif(prosrc, ''), pg_get_functiondef(oid)) {_OWN}")
         may_set = any(Statement(body).may_set_as_body for body in bodies)
-        self.programs, self.setters, self.unsafe_names, self.opaque = (
+        self.programs, self.setters, self.unsafe_names, self.opaque, self.guarded = (
             frozenset(map(str.lower, admin.ask(sql)))
-            for sql in (_CALLERS.format("provolatile = 'v'"), _CALLERS.format(may_set), _UNSAFE, _OPAQUE)
+            for sql in (
+                _CALLERS.format("provolatile = 'v'"),
+                _CALLERS.format(may_set),
+                _UNSAFE,
+                _OPAQUE,
+                _GUARDED,
+            )
         )
+        self.keys: dict[str, list[frozenset[str]]] = {word: [] for word in self.words.values()}
+        for name, columns in map(json.loads, admin.ask(_KEYS)):
+            if [*self.words.values()].count(self.words.get(name, "")) == 1:  # two schemas can use one name
+                self.keys[self.words[name]].append(frozenset(columns))
+        if not admin.ask("SELECT 1 FROM pg_trigger WHERE tgname = 'quorate_gate'"):
+            admin.ask("; ".join(_PASS_GATE.format(name) for name in self.words))
         parts = [f"quote_literal(array(SELECT _r FROM ONLY {name} _r ORDER BY ctid))" for name in self.names]
         parts += [
             f"to_json(array(SELECT _r FROM {name} _r ORDER BY {self._find_key(name)}))::text"

@@ -5,8 +5,14 @@ was busy, and the events since then. To take a new step, the contents are restor
 must have the same reply. Only one backend runs at a time: one that waits for a lock is suspended until the search
 resumes it, so the waiters that a commit wakes cannot race inside the server.
 
-One reduction: an event is left out of the state if the server shows that it has left nothing behind, as after a plain
-read at READ COMMITTED. Its only lock then conflicts with ACCESS EXCLUSIVE alone, which is refused.
+There are two reductions.
+
+- An event is left out of the state if the server shows that it has left nothing behind, as after a plain read at READ
+  COMMITTED. Its only lock then conflicts with ACCESS EXCLUSIVE alone, which is refused.
+- A statement that waits before it has changed or locked any row has only its snapshot and its place in a queue. A later
+  statement that commits nothing leaves that snapshot as it is. If it also needs no wait, and the first one then waits
+  for the same sessions, the two commute. So such waiters stay at the end of the log, whenever they began.
+
 tests/engine/servers/postgres/test_against_threads.py compares the outcomes with those of real threads.
 """
 
@@ -19,22 +25,33 @@ from contextlib import suppress
 from enum import Enum
 from typing import NamedTuple
 
-from checker.engine.servers.postgres.contents import Contents, Tables
+from checker.engine.servers.postgres import limits
+from checker.engine.servers.postgres.contents import GATE, Contents, Tables
 from checker.engine.servers.postgres.display import shorten
-from checker.engine.servers.postgres.server import CLOCK, NOTICES, RANDOM, START, Server
-from checker.engine.servers.postgres.sql import ENDS, RESETS, TIMEOUTS, Statement, read_statement
+from checker.engine.servers.postgres.server import CLOCK, DRAW, NOTICES, START, Server
+from checker.engine.servers.postgres.sql import (
+    ENDS,
+    IDLE_TIMEOUTS,
+    RESETS,
+    TIMEOUTS,
+    Statement,
+    read_statement,
+)
 from checker.engine.servers.postgres.wire import (
     ABORTED,
     BEGIN,
+    COMMIT,
     IDLE,
     IN_TRANSACTION,
     Backend,
     Options,
     Packet,
+    count_rows,
     find_error,
     join,
     make_report,
     read_sql,
+    replace_sql,
     split,
 )
 from checker.installation.private_server import TIMEOUT_S
@@ -42,25 +59,18 @@ from checker.lang.errors import SpecError
 
 POLL_S = 0.001
 
-SEVERAL_ROWS = "locks several rows in one step. Races and deadlocks between those locks are not explored."
-UNORDERED = "has no ORDER BY, and only one order of its rows is explored."
-PROGRAM = (
-    "runs a function or a trigger of the schema in one step. Races between its statements are not explored."
-)
-STALE = "tries a lock while it reads other rows. A commit between its snapshot and the lock is not explored."
-LATE_START = (
-    "reads `now()`, which is the time of this first reading. On a real server it is the time of BEGIN."
-)
-SAMPLED = "calls `random()`, and only one of its results is explored."
-CACHED = "uses a sequence with CACHE. Which values each session has reserved is not tracked."
-REAL_TIME = "may read the real clock, which is not that of the processes. Use `now()`."
+_ROW_VERBS = ("select", "update", "delete")
 
-_LOCKS = """
+FIRST_SEED = 1 << 60
+"""The draws of `setup` stay below this."""
+
+_LOCKS = f"""
     PREPARE locks (int) AS
     SELECT concat_ws(' ', locktype, mode, relation::regclass) FROM pg_locks WHERE pid = $1 AND locktype <> 'virtualxid'
     AND NOT (locktype = 'relation' AND relation < 16384 AND mode = 'AccessShareLock')  -- a read of the catalogue
+    AND NOT (locktype = 'advisory' AND classid = {GATE})
     UNION ALL SELECT 'snapshot' FROM pg_stat_get_activity($1) WHERE backend_xmin IS NOT NULL
-"""
+"""  # noqa: S608 - a number of our own
 _BLOCKERS = (
     "PREPARE blockers (int) AS SELECT unnest(pg_blocking_pids($1) || pg_safe_snapshot_blocking_pids($1))"
 )
@@ -92,23 +102,27 @@ class Signal(Enum):
 
 
 class Event(NamedTuple):
-    """What a session does, at a time in microseconds since the start."""
+    """What a session does, at a time in microseconds since the start. Its random values derive from `seed`.
+
+    A write that `is_paused` stops once it has its snapshot, as if it waited for a lock that is now free.
+    """
 
     client: Client
     action: Request | Signal
     time: int = 0
+    seed: int = 0
+    is_paused: bool = False
 
 
 class Activity(NamedTuple):
     """What keeps a session busy. With `blockers`, its statement `sql` waits, and an empty set lets it go on.
 
-    `timeouts` can end that wait. `has_start` is true once the transaction has read `now()`.
+    `timeouts` can end that wait.
     """
 
     status: bytes
     advisory_locks: int = 0
     has_settings: bool = False
-    has_start: bool = False
     blockers: frozenset[Client] | None = None
     sql: str = ""
     timeouts: tuple[Signal, ...] = ()
@@ -119,16 +133,20 @@ class Effect(NamedTuple):
 
     reply: bytes | None
     notices: set[str]
-    timeouts: tuple[Signal, ...] = ()
+    timeouts: tuple[str, ...] = ()
 
 
 class State(NamedTuple):
-    """The `log` of events and replies leads from `base` to `contents` and the `busy` sessions."""
+    """The `log` of events and replies leads from `base` to `contents` and the `busy` sessions.
+
+    If the last event has only begun to wait, `before_wait` is the version without it.
+    """
 
     base: Contents
     log: tuple[tuple[Event, bytes | None], ...]
     contents: Contents
     busy: dict[Client, Activity]
+    before_wait: int | None = None
 
 
 class Outcome(NamedTuple):
@@ -136,7 +154,7 @@ class Outcome(NamedTuple):
 
     reply: bytes | None
     version: int
-    reads_clock: bool = False
+    notices: frozenset[str] = frozenset()
     limits: tuple[str, ...] = ()
 
 
@@ -151,6 +169,8 @@ class Database:
         self._admin: Backend | None = None
         self._loaded: int | None = None
         self._time: int | None = None
+        self._seed: int | None = None
+        self._tied: set[str] = set()
         self._memo: dict[tuple[int, Event], Outcome] = {}
         self._predictions: dict[Event, bytes | None] = {}
         self._repeated: set[str] = set()
@@ -182,7 +202,7 @@ class Database:
         ):
             backend.socket.close()
         self._assigned, self._free, self._suspended = {}, [], set()
-        self._admin = self._loaded = self._time = None
+        self._admin = self._loaded = self._time = self._seed = None
 
     def connect(self, client: Client) -> Backend:
         """Return the backend of a session. One that is not busy can have any with its settings."""
@@ -218,20 +238,84 @@ class Database:
     def step(self, version: int, event: Event) -> Outcome:
         """Return the outcome of an event in a state."""
         if (version, event) not in self._memo:
-            outcome = self._compute(version, event)
-            sql = read_sql(event.action.messages) if isinstance(event.action, Request) else ""
-            if sql not in self._repeated:  # a source of chance would otherwise go unnoticed until a replay
-                self._repeated.add(sql)
-                self._loaded = None
-                if self._compute(version, event)[:2] != outcome[:2]:
-                    raise _nondeterministic(event)
-            if (whole := _remove_row_limit(event, outcome.reply)) is not None:  # it may have left rows unread
-                unordered = (
-                    each for each in self._compute(version, whole).limits if each.endswith(UNORDERED)
-                )
-                outcome = outcome._replace(limits=(*outcome.limits, *unordered))
-            self._memo[version, event] = outcome
+            self._memo[version, event] = self._overtake(version, event) or self._examine(version, event)
         return self._memo[version, event]
+
+    def _overtake(self, version: int, event: Event) -> Outcome | None:
+        """Take an event before the last waiter's statement, if that is the same."""
+        state = self.states[version]
+        if state.before_wait is None:
+            return None
+        waiter = state.log[-1][0]
+        if (
+            event == Event(waiter.client, Signal.RESUME)
+            and waiter.is_paused
+            and not state.busy[waiter.client].blockers
+        ):
+            outcome = self.step(state.before_wait, waiter._replace(is_paused=False))
+            return None if outcome.notices else outcome  # or the caller would have to supply a time or a seed
+        if not isinstance(event.action, Request):
+            return None
+        statement = read_statement(read_sql(event.action.messages))
+        if statement.verb not in (*_ROW_VERBS, "insert") or not statement.words.isdisjoint(
+            self.tables.opaque
+        ):
+            return None
+        early = self.step(state.before_wait, event)
+        if (
+            not early.reply
+            or early.reply[-1:] != IN_TRANSACTION
+            or any(limits.PROGRAM in x for x in early.limits)
+        ):
+            return None
+        late = self.step(early.version, waiter).version
+        is_same = self.states[late].before_wait == early.version and (
+            self.states[late].busy[waiter.client] == state.busy[waiter.client]
+        )
+        return early._replace(version=late) if is_same else None
+
+    def _examine(self, version: int, event: Event) -> Outcome:
+        """Compute an outcome, and look for what else it may depend on."""
+        outcome = self._compute(version, event)
+        sql = read_sql(event.action.messages) if isinstance(event.action, Request) else ""
+        if sql not in self._repeated:  # a source of chance would otherwise go unnoticed until a replay
+            self._repeated.add(sql)
+            self._loaded = None
+            if self._compute(version, event)[:2] != outcome[:2]:
+                raise _nondeterministic(event)
+        found = []
+        if (whole := _remove_row_limit(event, outcome.reply)) is not None:  # it may have left rows unread
+            found += [
+                each for each in self._compute(version, whole).limits if each.endswith(limits.UNORDERED)
+            ]
+        has_run = sql and outcome.reply and not find_error(outcome.reply)
+        if has_run and (sql in self._tied or self._has_tie(version, event)):
+            self._tied.add(sql)
+            found.append(limits.describe(sql, limits.TIE))
+        return outcome._replace(limits=(*outcome.limits, *found))
+
+    def _has_tie(self, version: int, event: Event) -> bool:
+        """True if a statement has another effect when the rows that it sorts or aggregates arrive in reverse."""
+        request = event.action
+        assert isinstance(request, Request)
+        statement, random = (
+            read_statement(read_sql(request.messages)),
+            self.states[version].contents.list_random_columns(),
+        )
+        reads_tables = not statement.words.isdisjoint({*self.tables.keys, *self.tables.opaque})
+        if not reads_tables or not statement.may_have_ties(self.tables.keys, random):
+            return False
+        effects = set()
+        for direction in ("ASC", "DESC"):
+            messages = replace_sql(request.messages, statement.sql, statement.break_ties(direction, random))
+            variant = event._replace(action=request._replace(messages=messages), is_paused=False)
+            reply, after, _, _ = self._compute(version, variant)
+            if reply is None or find_error(reply):  # DISTINCT and UNION allow no further key
+                return True
+            if statement.is_write:
+                after = self._compute(after, Event(event.client, Request((), COMMIT))).version
+            effects.add((reply, self.states[after].contents.rows))
+        return len(effects) > 1
 
     def predict(self, event: Event, must_be_inert: bool) -> bytes | None:
         """Return the reply in the first state, unless the statement fails or locks a table, even to read it."""
@@ -258,18 +342,26 @@ class Database:
     def _load(self, version: int) -> None:
         self._enter()
         loaded, self._loaded = self._loaded, None
-        if loaded != version:
+        state, known = self.states[version], None if loaded is None else self.states[loaded]
+        if loaded == version:
+            return
+        done = (
+            len(known.log)
+            if known and known.base == state.base and known.log == state.log[: len(known.log)]
+            else 0
+        )
+        if not done:
             for client in [*self._suspended, *self._assigned]:
                 self._close(client)
-            self.tables.restore(self.states[version].base)
-            for event, expected in self.states[version].log:
-                if self._apply(event).reply != expected:
-                    raise _nondeterministic(event)
-                self.tables.note_writes(*self._writes[event])
+            self.tables.restore(state.base)
+        for event, expected in state.log[done:]:
+            if self._apply(event).reply != expected:
+                raise _nondeterministic(event)
+            self.tables.note_writes(*self._writes[event])
 
     def _compute(self, version: int, event: Event) -> Outcome:
         self._load(version)
-        state, (client, action, _) = self.states[version], event
+        state, client, action = self.states[version], event.client, event.action
         before = state.busy.get(client)
         sql = read_sql(action.messages) if isinstance(action, Request) else before.sql if before else ""
         statement = read_statement(sql)
@@ -280,7 +372,7 @@ class Database:
             None if is_pure or statement.verb in ENDS or action is Signal.CLOSE else self.tables.read_marks()
         )
         effect = self._apply(event, reads_timeouts=before is None or before.status != ABORTED)
-        reply, reads_clock = effect.reply, not effect.notices.isdisjoint({CLOCK, START})
+        reply, notices = effect.reply, frozenset(effect.notices & {CLOCK, START, DRAW})
         locks = self._read_locks(client, statement)
         written = {lock.split(" ", 2)[2] for lock in locks if lock.startswith("relation RowExclusiveLock")}
         # A statement also runs the triggers of the tables to which it cascades, and a query runs none of its own.
@@ -288,30 +380,39 @@ class Database:
         names = statement.words - {*tables.values()} if statement.verb == "select" else statement.words
         names |= {tables[name] for name in written & tables.keys() if marks is not None}
         activity = self._describe_session(before or Activity(IDLE), client, statement, names, effect, locks)
-        limits = self._list_limits(
-            statement, names, written, effect, marks, before or Activity(IDLE), activity
-        )
-        if (
-            isinstance(action, Request)
-            and reply is not None
-            and activity.status != ABORTED
-            and not reads_clock
-        ):
+        gained = activity.advisory_locks - (before.advisory_locks if before else 0)
+        marked = 0 if marks is None else len(self.tables.read_marks() - marks)
+        is_guarded = reply and activity.status != ABORTED and not names.isdisjoint(self.tables.guarded)
+        seen = limits.Observation(
+            statement, reply, effect.notices, effect.timeouts, locks, written,
+            locked=0 if marks is None else max(marked, gained, count_rows(reply, b"INSERT")),
+            runs_program=statement.verb == "do" or (marks is not None and not names.isdisjoint(self.tables.programs)),
+            is_concurrent=bool(state.busy.keys() - {client}),
+            bypasses_guard=bool(is_guarded) and self._assigned[client].ask("SHOW is_superuser") == ["on"],
+        )  # fmt: skip
+        found = limits.list_limits(seen, self.tables)
+        if isinstance(action, Request) and reply is not None and activity.status != ABORTED and not notices:
             has_effect = activity.has_settings or any("AccessShareLock" not in lock for lock in locks)
             if before is None and (is_pure or statement.is_preparation) and not has_effect:
                 self._assigned[client].ask("ROLLBACK")  # its held requests come again with the next one
                 self._loaded = version
-                return Outcome(reply, version, False, limits)
+                return Outcome(reply, version, notices, found)
             if before and is_pure and not action.held and "snapshot" not in locks and _is_whole(action):
                 self._loaded = version
-                return Outcome(reply, version, False, limits)
+                return Outcome(reply, version, notices, found)
         after = self._describe(state, event, reply, statement, activity)
+        is_untouched = not (
+            seen.locked or seen.runs_program or written - tables.keys() or "SIRead" in str(locks)
+        )
+        if reply is None and isinstance(action, Request) and is_untouched:
+            is_paused = event.is_paused and not after.busy[client].blockers
+            after = after._replace(before_wait=version if is_paused or statement.verb in _ROW_VERBS else None)
         self._note_writes(event, reply, statement, written, state.contents, after.contents)
         version = self._versions.setdefault(after[:2], len(self.states))
         self.states += [after] * (version == len(self.states))
         # An index finds an updated row at its old position, and a restored one at its new. Every run must see the same.
         self._loaded = version if after.log else None
-        return Outcome(reply, version, reads_clock, limits)
+        return Outcome(reply, version, notices, found)
 
     def _describe_session(
         self,
@@ -330,12 +431,12 @@ class Database:
             or statement.sets_session
             or (statement.verb in RESETS and bool(client.prelude))
             or not names.isdisjoint(self.tables.setters),
-            status != IDLE and (before.has_start or START in effect.notices),
         )
         if effect.reply is not None:
             return activity
+        timeouts = tuple(Signal(name) for name in effect.timeouts if name in TIMEOUTS)
         return activity._replace(
-            blockers=frozenset(), sql=statement.sql, timeouts=effect.timeouts or before.timeouts
+            blockers=frozenset(), sql=statement.sql, timeouts=timeouts or before.timeouts
         )
 
     def _describe(
@@ -372,7 +473,7 @@ class Database:
             names |= {name for name, word in self.tables.words.items() if word in statement.words}
         if not statement.is_query and statement.verb not in ENDS:
             size = len(event.action.messages) if isinstance(event.action, Request) else len(statement.sql)
-        self._writes[event] = names, size, max(count, _count_rows(reply, b"INSERT", b"UPDATE", b"MERGE"))
+        self._writes[event] = names, size, max(count, count_rows(reply, b"INSERT", b"UPDATE", b"MERGE"))
         self.tables.note_writes(*self._writes[event])
 
     def _read_locks(self, client: Client, statement: Statement) -> list[str]:
@@ -387,50 +488,36 @@ class Database:
             )
         return locks
 
-    def _list_limits(
-        self,
-        statement: Statement,
-        names: frozenset[str],
-        written: set[str],
-        effect: Effect,
-        marks: set[str] | None,
-        before: Activity,
-        after: Activity,
-    ) -> tuple[str, ...]:
-        rows = {body for kind, body in split(effect.reply or b"") if kind == b"D"}
-        counts = [_count_rows(effect.reply, b"INSERT"), after.advisory_locks - before.advisory_locks]
-        is_touched = {
-            SEVERAL_ROWS: marks is not None and max(*counts, len(self.tables.read_marks() - marks)) > 1,
-            UNORDERED: statement.depends_on_order(len(rows)),
-            PROGRAM: statement.verb == "do"
-            or (marks is not None and not names.isdisjoint(self.tables.programs)),
-            STALE: statement.tries_lock_after_read(self.tables.words.values(), self.tables.opaque),
-            LATE_START: before.status == IN_TRANSACTION and after.has_start and not before.has_start,
-            SAMPLED: RANDOM in effect.notices,
-            CACHED: not written.isdisjoint(self.tables.cached),
-            REAL_TIME: statement.reads_real_time,
-        }
-        return tuple(
-            f"`{shorten(statement.sql, has_values=False)}` {limit}"
-            for limit, is_met in is_touched.items()
-            if is_met
-        )
-
     def _find_blockers(self, client: Client) -> frozenset[Client]:
         pids = self._enter().ask(f"EXECUTE blockers ({self._assigned[client].pid})")
         return frozenset(other for other, backend in self._assigned.items() if str(backend.pid) in pids)
 
     def _apply(self, event: Event, *, reads_timeouts: bool = False) -> Effect:
         """Run an event in the server."""
-        timeouts: tuple[Signal, ...] = ()
-        client, action, now = event
+        if not event.is_paused:
+            effect = self._run(event, reads_timeouts)
+        else:
+            gate = f"{GATE}, {self.connect(event.client).pid}"
+            self._enter().ask(f"SELECT pg_advisory_lock({gate})")
+            try:
+                effect = self._run(event, reads_timeouts)
+            finally:
+                self._enter().ask(f"SELECT pg_advisory_unlock({gate})")
+        self._seed = None if DRAW in effect.notices else self._seed
+        return effect
+
+    def _run(self, event: Event, reads_timeouts: bool) -> Effect:
+        timeouts: tuple[str, ...] = ()
+        client, action, now, seed, _ = event
         if action is Signal.CLOSE:
             self._close(client)
             return Effect(b"", set())
         backend = self.connect(client)
-        if self._time != now:
-            self._enter().ask(f"SELECT setval('quorate.clock', {now})")
-            self._time = now
+        if (self._time, self._seed) != (now, seed):
+            self._enter().ask(
+                f"SELECT setval('quorate.clock', {now}), setval('quorate.draws', {FIRST_SEED + seed})"
+            )
+            self._time, self._seed = now, seed
         if isinstance(action, Request):
             if action.held:
                 backend.send(b"".join(action.held))
@@ -438,10 +525,11 @@ class Database:
                     what = f"`{shorten(read_sql(action.held[-1]))}` or the statement before it fails: {error.fields['M']}"
                     raise SpecError("postgres/unsupported", what, why="It was answered before it ran.")
             if reads_timeouts:  # SHOW takes no snapshot
+                names = (*TIMEOUTS, *IDLE_TIMEOUTS)
                 values = zip(
-                    TIMEOUTS, backend.ask(*(f"SHOW quorate.{name}" for name in TIMEOUTS)), strict=True
+                    names, backend.ask("; ".join(f"SHOW quorate.{name}" for name in names)), strict=True
                 )
-                timeouts = tuple(Signal(name) for name, value in values if set(value) & set("123456789"))
+                timeouts = tuple(name for name, value in values if set(value) & set("123456789"))
             backend.send(action.messages)
         else:
             self._suspended.remove(client)
@@ -449,7 +537,7 @@ class Database:
         is_running = isinstance(action, Request) or action is Signal.RESUME
         deadline = time.monotonic() + TIMEOUT_S
         while backend.receive(POLL_S) is None:
-            if is_running and self._find_blockers(client):
+            if is_running and self._enter().ask(f"EXECUTE blockers ({backend.pid})"):
                 self._suspended.add(client)
                 os.kill(backend.pid, signal.SIGSTOP)
                 backend.receive(0)
@@ -458,13 +546,10 @@ class Database:
                 raise TimeoutError(f"no reply within {TIMEOUT_S:g} s")
         notices, packets = backend.take_notices(NOTICES), split(backend.await_reply())
         return Effect(
-            join(_normalise(each, action) if each.kind == b"E" else each for each in packets), notices
+            join(_normalise(each, action) if each.kind == b"E" else each for each in packets),
+            notices,
+            timeouts,
         )
-
-
-def _count_rows(reply: bytes | None, *commands: bytes) -> int:
-    tags = (body[:-1].split() for kind, body in split(reply or b"") if kind == b"C")
-    return max((int(tag[-1]) for tag in tags if tag[0] in commands), default=0)
 
 
 def _remove_row_limit(event: Event, reply: bytes | None) -> Event | None:

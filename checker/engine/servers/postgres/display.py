@@ -7,14 +7,14 @@ import re
 from checker.engine.servers.postgres.wire import decode, find_error, read_sql, read_values, split
 from checker.lang.errors import clip
 
-MAX_SQL, MAX_ROWS = 140, 70
+MAX_SQL, MAX_CLAUSES, MAX_ROWS, MAX_LITERAL = 140, 600, 70, 40
 
 _TAGS = {"ROLLBACK": "rolled back"}
 """Even a COMMIT has this result in a transaction that has failed."""
 
 
 class Answer(bytes):
-    """A reply, after a byte that says whether the session is busy. An empty reply is a wait for a lock."""
+    """A reply, after a byte that says whether the session is busy. `WAITS` and `PAUSES` have no reply."""
 
     @property
     def is_busy(self) -> bool:
@@ -28,7 +28,7 @@ class Answer(bytes):
 
     def __repr__(self) -> str:
         if not self.reply:
-            return "waits for a lock"
+            return "waits for a lock" if self.is_busy else "takes its snapshot"
         if (error := find_error(self.reply)) is not None:
             return f"error {error.fields['C']}, {clip(error.fields['M'], MAX_ROWS)}"
         packets = split(self.reply)
@@ -46,6 +46,9 @@ class Answer(bytes):
         )
 
 
+WAITS, PAUSES = Answer(b"+"), Answer(b"=")
+
+
 def _format_value(value: bytes | None) -> str:
     """A driver may use the binary format, in which only integers and Booleans are easy to tell."""
     if value is None:
@@ -56,7 +59,7 @@ def _format_value(value: bytes | None) -> str:
 
 
 def shorten(sql: str, *, has_values: bool = True) -> str:
-    """Drop the quotes, qualifiers and long lists of columns that an ORM writes."""
+    """Drop the quotes, qualifiers and long lists of columns that an ORM writes. With values, WHERE and SET stay."""
     text = " ".join(sql.split()).rstrip(";")
     if " JOIN " not in text.upper():
         text = re.sub(r'"\w+"\.', "", text)
@@ -66,7 +69,13 @@ def shorten(sql: str, *, has_values: bool = True) -> str:
     text = re.sub(r'"s\d+_(x\d+)"', r"\1", text).replace(
         '"', ""
     )  # Django's savepoints have the id of a thread
-    return clip(text if has_values else re.sub(r"'[^']*'|(?<![\w$])\d+\b", "?", text), MAX_SQL)
+    if not has_values:
+        return clip(re.sub(r"'[^']*'|(?<![\w$])\d+\b", "?", text), MAX_SQL)
+    if len(text) > MAX_SQL:
+        text = re.sub(r"'([^']*)'", lambda match: f"'{clip(match[1], MAX_LITERAL)}'", text)
+        text = re.sub(r"(?i)^SELECT (?:(?! FROM ).){40,}(?= FROM )", "SELECT …", text)
+    head, *clauses = re.split(r"(?i)(?= (?:SET|WHERE) )", text)
+    return clip(head, MAX_SQL) + "".join(clip(each, MAX_CLAUSES) for each in clauses)
 
 
 def describe_request(messages: bytes) -> tuple[str, str]:

@@ -8,12 +8,13 @@ import shutil
 from itertools import count
 from typing import Any
 
+from checker.engine.servers.postgres.sql import IDLE_TIMEOUTS, TIE_BREAKER, TIMEOUTS
 from checker.engine.servers.postgres.wire import Backend
 from checker.frontend.confinement.import_time import EPOCH
 from checker.installation.private_server import OnDemand, PrivateServer
 from checker.lang.errors import CallError, SpecError
 
-NOTICES = CLOCK, START, RANDOM = "QR001", "QR002", "QR003"
+NOTICES = CLOCK, START, RANDOM, DRAW, SLEEP = "QR001", "QR002", "QR003", "QR004", "QR005"
 """The codes of the notices by which the replaced functions show that they have run."""
 
 MIN_VERSION = 13
@@ -45,30 +46,38 @@ _SETTINGS = (
         "log_min_messages=fatal",
     ),
     "deadlock_timeout=1d",  # the search picks the victim
-    "quorate.lock_timeout=0",
-    "quorate.statement_timeout=0",
+    *(f"quorate.{name}=0" for name in (*TIMEOUTS, *IDLE_TIMEOUTS)),
 )
 
-_READING = f"to_timestamp({EPOCH}) + (SELECT last_value FROM quorate.clock) * interval '1 microsecond'"
+_TIME = f"to_timestamp({EPOCH}) + {{}} * interval '1 microsecond'".format
+_CLOCK = "(SELECT last_value FROM quorate.clock)"
+_SETTING = "nullif(current_setting('quorate.{}', true), '')::bigint".format
+_NOTICE = "RAISE INFO USING ERRCODE = '{}';".format
+_READING = f"{_NOTICE(CLOCK)} RETURN {_TIME(_CLOCK)}"
 _START_TIME = (
-    "coalesce(nullif(current_setting('quorate.now', true), ''), "
-    f"set_config('quorate.now', to_json({_READING}) #>> '{{}}', true))::timestamptz"
+    f"IF {_SETTING('now')} IS NULL THEN {_NOTICE(START)} PERFORM set_config('quorate.now', {_CLOCK}::text, true); "
+    f"END IF; RETURN {_TIME(_SETTING('now'))}"
 )
 _DRAW = "md5(nextval('quorate.draws')::text)"
 _FUNCTIONS = {
-    "now()": ("timestamptz STABLE", START, _START_TIME),
-    "transaction_timestamp()": ("timestamptz STABLE", START, _START_TIME),
-    "statement_timestamp()": ("timestamptz STABLE", CLOCK, _READING),
-    "clock_timestamp()": ("timestamptz", CLOCK, _READING),
+    "now()": ("timestamptz STABLE", _START_TIME),
+    "transaction_timestamp()": ("timestamptz STABLE", _START_TIME),
+    "statement_timestamp()": ("timestamptz STABLE", _READING),
+    "clock_timestamp()": ("timestamptz", _READING),
     "gen_random_uuid()": (
         "uuid",
-        "",
-        f"overlay(overlay({_DRAW} PLACING '4' FROM 13) PLACING '8' FROM 17)::uuid",
+        f"{_NOTICE(DRAW)} RETURN overlay(overlay({_DRAW} PLACING '4' FROM 13) PLACING '8' FROM 17)::uuid",
     ),
-    "random()": ("float8", RANDOM, f"('x' || left({_DRAW}, 7))::bit(28)::int / 2.0 ^ 28"),
-    "pg_sleep(float8)": ("void", "", ""),
+    "random()": (
+        "float8",
+        f"{_NOTICE(DRAW)} {_NOTICE(RANDOM)} RETURN ('x' || left({_DRAW}, 7))::bit(28)::int / 2.0 ^ 28",
+    ),
+    "pg_sleep(float8)": ("void", f"{_NOTICE(SLEEP)} RETURN"),
 }
-"""For each function that would make a rerun differ: its type, its notice and its result."""
+"""For each function that would make a rerun differ: its type, and the body that replaces it."""
+
+_COUNT = f"RETURN set_config('quorate.count', (coalesce({_SETTING('count')}, 0) + 1)::text, true)"
+_CREATE = "CREATE FUNCTION pg_catalog.{} RETURNS {} LANGUAGE plpgsql AS $$BEGIN {}; END$$".format
 
 
 def find_programs() -> str:
@@ -119,12 +128,10 @@ class Server:
             admin.ask(
                 "CREATE SCHEMA quorate; CREATE SEQUENCE quorate.clock MINVALUE 0; CREATE SEQUENCE quorate.draws"
             )
-            for header, (result, code, value) in _FUNCTIONS.items():
-                notice = f"RAISE INFO USING ERRCODE = '{code}';" * bool(code)
-                admin.ask(
-                    f"ALTER FUNCTION {header} RENAME TO real_{header.partition('(')[0]}",
-                    f"CREATE FUNCTION pg_catalog.{header} RETURNS {result} LANGUAGE plpgsql AS $$BEGIN {notice} RETURN {value}; END$$",
-                )
+            admin.ask(_CREATE(f"{TIE_BREAKER}()", "bigint", _COUNT))
+            for header, (result, body) in _FUNCTIONS.items():
+                rename = f"ALTER FUNCTION {header} RENAME TO real_{header.partition('(')[0]}"
+                admin.ask(rename, _CREATE(header, result, body))
 
     def admit(self, tenant: Any) -> None:
         """Make the last tenant close its connections."""

@@ -14,9 +14,15 @@ from checker.lang.processes import Service
 if TYPE_CHECKING:
     from checker.engine.servers.postgres.database import Client, Request
     from checker.engine.servers.postgres.display import Answer
+    from checker.engine.servers.postgres.session import Origin
     from checker.engine.servers.postgres.wire import Options
 
-_EVENTS = {"commit": "COMMIT (implicit)", "resume": "resume after the wait", "disconnect": "disconnect"}
+_EVENTS = {
+    "commit": "COMMIT (implicit)",
+    "resume": "resume after the wait",
+    "proceed": "proceed with that snapshot",
+    "disconnect": "disconnect",
+}
 
 
 class PostgresServer(Service):
@@ -52,20 +58,24 @@ class PostgresServer(Service):
         description: tuple[str, str] = _import_steps().describe_request(arguments["request"].messages)
         return description
 
-    async def execute(self, client: Client, request: Request) -> Answer:
+    async def execute(self, client: Client, request: Request, origin: Origin | None = None) -> Answer:
         """For a driver: run a statement, until it ends or has to wait for a lock."""
-        answer: Answer = _import_steps().take(self, client, request)
+        answer: Answer = _import_steps().execute(self, client, request, origin)
         return answer
 
-    async def commit(self, client: Client, request: Request) -> Answer:
+    async def commit(self, client: Client, request: Request, origin: Origin | None = None) -> Answer:
         """For a driver: commit a statement that was sent outside a transaction."""
-        answer: Answer = _import_steps().take(self, client, request)
+        answer: Answer = _import_steps().execute(self, client, request, origin)
         return answer
 
-    async def resume(self, client: Client) -> Answer:
+    async def resume(self, client: Client, origin: Origin | None = None) -> Answer:
         """For a driver: continue a statement that has got its lock, or end it with a deadlock or a timeout."""
-        answer: Answer = _import_steps().resume(self, client)
+        answer: Answer = _import_steps().resume(self, client, origin)
         return answer
+
+    async def proceed(self, client: Client, origin: Origin) -> Answer:
+        """For a driver: continue a write that has stopped after taking its snapshot."""
+        return await self.resume(client, origin)
 
     async def disconnect(self, client: Client, may_commit: bool) -> None:
         """For a driver: notice that a connection is closed."""

@@ -7,6 +7,8 @@ Each call is one statement that the server could run on any of its connections:
   two `INSERT ... WHERE NOT EXISTS` could never both insert.
 - A statement that tries a lock has no wait between its snapshot and that lock. If the transaction keeps the snapshot,
   taking it is a step of its own, so that another session can commit in between.
+- `now()` is the time of BEGIN. Reading the clock costs states, so only a BEGIN at a line whose transaction has been
+  seen to call that function does so.
 - A prepared statement stays here, and is parsed again for each use.
 - What no other session can notice is answered without a step: BEGIN, a savepoint, a setting, and a query that reads
   no table. The first two are `held`, and sent with the next statement.
@@ -15,10 +17,10 @@ Each call is one statement that the server could run on any of its connections:
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from checker.engine.servers.postgres.database import Client, Request
-from checker.engine.servers.postgres.display import Answer, shorten
+from checker.engine.servers.postgres.display import PAUSES, WAITS, Answer, shorten
 from checker.engine.servers.postgres.sql import (
     BEGINS,
     ENDS,
@@ -50,6 +52,13 @@ Unit = list[tuple[Packet, bool]]
 
 _SNAPSHOT = make_query("SELECT 'snapshot'")
 _ACKNOWLEDGEMENTS = {b"1": b"P", b"3": b"C"}
+
+
+class Origin(NamedTuple):
+    """Where a statement comes from: the line of its BEGIN, and its number in the session."""
+
+    begin: str
+    serial: int
 
 
 class Protocol:
@@ -161,6 +170,12 @@ class Session(Protocol):
         self._guest, self._service, self._key, self._client = guest, service, key, client
         self._held: tuple[bytes, ...] = ()
         self._is_busy = self._is_implicit = self._is_batch = False
+        self._origin = Origin("", 0)
+
+    @property
+    def lasting_state(self) -> tuple[bool, tuple[bytes, ...]]:
+        """Whether the server keeps something for the session, and the settings that it was given."""
+        return self._is_busy, self._client.prelude
 
     def split_query(self, sql: str) -> tuple[str, ...]:
         """Return the statements."""
@@ -178,6 +193,21 @@ class Session(Protocol):
                 "postgres/unsupported",
             )
         runs = any(packet.kind in b"QBE" for packet in split(messages))
+        begins = statement.verb in (
+            BEGINS if self.status == IDLE else ENDS if "chain" in statement.words else ()
+        )
+        reply = self._answer(messages, statement, runs)
+        if runs and begins and reply[-1:] == IN_TRANSACTION:
+            self._note_begin()
+        return reply
+
+    def _note_begin(self) -> None:
+        self._origin = self._origin._replace(begin=f"BEGIN at {self._guest.locate()}")
+        if self._origin.begin in self._guest.tracked:
+            now = round(1e6 * self._guest.tick("PostgresServer", is_wall=True))
+            self._held += (make_query(f"SET LOCAL quorate.now = '{now}'"),)
+
+    def _answer(self, messages: bytes, statement: Statement, runs: bool) -> bytes:
         if (reply := self._answer_locally(messages, statement, runs)) is not None:
             return reply
         # These depend on whether there is a transaction block, so an added one would hide their errors.
@@ -188,6 +218,7 @@ class Session(Protocol):
             self._is_implicit = False
         elif self.status == IDLE and not is_bare:
             self._held, self._is_implicit = (BEGIN,), True
+            self._note_begin()
         if runs and statement.tries_lock and not self._is_busy and self._predict(_SNAPSHOT, True) is None:
             self._send(_SNAPSHOT, read_statement(read_sql(_SNAPSHOT)))
         return self._send(messages, statement)
@@ -244,24 +275,25 @@ class Session(Protocol):
         guest, service, client = self._guest, self._service, self._client
         method = "commit" if self._is_implicit and statement.verb in ENDS else "execute"
         guest.farewells[self] = guest.describe_call("disconnect", service, client, self._is_implicit)
+        self._origin = origin = self._origin._replace(serial=self._origin.serial + 1)
+        # The checker sits out a wait by itself, so a process that has waited is in the same state as one that has not.
+        sequels = [(PAUSES, guest.describe_call("proceed", service, client, origin))]
+        if len(guest.farewells) == 1 or len(guest.list_stacks()) <= 2:
+            sequels.append((WAITS, guest.describe_call("resume", service, client, origin)))
+        call = guest.describe_call(method, service, client, Request(self._held, messages), origin)
         try:
-            answer: Answer = guest.call(method, service, client, Request(self._held, messages))
-            while not answer.reply:
-                self._require_no_other_task()
-                answer = guest.call("resume", service, client)
+            answer: Answer = guest.send(call._replace(sequels=tuple(sequels), text=messages))
         except Exception as error:  # whatever a fault raises
             raise ConnectionError from error
+        if not answer.reply:
+            guest.refuse(
+                "a task waits for a lock, which another task of its process may hold",
+                "The tasks of a blocking process do not run while one of them waits for the server.",
+                "Give each task a process of its own.",
+            )
         self._is_busy = answer.is_busy
         is_held = not self._is_busy and answer.reply[-1:] == IN_TRANSACTION
         self._held = (*self._held, *[messages] * statement.is_preparation) if is_held else ()
         if not self._is_busy:
             del guest.farewells[self]
         return answer.reply
-
-    def _require_no_other_task(self) -> None:
-        if len(self._guest.farewells) > 1 and len(self._guest.list_stacks()) > 2:
-            self._guest.refuse(
-                "a task waits for a lock, which another task of its process may hold",
-                "The tasks of a blocking process do not run while one of them waits for the server.",
-                "Give each task a process of its own.",
-            )

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Collection
+import re
+from collections.abc import Collection, Mapping
 from functools import cached_property, lru_cache
 from itertools import groupby, pairwise
 from typing import Any
@@ -38,20 +39,26 @@ _REPLACED = {
 }
 """Keywords that would read the real clock."""
 
-_TIMERS = frozenset(
-    {
-        *TIMEOUTS,
-        *(
-            f"{name}_timeout"
-            for name in ("deadlock", "transaction", "idle_session", "idle_in_transaction_session")
-        ),
-    }
-)
+IDLE_TIMEOUTS = ("idle_in_transaction_session_timeout", "idle_session_timeout", "transaction_timeout")
+"""The settings that end a session."""
+
+_TIMERS = frozenset({*TIMEOUTS, *IDLE_TIMEOUTS, "deadlock_timeout"})
 """Settings that would start a real timer."""
 
+TIE_BREAKER = "quorate_count"
+"""A function of the private server whose result grows with each call."""
+
+Keys = Mapping[str, Collection[frozenset[str]]]
+"""For each table, the columns of its unique keys."""
+
+_AGGREGATES = frozenset({"string_agg", "array_agg", "xmlagg", "json_agg", "jsonb_agg", "json_object_agg"})
+_AFTER_ORDER = frozenset(
+    {")", ";", "limit", "offset", "fetch", "for", "rows", "range", "groups", "returning", "on"}
+)
 _STRINGS = (TokenType.STRING, TokenType.HEREDOC_STRING, TokenType.BYTE_STRING, TokenType.UNICODE_STRING)
 _LOCAL = BEGINS | ENDS | MARKS | RESETS | {"", "set", "deallocate", "close", "unlisten"}
-_CHANGES = frozenset({"insert", "update", "delete", "merge", "into", "for"})
+_WRITES = frozenset({"insert", "update", "delete", "merge"})
+_CHANGES = _WRITES | {"into", "for"}
 
 
 class _Tokenizer(Postgres.Tokenizer):
@@ -156,17 +163,78 @@ class Statement:
         )
         return is_try and self.verb != "lock"
 
-    def tries_lock_after_read(self, tables: Collection[str], opaque: Collection[str]) -> bool:
-        """True if it may get a lock whose last holder has changed rows since the snapshot. Only a locked row is read again."""
-        if not self.tries_lock or self.words.isdisjoint({*tables, *opaque}):
+    @cached_property
+    def is_write(self) -> bool:
+        """True if it names a table that it changes."""
+        if self.verb != "with" or self._tree is None:
+            return self.verb in _WRITES
+        return self._tree.find(exp.Insert, exp.Update, exp.Delete, exp.Merge) is not None
+
+    def locks_after_read(self, tables: Collection[str], opaque: Collection[str]) -> bool:
+        """True for a query that may get a lock after others have changed what it read. Only a locked row is read again."""
+        is_advisory = any(re.match(r"pg_(try_)?advisory_(xact_)?lock", word) for word in self.words)
+        has_lock = is_advisory or (
+            self.verb in ("select", "with") and not self.is_query and "for" in self.words
+        )
+        if self.is_write or not has_lock or self.words.isdisjoint({*tables, *opaque}):
             return False
-        if self._tree is None or any(
-            word.startswith("pg_try_advisory") or word in opaque for word in self.words
-        ):
+        if self._tree is None or is_advisory or not self.words.isdisjoint(opaque):
             return True
         reads = (each for each in self._tree.find_all(exp.Table) if each.name.lower() in tables)
-        others = (exp.Lock, exp.Update, exp.Delete, exp.Insert, exp.Schema)  # `OF`, and the target of a write
-        return sum(not isinstance(each.parent, others) for each in reads) > 1
+        return (
+            self._tree.find(exp.Lock) is not None and sum(type(x.parent) is not exp.Lock for x in reads) > 1
+        )
+
+    def writes_after_read(self, keys: Keys, opaque: Collection[str]) -> bool:
+        """True for a write that reads more than the one row that a unique key selects."""
+        if not self.is_write or (tree := self._tree) is None or not self.words.isdisjoint(opaque):
+            return self.is_write
+        tables = list(tree.find_all(exp.Table))
+        return len(tables) != 1 or not (
+            self.verb == "insert" or _is_unique(tables[0], _list_fixed(tree), keys)
+        )
+
+    def may_have_ties(self, keys: Keys, random: Collection[str]) -> bool:
+        """False if the text shows that every order is total. An order by a `random` column counts as a tie."""
+        if not self.words.isdisjoint(_AGGREGATES) or self._tree is None:
+            return not self.words.isdisjoint({"order", *_AGGREGATES})
+        for order in self._tree.find_all(exp.Order):
+            query, terms = order.parent, [each.this for each in order.expressions]
+            if not isinstance(query, exp.Select):
+                return True
+            names = {each.name.lower() for each in terms if isinstance(each, exp.Column)}
+            tables, fixed = [*query.find_all(exp.Table)], _list_fixed(query)
+            is_total = len(tables) == 1 and _is_unique(tables[0], fixed | names.difference(random), keys)
+            is_all = all(each.unalias() in terms for each in query.selects) and names.isdisjoint(random)
+            if not is_total and not is_all:
+                return True
+        return False
+
+    def break_ties(self, direction: str, random: Collection[str]) -> str:
+        """Return the text with a last key in each order, which ranks rows by their arrival. `direction` is ASC or DESC."""
+        key, insertions = f"{TIE_BREAKER}() {direction}", []
+        tokens = [(self.sql[each.start : each.end + 1].lower(), each.start) for each in self._tokens]
+        tokens.append((";", self._tokens[-1].end + 1))
+        for index, (word, _) in enumerate(tokens):
+            is_order = word.split() == ["order", "by"]
+            if not is_order and not (word in _AGGREGATES and tokens[index + 1][0] == "("):
+                continue
+            depth, first = 0, index + (1 if is_order else 2)
+            start = tokens[first][1]
+            for position, (text, offset) in enumerate(tokens[first:], first):
+                if not depth and text in _AFTER_ORDER:
+                    insertions.append((offset, f", {key} " if is_order else f" ORDER BY {key}"))
+                elif is_order and text.strip('"') in random:
+                    insertions.append((start, f"{key}, "))
+                elif is_order or depth or text.split()[0] not in ("order", "distinct"):
+                    depth += (text in "([") - (text in ")]")
+                    start = tokens[position + 1][1] if text == "," and not depth else start
+                    continue
+                break
+        sql = self.sql
+        for offset, text in sorted(insertions, reverse=True):
+            sql = sql[:offset] + text + sql[offset:]
+        return sql
 
     @property
     def reads_real_time(self) -> bool:
@@ -231,6 +299,24 @@ class Statement:
         finally:
             logger.disabled = was_disabled
         return None if isinstance(tree, exp.Command) else tree
+
+
+def _list_fixed(query: Any) -> set[str]:
+    """Return the columns for which the WHERE of a query allows one value."""
+    where, fixed = query.args.get("where"), set()
+    pending = [where.this] if where else []
+    for test in (each.unnest() for each in pending):  # the list grows
+        if isinstance(test, exp.And):
+            pending += test.left, test.right
+        elif isinstance(test, exp.EQ) or (isinstance(test, exp.In) and len(test.expressions) == 1):
+            columns = [*test.find_all(exp.Column)]
+            if len(columns) == 1 and columns[0].parent is test and not test.find(exp.Any):
+                fixed.add(columns[0].name.lower())
+    return fixed
+
+
+def _is_unique(table: Any, columns: set[str], keys: Keys) -> bool:
+    return any(key <= columns for key in keys.get(table.name.lower(), ()))
 
 
 read_statement = lru_cache(maxsize=4096)(Statement)

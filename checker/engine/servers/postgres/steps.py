@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
+from hashlib import blake2b
 from typing import Any
 
 import networkx
@@ -12,12 +13,13 @@ import networkx
 from checker.engine.asyncio.blocking.guest import SETUP_S, current_guest, run_alone
 from checker.engine.asyncio.blocking.messages import Kind
 from checker.engine.asyncio.context import Context
+from checker.engine.servers.postgres import pools
 from checker.engine.servers.postgres.database import Client, Database, Event, Request, Signal
-from checker.engine.servers.postgres.display import Answer
+from checker.engine.servers.postgres.display import PAUSES, WAITS, Answer
 from checker.engine.servers.postgres.display import describe_request as describe_request
 from checker.engine.servers.postgres.gateway import Gateway, redirect_drivers
-from checker.engine.servers.postgres.server import use_server
-from checker.engine.servers.postgres.session import Protocol, Session, SetupSession
+from checker.engine.servers.postgres.server import CLOCK, DRAW, START, use_server
+from checker.engine.servers.postgres.session import Origin, Protocol, Session, SetupSession
 from checker.engine.servers.postgres.sql import read_statement, virtualise
 from checker.engine.servers.postgres.wire import (
     COMMIT,
@@ -26,6 +28,7 @@ from checker.engine.servers.postgres.wire import (
     Options,
     find_error,
     make_query,
+    read_sql,
 )
 from checker.lang.errors import SpecError
 from checker.lang.processes import choose, report_limit, scheduler
@@ -94,24 +97,54 @@ def predict(index: int, client: Client, request: Request, must_be_inert: bool) -
         return database.predict(Event(client, request), must_be_inert)
 
 
-def take(service: Any, client: Client, action: Request | Signal) -> Answer:
-    """Apply an event to a service. The clock is read only for a statement that has shown that it needs it."""
+def execute(service: Any, client: Client, request: Request, origin: Origin | None) -> Answer:
+    """Run a statement. A write that reads other rows may also stop once it has its snapshot, so that others can commit."""
     with _use(service.database) as database:
-        outcome = database.step(service.version, Event(client, action))
-    if outcome.reads_clock:
-        now = round(1e6 * scheduler.get().read_shared_clock("PostgresServer"))  # type: ignore[union-attr]
+        statement, tables = read_statement(read_sql(request.messages)), database.tables
+    step: Any = scheduler.get()
+    is_paused = statement.writes_after_read(tables.keys, tables.opaque) and step.branch()
+    return take(service, client, request, origin, is_paused=is_paused)
+
+
+def take(
+    service: Any,
+    client: Client,
+    action: Request | Signal,
+    origin: Origin | None = None,
+    *,
+    is_paused: bool = False,
+) -> Answer:
+    """Apply an event to a service. It gets a time or a seed only once it has shown that it needs one."""
+    step: Any = scheduler.get()
+    event, supplied = Event(client, action, is_paused=is_paused), frozenset[str]()
+    while True:
         with _use(service.database) as database:
-            outcome = database.step(service.version, Event(client, action, now))
+            outcome = database.step(service.version, event)
+        if not (needs := outcome.notices - supplied):
+            break
+        if START in needs and origin is not None:
+            step.require_shared_clock(origin.begin)
+            report_limit("the start of a transaction was reset, so `now()` is the time of its first use.")
+        if needs & {CLOCK, START} and not supplied & {CLOCK, START}:
+            event = event._replace(time=round(1e6 * step.read_shared_clock("PostgresServer")))
+        if DRAW in needs:  # it is the session's own, so that the draws of two sessions commute
+            name = repr(
+                (client.name, origin and origin.serial, isinstance(action, Request) or service.version)
+            )
+            event = event._replace(seed=int.from_bytes(blake2b(name.encode(), digest_size=7).digest()))
+        supplied |= needs
     for limit in outcome.limits:
         report_limit(limit)
     before, after = database.states[service.version], database.states[outcome.version]
     if after.contents.rows != before.contents.rows:
         service.rows = database.tables.decode(after.contents)
     service.version = outcome.version
-    return Answer((b"+" if client in after.busy else b"-") + (outcome.reply or b""))
+    if outcome.reply is None:
+        return WAITS if after.busy[client].blockers else PAUSES
+    return Answer((b"+" if client in after.busy else b"-") + outcome.reply)
 
 
-def resume(service: Any, client: Client) -> Answer:
+def resume(service: Any, client: Client, origin: Origin | None) -> Answer:
     """Continue a waiting statement. Any session in a cycle of waits can be the victim, as its timer may fire first."""
     busy = _databases[service.database].states[service.version].busy
     waits: networkx.DiGraph[Client] = networkx.DiGraph(
@@ -121,7 +154,7 @@ def resume(service: Any, client: Client) -> Answer:
     if blockers := busy[client].blockers:
         is_deadlocked = any(networkx.has_path(waits, other, client) for other in blockers)
         signals = [Signal.DEADLOCK] * is_deadlocked + [*busy[client].timeouts]
-    return take(service, client, choose(signals))
+    return take(service, client, choose(signals), origin)
 
 
 def disconnect(service: Any, client: Client, may_commit: bool) -> None:
@@ -163,6 +196,7 @@ def redirect(cls: type[Any]) -> dict[int, Any]:
             guest.gateways[cls] = Gateway(guest, _target[0], partial(_open_session, service))
         return guest.gateways[cls]
 
+    pools.watch_pools()
     return redirect_drivers(find_gateway)
 
 
@@ -177,6 +211,7 @@ def _open_session(service: Any, guest: Any, number: int, options: Options) -> tu
     # It never changes, so the step need not depend on it.
     index = object.__getattribute__(service, "database")
     session = Session(guest, service, index, Client(f"{guest.name} {number}", options))
+    pools.sessions.append(session)
     return session, guest.query(type(service), "greet", index, options)
 
 

@@ -73,6 +73,20 @@ def read_sql(request: bytes) -> str:
     return decode(next(texts, b""))
 
 
+def replace_sql(request: bytes, old: str, new: str) -> bytes:
+    """Return a request with another text in its query or Parse."""
+    return join(
+        Packet(kind, body.replace(encode(old), encode(new), 1) if kind in b"QP" else body)
+        for kind, body in split(request)
+    )
+
+
+def count_rows(reply: bytes | None, *commands: bytes) -> int:
+    """Return how many rows one of some commands has affected."""
+    tags = (body[:-1].split() for kind, body in split(reply or b"") if kind == b"C")
+    return max((int(tag[-1]) for tag in tags if tag[0] in commands), default=0)
+
+
 def find_error(reply: bytes) -> Packet | None:
     """Return the error in a reply."""
     return next((packet for packet in split(reply) if packet.kind == b"E"), None)

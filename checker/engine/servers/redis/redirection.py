@@ -28,6 +28,8 @@ from checker.engine.servers.redis.client import (
     check_options,
     make_digest,
 )
+from checker.engine.servers.redis.commands import find_timeout
+from checker.engine.servers.redis.polling import Socket
 from checker.engine.servers.redis.values import Reply
 from checker.lang.errors import InternalError
 from checker.lang.introspection import signature
@@ -65,9 +67,13 @@ class _Link(Session):
             service = guest.find_service(_service_class[0])
             guest.note_server("Redis", path or host, None if path else connection.port)
         guest.note_target("Redis database", str(connection.db or 0))
-        self._endpoint, self._connection = Endpoint(_Calls(service)), connection
+        self._service, self._endpoint, self._connection = service, Endpoint(_Calls(service)), connection
         self.encoder, self.protocol = connection.encoder, connection.protocol
         self._parser = connection._parser
+        self.socket = Socket(
+            _make_blocking(self._wait),
+            lambda: bool(self._requests or self._replies or self._subscriber is not None),
+        )
         connection.health_check_interval = 0
         defaults = (_DEFAULT_RETRY, PARAMETERS["retry"].default)
         if any(retry is not None and connection.retry._backoff == retry._backoff for retry in defaults):
@@ -96,6 +102,30 @@ class _Link(Session):
             await self.fetch_reply(math.inf if timeout is None else timeout, disconnect_on_error=True)
             self._replies = [reply for reply in self._replies if reply is not None]
         return await self.can_read()
+
+    async def _wait(self, timeout: float | None) -> bool:
+        """Return whether a poll sees a reply. With a timeout, it can end while a command still blocks."""
+        if self._subscriber is not None:
+            return await self.poll(timeout and 0)
+        blocks = None if self._replies else find_timeout(self._requests[0])
+        if blocks is None or timeout is None:
+            return True
+        if current_guest().choose(("a reply", "no reply yet"), None) != "a reply":
+            return False
+        if blocks:
+            return True
+        # Reading its reply could block forever.
+        command = self._requests[0]
+        if (reply := await self._endpoint.service.attempt(command, int(self.protocol))) is not None:
+            self._requests, self._replies = self._requests[1:], [reply]
+        return reply is not None
+
+    def abandon(self) -> None:
+        """The server may still run a command that was sent, although its reply is never read."""
+        guest = current_guest()
+        for command in self._requests[:1] if self._transaction is None else ():
+            if command[0] not in ("MULTI", "WATCH", "UNWATCH", "EXEC", "DISCARD", "CLIENT", "SCRIPT"):
+                guest.post(guest.describe_call("attempt", self._service, command, int(self.protocol)))
 
     async def read(self, disable_decoding: bool = False, **options: Any) -> Any:
         """`read_response` of the blocking client, for which a `timeout` of None overrides that of the socket."""
@@ -129,6 +159,7 @@ def _is_connected(connection: Any) -> bool:
 async def _disconnect(connection: Any, *_: Any, **__: Any) -> None:
     """A finaliser calls this too, also for a connection that no process has used."""
     if _is_connected(connection):
+        _find_link(connection).abandon()
         await _find_link(connection).disconnect()
 
 
@@ -175,6 +206,10 @@ def redirect_connections(service_class: type[Any]) -> None:
     for cls, disconnect in ((blocking, _make_blocking(_disconnect)), (asynchronous, _disconnect)):
         cls.pack_command, cls.pack_commands = _delegate(_Link.pack_command), _delegate(_Link.pack_commands)
         cls.is_connected, cls.disconnect = property(_is_connected), disconnect
+    sockets = property(
+        lambda own: _find_link(own).socket if _is_connected(own) else None, lambda own, value: None
+    )
+    blocking._sock = sockets  # type: ignore[assignment,unused-ignore]
     for cls in (Script, AsyncScript):
         cls.__call__ = partialmethod(_call_script, cls.__call__)
 

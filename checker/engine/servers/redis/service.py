@@ -64,11 +64,11 @@ class RedisServer(Service):
 
     @classmethod
     def __quorate_redirect__(cls) -> dict[int, Any]:
-        from checker.engine.servers.redis import redirection
+        from checker.engine.servers.redis import polling, redirection
 
         redirection.redirect_connections(RedisServer)
         _redirection.append(redirection)
-        return {}
+        return polling.replace_pollers()
 
     def tick(self) -> None:
         """For an action: let any one key that has a time to live expire. The action is disabled if none has."""
@@ -90,6 +90,10 @@ class RedisServer(Service):
         if (timeout := find_timeout(command)) is not None:
             await _block(lambda: self._has_reply(command), None if is_patient else timeout or None)
         return self._apply(command, protocol, sources)
+
+    async def attempt(self, command: Command, protocol: int = 2) -> Reply:
+        """Like `execute`, but a command that would block returns None."""
+        return self._apply(command, protocol, ())
 
     async def transact(
         self,
@@ -158,7 +162,7 @@ class RedisServer(Service):
 
     def __quorate_describe__(self, method: str, arguments: Mapping[str, Any]) -> tuple[str, str] | None:
         match method:
-            case "execute" | "subscribe":
+            case "execute" | "attempt" | "subscribe":
                 return _describe(arguments["command"])
             case "transact":
                 return "multi", ", ".join("{}({})".format(*_describe(item)) for item in arguments["commands"])

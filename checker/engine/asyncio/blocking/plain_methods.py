@@ -1,0 +1,105 @@
+"""Lets other processes run when a blocking process calls a method of a service that is a plain `def`.
+
+A method that only uses the service's data is called like an `async def`: it is atomic, its values are copied, and faults
+can hit it. Any other may wait, call a server or hand out the service itself, so it runs in the caller, after a step.
+"""
+
+from __future__ import annotations
+
+import ast
+import inspect
+from collections.abc import Callable, Iterable
+from contextlib import suppress
+from functools import wraps
+from typing import Any
+
+from checker.engine.asyncio.blocking.guest import current_guest
+from checker.engine.asyncio.snapshots import Unstorable, freeze
+from checker.frontend.bytecode import names_in
+from checker.frontend.owners import Owner, owner_of
+from checker.lang import source
+from checker.lang.hints import field_hints
+from checker.lang.processes import LOCAL_METHOD
+
+_OPERATORS = frozenset(
+    f"__{name}__"
+    for name in ["getitem", "setitem", "delitem", "contains", "len", "iter", "enter", "exit", "call"]
+)
+_WAITS = frozenset({"sleep", "step", "until"})
+
+
+def interleave_plain_methods(services: Iterable[type[Any]]) -> None:
+    """In the template of the guests: replace the methods. Those of ready-made services are local by design."""
+    replacements: list[tuple[type[Any], str, Any]] = []
+    for cls in services:
+        for name, member in inspect.getmembers_static(cls):
+            method: Any = member.fset if isinstance(member, property) else member
+            if (name in _OPERATORS or not name.startswith("__")) and _uses_service(cls, method):
+                call = _interleave(
+                    name, method, is_remote=method is member and _only_uses_data(cls, method, set())
+                )
+                replacements.append((cls, name, call if method is member else member.setter(call)))
+    for replacement in replacements:
+        setattr(*replacement)
+
+
+def _uses_service(cls: type[Any], method: Any) -> bool:
+    if not inspect.isfunction(method) or hasattr(method, LOCAL_METHOD):
+        return False
+    code = getattr(inspect.unwrap(method), "__code__", method.__code__)
+    is_own = owner_of(code.co_filename) in (Owner.USER, Owner.INSTALLED)
+    return is_own and (
+        _list_attributes(method) is None or not {*field_hints(cls), *dir(cls)}.isdisjoint(names_in(code))
+    )
+
+
+def _list_attributes(method: Callable[..., Any]) -> list[str] | None:
+    """Return what a method reads of `self`. None if that object may get anywhere else, or outlive the call."""
+    _, tree = source.function_node(method) or (None, None)
+    if (
+        tree is None
+        or not tree.args.args
+        or source.nodes_in(tree, ast.Yield)
+        or len(source.nodes_in(tree, ast.FunctionDef)) > 1
+    ):
+        return None
+    me = tree.args.args[0].arg
+    names = [
+        each.attr for each in source.nodes_in(tree, ast.Attribute) if getattr(each.value, "id", "") == me
+    ]
+    return names if len(names) == sum(each.id == me for each in source.nodes_in(tree, ast.Name)) else None
+
+
+def _only_uses_data(cls: type[Any], method: Any, seen: set[str]) -> bool:
+    if (
+        cls.__quorate_external__
+        or hasattr(method, LOCAL_METHOD)
+        or (names := _list_attributes(method)) is None
+    ):
+        return False
+    members = [inspect.getattr_static(cls, name, None) for name in names if name not in seen]
+    return _WAITS.isdisjoint(names_in(inspect.unwrap(method).__code__)) and all(
+        _only_uses_data(cls, each, {*seen, *names}) for each in members if inspect.isfunction(each)
+    )
+
+
+def _interleave(name: str, method: Callable[..., Any], *, is_remote: bool) -> Callable[..., Any]:
+    @wraps(method)
+    def call(service: Any, /, *arguments: Any, **keywords: Any) -> Any:
+        guest = current_guest()
+        if guest is None or guest.is_atomic or guest.state.locate(service) is None:
+            return method(service, *arguments, **keywords)
+        if is_remote and _is_data((arguments, keywords)):
+            return guest.call(name, service, *arguments, **keywords)
+        guest.step()
+        with guest.running_atomically():
+            return method(service, *arguments, **keywords)
+
+    return call
+
+
+def _is_data(value: Any) -> bool:
+    with suppress(Unstorable):
+        freeze(value)
+        return True
+    return False

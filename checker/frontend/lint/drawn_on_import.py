@@ -1,0 +1,94 @@
+"""Finds the ids and deadlines that a module computes on import. Each real process would have its own.
+
+The checker imports a module once, so its processes share such a value. The rule goes by names, and over-approximates.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from inspect import isclass, isfunction
+from typing import Any
+
+from checker.frontend.bytecode import names_in
+from checker.frontend.owners import Owner, owner_of
+from checker.frontend.references import static_value
+from checker.frontend.user_code import UserCode
+from checker.lang import source
+from checker.lang.errors import Location
+
+ID, TIME, DEADLINE = "id", "time", "deadline"
+
+_SOURCES = {
+    **dict.fromkeys(("uuid1", "uuid4", "uuid6", "uuid7", "urandom", "getpid", "gethostname", "randbits"), ID),
+    **dict.fromkeys(
+        ("token_hex", "token_urlsafe", "token_bytes", "randbelow", "getrandbits", "randbytes"), ID
+    ),
+    **dict.fromkeys(("random", "randint", "randrange", "uniform", "choice", "choices", "sample"), ID),
+    **dict.fromkeys(("time", "time_ns", "now", "utcnow"), TIME),
+    **dict.fromkeys(("monotonic", "monotonic_ns", "perf_counter"), DEADLINE),
+}
+_CONSTRUCTORS = ("__new__", "__init__", "__post_init__", "__attrs_post_init__")
+
+
+def find_drawn_values(roots: Iterable[Any]) -> Iterator[tuple[str, str, Location]]:
+    """Yield the name, the kind and the place of each such value that a function of the user's names."""
+    code, drawn = UserCode(), dict[str, tuple[str, Location]]()
+    used = {name for function in code.visit(roots) for name in names_in(function.__code__)}
+    for _ in range(2):  # a module may use a value of one that is read after it
+        for names in code.namespaces.values():
+            tree = source.module_tree(file := str(names.get("__file__")))
+            for name, value in _list_bindings(tree.body if tree else []):
+                known = (drawn.get(getattr(x, "id", None) or getattr(x, "attr", "")) for x in _walk(value))
+                if found := next(filter(None, known), None) or _classify(value, names, set(), file):
+                    drawn.setdefault(name, found)
+    yield from {place: (name, kind, place) for name, (kind, place) in drawn.items() if name in used}.values()
+
+
+def _list_bindings(body: Iterable[ast.AST]) -> Iterator[tuple[str, ast.expr]]:
+    """Yield what runs on import, by the name through which it is used: that of a variable, or of a function."""
+    for node in body:
+        match node:
+            case ast.Assign([target, *_], value) | ast.AnnAssign(target, _, ast.expr() as value):
+                names = (
+                    getattr(each, "id", None) or getattr(each, "attr", None) for each in ast.walk(target)
+                )
+                yield from ((name, value) for name in names if name)
+            case ast.FunctionDef(name, arguments) | ast.AsyncFunctionDef(name, arguments):
+                yield from ((name, each) for each in (*arguments.defaults, *arguments.kw_defaults) if each)
+            case ast.If(test) if "__name__" in ast.unparse(test):
+                pass
+            case ast.stmt():
+                yield from _list_bindings(ast.iter_child_nodes(node))
+
+
+def _walk(node: ast.AST) -> Iterator[ast.AST]:
+    yield node
+    for child in () if isinstance(node, ast.Lambda) else ast.iter_child_nodes(node):
+        yield from _walk(child)
+
+
+def _classify(node: ast.AST, names: dict[str, Any], seen: set[int], file: str) -> tuple[str, Location] | None:
+    """Return what some code draws, also in the user's functions and constructors that it calls."""
+    for call in (each for each in _walk(node) if isinstance(each, ast.Call)):
+        with suppress(Exception):  # a lazy attribute
+            callee, at = static_value(call.func, names.get), source.at_node(file, call)
+            owner = getattr(callee, "__module__", None) or type(getattr(callee, "__self__", None)).__module__
+            if (kind := _SOURCES.get(getattr(callee, "__name__", ""))) and owner in _MODULES:
+                is_offset = any(
+                    isinstance(each, ast.BinOp) and call in ast.walk(each) for each in _walk(node)
+                )
+                return kind if kind != DEADLINE or is_offset else TIME, at
+            parts = [getattr(callee, name, None) for name in _CONSTRUCTORS] if isclass(callee) else [callee]
+            for part in (each for each in parts if isfunction(each) and id(each) not in seen):
+                seen.add(id(part))
+                own = part.__code__.co_filename
+                tree = source.code_node(part.__code__) if owner_of(own) is Owner.USER else None
+                if tree is not None and (found := _classify(tree, part.__globals__, seen, own)):
+                    return found[0], at
+    return None
+
+
+_MODULES = frozenset({"uuid", "posix", "nt", "_socket", "secrets", "random", "time", "builtins"})
+"""A method of `datetime` belongs to the last."""
