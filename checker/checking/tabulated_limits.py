@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from types import CodeType
 from typing import Any
 
+from checker.engine.asyncio.context import is_in_package
 from checker.engine.asyncio.declaration import Tabulation
 from checker.engine.asyncio.shared_state import Value
 from checker.engine.asyncio.snapshots import has_immutable_part, thaw
@@ -42,6 +43,9 @@ def list_notes(tabulation: Tabulation, *, has_failed: bool) -> Iterator[Diagnost
     if context.has_object_sets and not has_failed:
         text = "a set outside the state, such as the tasks that a TaskGroup cancels, has only one order."
         yield Diagnostic(NoteCode.REPLACED, text)
+    if context.internals and not has_failed:
+        text = f"the calls that installed packages make meet {counted(len(context.internals), 'limit')} of the check, which --verbose lists."
+        yield from (Diagnostic(NoteCode.SERVICE_LIMIT, text), *context.internals.values())
     if context.private and len(tabulation.tables.machines) > 1:
         text = f"each process has its own copy of the state that packages keep: {', '.join(context.private)}."
         yield Diagnostic(NoteCode.REPLACED, text)
@@ -63,7 +67,10 @@ def list_replacements(tables: Tables, *, as_notes: bool) -> Iterator[Diagnostic]
         "For drift, use a `Clock`.",
     }
     for how, names in groups.items():
-        is_limit = how in ("sampled", "clock") and not as_notes
+        is_internal = (
+            how == "clock" and tables.context.programs is not None and tables.context.is_clock_internal
+        )
+        is_limit = how in ("sampled", "clock") and not as_notes and not is_internal
         # No outcome is left out if all were explored, or if nothing has used the value.
         note = NoteCode.REPLACED_EXACTLY if how in ("unused", "exhausted") else NoteCode.REPLACED
         yield Diagnostic(WarningCode.SAMPLED if is_limit else note, texts[how].format(", ".join(names)))
@@ -205,7 +212,11 @@ def _check_services(tables: Tables) -> Iterator[Diagnostic]:
                     expiring.pop(path, None)
     for path in expiring:
         text = f"the keys of `{path}` never expire. Add an action that calls `s.{path}.tick()`."
-        yield Diagnostic(WarningCode.NO_EXPIRY, text)
+        callers = [call.effect.caller for call in tables.mover.calls.values() if call.lane == path]
+        if any(callers) and all(map(is_in_package, filter(None, callers))):
+            tables.context.internals.setdefault(text, Diagnostic(NoteCode.PACKAGE_LIMIT, text))
+        else:
+            yield Diagnostic(WarningCode.NO_EXPIRY, text)
     for path in stopped:
         text = (
             f"`{path}` stops at its horizon. A deadline beyond it never passes; check with a later one too."

@@ -66,12 +66,12 @@ def search_tables(task: Task) -> Explored:
     finally:
         tabulation.tables.context.poll = lambda: None
     has_failed = bool(exploration.violations) and not exploration.complete
+    warnings += () if has_failed else dict.fromkeys(list_warnings(tabulation, exploration))
     notes = list(list_notes(tabulation, has_failed=has_failed))
     if has_failed:  # the limits of a pass do not matter
         return Explored(
             exploration, "tables", (), (*notes, *list_replacements(tabulation.tables, as_notes=True))
         )
-    warnings += dict.fromkeys(list_warnings(tabulation, exploration))
     replacements = list(list_replacements(tabulation.tables, as_notes=False))
     notes += (each for each in replacements if isinstance(each.code, NoteCode))
     warnings += (each for each in replacements if isinstance(each.code, WarningCode))

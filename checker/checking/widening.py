@@ -96,7 +96,7 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
     second = (
         None if first.stopped else search_with_widening(search_paused, start_meter, options, BLOCKING_STATES)
     )
-    if second and (second.holds or second.violated or not kinds <= {"deadlock"}):
+    if second is not None and (second.holds or second.violated or not kinds <= {"deadlock"}):
         return second
     text = (
         f"only the behaviours without a pause of the clock were covered. The search with pauses was abandoned"
@@ -114,7 +114,7 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
 def _describe_progress(result: Result | None) -> str:
     return (
         f" after {result.states.distinct:,} states, at depth {result.states.depth}"
-        if result and result.states
+        if result is not None and result.states
         else ""
     )
 

@@ -117,6 +117,7 @@ class NoteCode(Enum):
     CROSS_CHECKED = "cross-checked"
     NOT_CROSS_CHECKED = "not-cross-checked"
     SERVICE_LIMIT = "service-limit"
+    PACKAGE_LIMIT = "package-limit"
     LINES_NOT_REPLAYED = "lines-not-replayed"
     COROUTINES_RUN = "coroutines-run"
     REPLACED = "replaced"
@@ -132,6 +133,7 @@ DETAIL_CODES = frozenset[Code](
         NoteCode.COUNT_OVERFLOW,
         NoteCode.CROSS_CHECKED,
         NoteCode.K_INDUCTION_FAILED,
+        NoteCode.PACKAGE_LIMIT,
         NoteCode.REPLACED_EXACTLY,
         NoteCode.SEED,
         NoteCode.SHORTENED_TRACE,

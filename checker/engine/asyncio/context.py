@@ -17,11 +17,17 @@ from checker.frontend.confinement import sandbox
 from checker.frontend.confinement.reach import find_objects_of_threads
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.display.process_view import format_place
+from checker.frontend.owners import Owner, owner_of
 from checker.frontend.processes import skipped_pauses
 from checker.frontend.user_code import list_roots
 from checker.lang import source
 from checker.lang.errors import Location, Problem, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
+
+
+def is_in_package(at: Location | None) -> bool:
+    """True for a line of an installed package."""
+    return at is not None and owner_of(at.file) is Owner.INSTALLED
 
 
 @define
@@ -62,6 +68,10 @@ class Context:
     replaced: dict[str, str] = field(factory=dict)
     """How each replaced function was treated: "clock", "unused", "fresh", "sampled" or "exhausted"."""
     warnings: dict[str, Diagnostic] = field(factory=dict)
+    internals: dict[str, Diagnostic] = field(factory=dict)
+    """The limits that only the calls of an installed package have met."""
+    is_clock_internal: bool = True
+    """True while only installed packages in blocking processes have read the clock."""
     private: dict[str, None] = field(factory=dict)
     """The globals of packages that a process has changed."""
     pending_import: tuple[Callable[[], object], str] | None = None
@@ -84,9 +94,12 @@ class Context:
         self.warnings.setdefault(text, Diagnostic(code, text, at))
 
     def warn_of_call(self, at: Location | None, text: str) -> None:
-        """Record a limit of a service once, at the first line that has met it."""
+        """Record a limit of a service once, at the first line that has met it. A `Diagnostic` counts even in a package."""
         shown = f"{format_place(at)}: {text}" if at else text
-        self.warnings.setdefault(text, Diagnostic(WarningCode.MODEL_LIMIT, shown, at))
+        if is_in_package(at) and not isinstance(text, Diagnostic):
+            self.internals.setdefault(text, Diagnostic(NoteCode.PACKAGE_LIMIT, shown, at))
+        else:
+            self.warnings.setdefault(text, Diagnostic(WarningCode.MODEL_LIMIT, shown, at))
 
     @cached_property
     def hooks(self) -> SetHooks:

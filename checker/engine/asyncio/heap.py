@@ -111,7 +111,10 @@ class Serialiser:
             while dead:
                 more, dead = self._walk(dead)
                 key += more
-        return key
+            return key
+        # Clients of packages have finalisers too. Only the aliases of those count, or few of their loops would close.
+        triples = zip(dead[::3], dead[1::3], dead[2::3], strict=True)
+        return key + repr([(place, name) for place, name, value in triples if _has_finaliser(value)]).encode()
 
     def _walk(self, roots: Iterable[Any]) -> tuple[bytes, list[Any]]:
         """Serialise what has not been visited yet. Also return the dead locals, each after its position and name."""

@@ -329,6 +329,12 @@ class Machine:
                 at,
                 WarningCode.ORDER_DEPENDENT_CHOICE,
             )
+        if not run.loop.waits and (at := run.find_collectable()) is not None:
+            context.warn(
+                f"a task waits forever at {format_place(at)}. If nothing refers to it, Python may collect it and run its "
+                "cleanup, which is not explored. Keep the task, and cancel it.",
+                at,
+            )
         held = {path: value for path, value in serialiser.held.items() if path}
         wiring = {(context.layout.names[index],) for index in context.layout.wiring}
         names = {

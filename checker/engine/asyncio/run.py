@@ -6,6 +6,7 @@ runs until it is idle, or until another process could observe or change what it 
 
 from __future__ import annotations
 
+import ast
 import asyncio
 import contextvars
 import copy
@@ -48,6 +49,9 @@ MAX_ITERATIONS = 16
 
 MAX_CLEANUP_ROUNDS = 50
 """Maximum number of times that the tasks are cancelled when a run is closed. Their `finally` blocks may await."""
+
+INSTANT = 0.001
+"""A deadline that is nearer than this, in seconds, can pass between any two iterations of the loop."""
 
 NEAR = 4
 """A deadline counts the sleeps of its process once it is at most this many of them away."""
@@ -500,13 +504,24 @@ class Run(ProcessStep):
         """True for a deadline that passes without a fault: nothing that its process waits for comes sooner."""
         others = (other for other in self.loop.waits if other.member is wait.member and not other.is_over)
         is_first = all(other.timer is not None and other.delay >= wait.delay for other in others)
-        return wait.kind is WaitKind.DEADLINE and (wait.delay <= 0 or (is_first and not wait.member.ready))
+        return wait.kind is WaitKind.DEADLINE and (
+            wait.delay < INSTANT or (is_first and not wait.member.ready)
+        )
 
     def list_stacks(self, index: int) -> list[list[FrameType]]:
         """Return the frames of each unfinished task of a process, outermost first."""
         own = self.members[index]
         tasks = () if own.has_crashed else own.tasks.values()
         return [list(list_frames(task.get_coro())) for task in tasks if not task.done()]
+
+    def find_collectable(self) -> Location | None:
+        """Return the user's line inside a `try` or `with` at which a task waits, after all processes have returned."""
+        if not all(
+            own.main is not None and own.main.done() and not own.ready for own in self.members.values()
+        ):
+            return None
+        frames = (frame for index in self.members for stack in self.list_stacks(index) for frame in stack)
+        return next((locate(frame) for frame in frames if _has_cleanup(frame)), None)
 
     def locate_task(self, wait: Wait) -> tuple[Any, ...] | None:
         """Return the task of a wait, and the instructions at which it is."""
@@ -550,6 +565,19 @@ class Run(ProcessStep):
             holder.clear()
         self.loop.current = Member(-1)
         gc.collect(0)  # finalisers run now, where their effects are undone
+
+
+def _has_cleanup(frame: FrameType) -> bool:
+    node = source.code_node(frame.f_code) if owner_of(frame.f_code.co_filename) is Owner.USER else None
+    blocks = (
+        each
+        for each in (ast.walk(node) if node else ())
+        if isinstance(each, ast.Try | ast.With | ast.AsyncWith)
+    )
+    return any(
+        getattr(each, "finalbody", True) and each.lineno < frame.f_lineno <= (each.body[-1].end_lineno or 0)
+        for each in blocks
+    )
 
 
 def _to_request(call: RemoteCall) -> Request:

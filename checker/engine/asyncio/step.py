@@ -303,11 +303,13 @@ class ProcessStep:
             self.context.replaced.setdefault(name, "unused")
             self._read_sites.add(site)
             return cast(float, Reading(frozenset([site]), self._use_readings))
+        self.context.is_clock_internal = False
         return self._tick(name, is_wall=is_wall, may_pause=is_users)  # a package would only give up
 
-    def read_shared_clock(self, name: str, *, is_wall: bool = True) -> float:
+    def read_shared_clock(self, name: str, *, is_wall: bool = True, is_internal: bool = False) -> float:
         """Read the clock for code in another interpreter, which no `Reading` can follow."""
         self.require_shared_clock()
+        self.context.is_clock_internal &= is_internal
         return self._tick(name, is_wall=is_wall, may_pause=True)
 
     def require_shared_clock(self, *aspects: str) -> None:

@@ -448,6 +448,7 @@ def _list_patches() -> Iterator[tuple[Any, str, Any]]:
     for name, position in (("gmtime", 0), ("localtime", 0), ("ctime", 0), ("asctime", 0), ("strftime", 1)):
         yield patch(time, name, _with_default_time(name, position))
     yield patch(time, "sleep", lambda host, seconds: host.block(seconds))
+    yield patch(os, "getpid", lambda host, real=os.getpid: getattr(host, "pid", None) or real())
     if hasattr(signal, "alarm"):
         yield patch(signal, "alarm", _set_alarm)
         yield patch(signal, "setitimer", lambda host, which, seconds, *_: (_set_alarm(host, seconds), 0))

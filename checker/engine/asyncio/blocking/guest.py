@@ -8,6 +8,7 @@ import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import ExitStack
+from pickle import PicklingError
 from random import Random
 from traceback import walk_stack, walk_tb
 from types import FrameType
@@ -148,7 +149,11 @@ class Guest:
             try:
                 message = self._compose(kind, subject)
                 files, self._files = tuple(self._files), []
-                self._channel.send(message._replace(files=files))
+                try:
+                    self._channel.send(message._replace(files=files))
+                except (TypeError, PicklingError) as error:
+                    what = f"this passes a value that cannot leave its process ({error})"
+                    self.refuse(what, "Values are copied between processes.", "Use plain data.")
                 return self._channel.receive()
             except (EOFError, OSError):  # the search has no more use for this guest
                 os._exit(0)

@@ -89,7 +89,7 @@ def _interleave(name: str, method: Callable[..., Any], *, is_remote: bool) -> Ca
         guest = current_guest()
         if guest is None or guest.is_atomic or guest.state.locate(service) is None:
             return method(service, *arguments, **keywords)
-        if is_remote and _is_data((arguments, keywords)):
+        if is_remote and _is_data([*arguments, *keywords.values()]):
             return guest.call(name, service, *arguments, **keywords)
         guest.step()
         with guest.running_atomically():
@@ -98,8 +98,8 @@ def _interleave(name: str, method: Callable[..., Any], *, is_remote: bool) -> Ca
     return call
 
 
-def _is_data(value: Any) -> bool:
+def _is_data(values: list[Any]) -> bool:
     with suppress(Unstorable):
-        freeze(value)
-        return True
+        freeze(values)
+        return not any(map(callable, values))
     return False

@@ -11,6 +11,7 @@ from contextlib import ExitStack, contextmanager
 from itertools import count
 from types import FrameType, ModuleType
 from typing import Any, NoReturn, TypeVar
+from zlib import crc32
 
 from checker.engine.asyncio.blocking.guest import Guest, current_guest, is_plumbing, prepare_template
 from checker.engine.asyncio.blocking.messages import Channel, Kind, Message, RemoteCall
@@ -42,6 +43,7 @@ from checker.lang.values import order
 T = TypeVar("T")
 
 MICROSECOND = 1e-6
+MAX_PID = 4_000_000
 SET_ORDER = "the hash seed"
 MAX_DEPTH = 4
 """How deep the user's globals are compared."""
@@ -114,7 +116,7 @@ class Process(Guest):
             context.hooks if coverage is None else None,
             dict[frozenset[Any], list[Any]](),
         )
-        self._calls = count(1)
+        self._calls, self.pid = count(1), 2 + crc32(name.encode()) % MAX_PID
         self._posted: list[RemoteCall] = []
         self._watched: dict[int, dict[str, Any]] = {}
         self._globals: dict[str, Any] = {}
@@ -143,7 +145,12 @@ class Process(Guest):
         frame.f_trace_lines = False
         if id(frame.f_globals) not in self._watched and frame.f_code.co_name != "<module>":
             self._watch(frame.f_globals)
-            if self._hooks and self._hooks.lacks(frame.f_globals):  # a framework has found it by its name
+            is_users = (
+                owner_of(str(frame.f_globals.get("__file__"))) is Owner.USER and "__file__" in frame.f_globals
+            )
+            if (
+                is_users and self._hooks and self._hooks.lacks(frame.f_globals)
+            ):  # a framework has found it by its name
                 self.ask(Kind.HOST, ("require", (f"{MODULE}{frame.f_globals.get('__name__')}",)))
         return self._trace
 

@@ -26,7 +26,7 @@ from checker.engine.asyncio.blocking import process
 from checker.engine.asyncio.blocking.forks import Template
 from checker.engine.asyncio.blocking.loops import is_progress
 from checker.engine.asyncio.blocking.messages import Channel, DeadlineError, Kind, Message, RemoteCall
-from checker.engine.asyncio.context import Context
+from checker.engine.asyncio.context import Context, is_in_package
 from checker.engine.asyncio.loop import Member, member
 from checker.engine.asyncio.run import Instance, Run
 from checker.engine.asyncio.shared_state import View
@@ -261,7 +261,8 @@ class _Host:
         return next(index for index, each in enumerate(options) if each is option)
 
     def tick(self, name: str, is_wall: bool) -> float:
-        return self._run.read_shared_clock(name, is_wall=is_wall)
+        is_internal = is_in_package(member.get().point.message.at)
+        return self._run.read_shared_clock(name, is_wall=is_wall, is_internal=is_internal)
 
     def require(self, fact: str) -> None:
         self._run.is_tracked(fact, is_required=True)

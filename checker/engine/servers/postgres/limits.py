@@ -10,6 +10,7 @@ from checker.engine.servers.postgres.display import shorten
 from checker.engine.servers.postgres.server import RANDOM, SLEEP
 from checker.engine.servers.postgres.sql import IDLE_TIMEOUTS, Statement
 from checker.engine.servers.postgres.wire import find_error, split
+from checker.result.diagnostics import Diagnostic, WarningCode
 
 SEVERAL_ROWS = "locks several rows in one step. Races and deadlocks between those locks are not explored."
 UNORDERED = "has no ORDER BY, and only one order of its rows is explored."
@@ -61,13 +62,15 @@ def list_limits(seen: Observation, tables: Tables) -> tuple[str, ...]:
         NO_SLEEP: SLEEP in seen.notices,
         ONE_PLAN: seen.is_concurrent and has_fine_locks and not statement.words.isdisjoint(tables.keys),
         SUPERUSER: seen.bypasses_guard,
-        # The schema never changes, so neither does an error in the syntax or in a name. A policy depends on the row.
-        f"{INVALID} {error['M']}.": error["C"].startswith("42") and error["C"] != "42501",
     }
     idle = [
         f"`{name}` is set, but never fires. {NEVER_IDLE}" for name in IDLE_TIMEOUTS if name in seen.timeouts
     ]
-    return *(describe(statement.sql, limit) for limit, is_met in is_touched.items() if is_met), *idle
+    found = [*(describe(statement.sql, limit) for limit, is_met in is_touched.items() if is_met), *idle]
+    # The schema never changes, so neither does an error in the syntax or in a name. A policy depends on the row.
+    if error["C"].startswith("42") and error["C"] != "42501":
+        found.append(Diagnostic(WarningCode.MODEL_LIMIT, describe(statement.sql, f"{INVALID} {error['M']}.")))
+    return tuple(found)
 
 
 def describe(sql: str, limit: str) -> str:

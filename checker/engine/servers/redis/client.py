@@ -244,6 +244,8 @@ class Session:
                     await service.unwatch(watch)
             case ("CLIENT", "SETNAME", name):
                 self._name = name
+            case ("CLIENT", "INFO"):
+                return f"id=1 addr=127.0.0.1:0 name={self._name!s}\n"
             case ("CLIENT", "LIST"):  # RQ's worker looks up its own address
                 return f"{await self._execute(command)!s} name={self._name!s}\n"
             case ("SCRIPT", "EXISTS", *digests) if {type(digest) for digest in digests} == {Digest}:

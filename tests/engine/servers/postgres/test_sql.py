@@ -7,7 +7,8 @@ from tests.engine.servers.postgres.scripts import CELLS, LOST, X, Y, put, search
 
 pytestmark = pytest.mark.external
 
-from checker.engine.servers.postgres import database  # noqa: E402 - it needs sqlglot
+from checker.engine.servers.postgres import limits  # noqa: E402 - it needs sqlglot
+from checker.engine.servers.postgres.database import Database  # noqa: E402
 
 SCHEMA = f"""{CELLS}
 CREATE TYPE mood AS ENUM ('sad', 'glad');
@@ -19,6 +20,8 @@ CREATE TABLE seat (n int UNIQUE DEFERRABLE INITIALLY DEFERRED);
 CREATE TABLE lease (ends timestamptz); INSERT INTO lease VALUES (now() - interval '1 s');
 CREATE SEQUENCE tokens; CREATE SEQUENCE batches CACHE 5;
 CREATE VIEW vacant AS SELECT * FROM cell WHERE NOT EXISTS (SELECT FROM seat);
+CREATE TABLE job (id uuid PRIMARY KEY DEFAULT gen_random_uuid(), n int); INSERT INTO job (n) VALUES (1), (2);
+CREATE TABLE secret (n int); ALTER TABLE secret ENABLE ROW LEVEL SECURITY; GRANT SELECT ON secret TO PUBLIC;
 CREATE SCHEMA other;
 CREATE TABLE other.event (id int PRIMARY KEY, v int) PARTITION BY RANGE (id);
 CREATE TABLE other.low PARTITION OF other.event FOR VALUES FROM (0) TO (10);
@@ -188,6 +191,21 @@ CASES = {
         [transact(f"DECLARE c CURSOR FOR {X}", X, "FETCH c"), [put("x", 1)]],
         {((0, 0), ()), ((1, 0), ()), ((1, 1), ())},
     ),
+    "a snapshot from before the row lock": (
+        [[put("x", "v + 10") + f" AND ({Y}) = 0 RETURNING v"], [put("y", 1), put("x", 5)]],
+        {((10,), ()), ((), ()), ((15,), ())},
+    ),
+    "a snapshot that lacks a matching row": (
+        [
+            ["WITH hit AS (UPDATE cell SET v = v WHERE v < 9 RETURNING v) SELECT sum(v) FROM hit"],
+            ["INSERT INTO cell VALUES ('z', 4)", put("x", 1)],
+        ],
+        {((total,), ()) for total in (0, 4, 5, 1)},
+    ),
+    "now is the time of BEGIN": (
+        [transact(X, "SELECT ends < now() FROM lease"), ["UPDATE lease SET ends = now()", put("x", 1)]],
+        {((x, is_older), ()) for x in (0, 1) for is_older in (False, True)},
+    ),
     "physical order": (
         [[put("x", 1)], [put("y", 1)], ["SELECT string_agg(k || v, '') FROM cell"]],
         {((), (), (order,)) for order in ("x0y0", "y0x1", "x0y1", "x1y1", "y1x1")},
@@ -201,6 +219,42 @@ def test_outcomes(case):
     found = search(*scripts, schema=SCHEMA)
     assert not found.violated
     assert found.seen == expected
+
+
+def test_an_index_at_serializable_is_reported_only_beside_another_transaction():
+    scripts = [transact(put(k, 1), level="SERIALIZABLE") for k in "xy"]
+    assert limits.ONE_PLAN in str(search(*scripts).warnings)
+    assert not search(scripts[0]).warnings
+
+
+def test_the_ids_of_a_session_do_not_depend_on_the_others():
+    (seen,) = search(*[["INSERT INTO job DEFAULT VALUES RETURNING id::text"] * 2] * 2, schema=SCHEMA).seen
+    assert len({*seen[0], *seen[1]}) == 4
+
+
+WAITERS = {
+    "row": [
+        transact(LOCK_X, put("y", "v + 1"), Y),
+        transact(LOCK_X, Y),
+        [put("x", "v + 1") + " RETURNING v"],
+    ],
+    "deadlock": [transact(*BOTH, X), transact(Y, *BOTH[::-1])],
+    "second row": [transact(put("y", 1), put("x", 1)), transact("UPDATE cell SET v = v + 2", X)],
+    "table": [transact(LOCK_X, "LOCK cell IN SHARE MODE"), transact(put("x", 1))],
+    "shared": [
+        transact("SELECT pg_advisory_xact_lock_shared(1)", put("x", 1)),
+        transact("SELECT pg_advisory_xact_lock(1)", X),
+        ["SELECT pg_try_advisory_xact_lock_shared(1)"],
+    ],
+}
+
+
+@pytest.mark.parametrize("name", WAITERS)
+def test_moving_a_waiter_loses_no_outcome(name, monkeypatch):
+    reduced = search(*WAITERS[name]).outcomes
+    monkeypatch.setattr(Database, "_overtake", lambda *_: None)
+    assert search(*WAITERS[name], schema=f"{CELLS} -- a database without memoised steps").outcomes == reduced
+    assert len(reduced) > 1
 
 
 def test_a_timeout_in_the_options_of_a_connection():
@@ -287,15 +341,24 @@ LIMITS = {
     ),
     "SAMPLED": (["SELECT random() < 2"], ["SELECT gen_random_uuid() IS NULL", "SELECT 'random()'"]),
     "STALE": (
-        [f"{X} AND pg_try_advisory_xact_lock(1)", f"{X} AND NOT EXISTS (SELECT FROM seat) FOR UPDATE SKIP LOCKED", "SELECT v FROM vacant WHERE k = 'x' FOR UPDATE NOWAIT"],
+        [f"{X} AND pg_try_advisory_xact_lock(1)", f"{X} AND NOT EXISTS (SELECT FROM seat) FOR UPDATE SKIP LOCKED", "SELECT v FROM vacant WHERE k = 'x' FOR UPDATE NOWAIT",
+         f"{X} AND NOT EXISTS (SELECT FROM seat) FOR UPDATE"],
         ["SELECT pg_try_advisory_xact_lock(1)", f"{LOCK_X} OF cell NOWAIT", f"UPDATE cell SET v = 1 WHERE k = 'x' AND v = ({LOCK_X} SKIP LOCKED)"],
     ),
     "CACHED": (["SELECT nextval('batches')"], ["SELECT nextval('tokens')"]),
     "REAL_TIME": (["SELECT ends < 'now' FROM lease", "SELECT LOCALTIME IS NULL"], ["SELECT ends < now() FROM lease"]),
-    "LATE_START": (
-        ["BEGIN; " + put("x", 1) + "; SELECT now() IS NULL; COMMIT"],
-        [*transact("SELECT now() IS NULL", put("x", 1), "SELECT now() IS NULL"), *transact(put("x", 1), "SELECT clock_timestamp() IS NULL")],
+    "TIE": (
+        ["SELECT k FROM cell ORDER BY v LIMIT 1", "SELECT k FROM cell ORDER BY v DESC", "SELECT array_agg(k) FROM cell",
+         "SELECT DISTINCT ON (v) k FROM cell ORDER BY v", "SELECT max(k || n) FROM (SELECT k, row_number() OVER (ORDER BY v) n FROM cell) _",
+         "SELECT n FROM job ORDER BY id LIMIT 1", "DELETE FROM cell WHERE k = (SELECT k FROM cell ORDER BY v LIMIT 1 FOR UPDATE SKIP LOCKED)"],
+        ["SELECT k FROM cell ORDER BY v, k LIMIT 1", "SELECT v FROM cell ORDER BY v LIMIT 1", "SELECT string_agg(k, '' ORDER BY k) FROM cell",
+         "SELECT k FROM cell WHERE k > 'x' ORDER BY v LIMIT 1", "SELECT DISTINCT v FROM cell ORDER BY v", "SELECT n FROM job ORDER BY n, id",
+         "SELECT array_agg(DISTINCT k)::text FROM cell"],
     ),
+    "NO_SLEEP": (["SELECT pg_sleep(1)"], ["SELECT 'pg_sleep(1)'"]),
+    "SUPERUSER": (["SELECT count(*) FROM secret"], ["SET ROLE pg_monitor", "SELECT count(*) FROM secret"]),
+    "NEVER_IDLE": ([f"SET idle_in_transaction_session_timeout = '1s'; {X}"], ["SET idle_session_timeout = 0", X]),
+    "INVALID": (["TABLE absent", "SELECT absent FROM cell", "SELECT FROM FROM"], [add("x"), "SELECT 1 / v FROM cell"]),
 }  # fmt: skip
 
 
@@ -303,7 +366,7 @@ LIMITS = {
 def test_a_limit_is_reported_only_if_it_is_touched(limit):
     touching, innocent = LIMITS[limit]
     warnings = " ".join(search(touching, schema=SCHEMA).warnings)
-    assert warnings.count(getattr(database, limit)) == len(touching)
+    assert warnings.count(getattr(limits, limit)) == len(touching)
     assert search(innocent, schema=SCHEMA).warnings == []
 
 

@@ -1,6 +1,7 @@
 """redis-py's blocking client in a process that is a plain `def`."""
 
 import asyncio
+import select
 import time
 
 import pytest
@@ -259,3 +260,38 @@ def test_with_two_servers_only_their_own_clients_work():
     assert not check_model(Spec(is_own=True)).violated
     with pytest.raises(SpecError, match="2 services of type `RedisServer`"):
         check_model(Spec(is_own=False))
+
+
+def wait_with_poll(socket, seconds):
+    poller = select.poll()
+    poller.register(socket, select.POLLIN)
+    return poller.poll(seconds and seconds * 1000)
+
+
+def wait_with_select(socket, seconds):
+    return select.select([socket.fileno()], [], [], seconds)[0]
+
+
+@pytest.mark.parametrize("wait", [wait_with_poll, wait_with_select])
+@pytest.mark.parametrize(("seconds", "is_lost"), [(None, False), (1, True)])
+def test_a_poll_can_give_up_on_a_command_that_still_takes_its_element(wait, seconds, is_lost):
+    def consume(service):
+        service.client().rpush("jobs", "a")
+        connection = redis.Connection(**ADDRESS)
+        connection.send_command("BRPOP", "jobs", 0)
+        has_job = wait(connection._sock, seconds) and connection.read_response()
+        connection.disconnect()
+        assert has_job or service.client().llen("jobs")
+
+    assert bool(check(consume).violated) == is_lost
+
+
+@pytest.mark.parametrize("use", [lambda each: each._sock.recv(1), lambda each: each._parser.read_response()])
+def test_what_the_stand_in_lacks_is_no_violation(use):
+    def read(_):
+        connection = redis.Connection(**ADDRESS)
+        connection.send_command("PING")
+        use(connection)
+
+    with pytest.raises(SpecError, match="does not replace"):
+        check(read)
