@@ -18,7 +18,7 @@ from checker.frontend.declared import Declaration, Property
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import lint
 from checker.frontend.lint.blocking_calls import find_blocking_calls
-from checker.frontend.lint.drawn_on_import import DEADLINE, ID, TIME, find_drawn_values
+from checker.frontend.lint.drawn_on_import import DEADLINE, ID, ORDER, TIME, find_drawn_values
 from checker.frontend.lowering.lowered import lowering_of
 from checker.frontend.processes import has_blocking_process
 from checker.frontend.user_code import list_roots
@@ -54,24 +54,19 @@ def lint_warnings(declaration: Declaration) -> tuple[Diagnostic, ...]:
 def _warn_of_drawn_values(declaration: Declaration) -> Iterator[Diagnostic]:
     cls, tabulation = _written_class(declaration), cast(Any, declaration.tabulation)
     instances = ProcessView(declaration).instances
-    if not instances:
-        return
-    kinds = {
-        ID: len(instances) > 1 or instances[0].process.restart,
-        TIME: has_blocking_process(cls),
-        DEADLINE: True,
+    shared = "is drawn on import, so all processes have the same value. Real interpreters would each draw their own."
+    real = "is read from the real clock on import, and the processes have a virtual one."
+    reasons = {
+        ID: (len(instances) > 1 or any(each.process.restart for each in instances))
+        and f"{shared} Draw it inside the process.",
+        TIME: has_blocking_process(cls) and f"{real} Read it inside the process.",
+        DEADLINE: bool(instances) and f"{real} Read it inside the process.",
+        ORDER: "has the order that a set had on import, and another interpreter may choose another. Use sorted(...).",
     }
-    for name, kind, at in find_drawn_values(
-        list_roots(cls, tabulation.tables.context.facts.tracked if tabulation else ())
-    ):
-        if kinds[kind]:
-            what = (
-                "is drawn on import, so all processes have the same value. Real interpreters would each draw their own"
-                if kind == ID
-                else "is read from the real clock on import, and the processes have a virtual one"
-            )
-            text = f"{format_place(at)}: `{name}` {what}. Compute it inside the process."
-            yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+    facts = tabulation.tables.context.facts.tracked if tabulation else ()
+    for name, kind, at in find_drawn_values(list_roots(cls, facts)):
+        if reason := reasons[kind]:
+            yield Diagnostic(WarningCode.MODEL_LIMIT, f"{format_place(at)}: `{name}` {reason}", at)
 
 
 def with_packages(result: Result, model: Model[Any] | Declaration) -> Result:

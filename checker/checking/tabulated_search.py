@@ -85,7 +85,8 @@ def _require_end(
     cut = next((bound.path for bound in exploration.bounds if bound.guessed), None)
     if cut is None or any(can_count_as_end(tables, each) and tables.have_returned(each) for each in states):
         return exploration
-    if any(status.is_endless for local in tables.locals for status in local.heap.statuses.values()):
+    statuses = (pair for local in tables.locals for pair in local.heap.statuses.items())
+    if any(status.is_endless and not tables.instances[index].daemon for index, status in statuses):
         return exploration
     ground = f"no run ends, because {cut} is cut off; a process that never ends needs daemon=True"
     undecided = (TemporalOutcome(each.name, None, ground) for each in (*checks.always, *checks.steps))

@@ -22,7 +22,7 @@ from checker.frontend.confinement.sandbox import is_salted
 from checker.frontend.orders import Order
 from checker.frontend.owners import is_spec_file
 from checker.lang import source
-from checker.lang.thawed import ThawedFrozenSet, list_unwatched
+from checker.lang.thawed import ThawedFrozenSet, list_unwatched, while_unchanged
 from checker.lang.values import Sort
 
 _READERS = frozenset(
@@ -33,17 +33,24 @@ _READERS = frozenset(
 )
 """The functions and methods of the standard library that iterate over their arguments."""
 
+_MODULES = ("collections", "functools", "heapq", "itertools", "math", "statistics")
+_METHODS = ("extend", "extendleft", "format", "fromkeys", "join")
+_NATIVE = (set.__iter__, frozenset.__iter__)
+
 _current: ContextVar[Order | None] = ContextVar("order", default=None)
 
 
 class _HostSet(frozenset[Any]):
     """A set of a process that is run as it is. The host gives it its order."""
 
+    original: Any
+
     def __iter__(self) -> Iterator[Any]:
         members, host = list(frozenset.__iter__(self)), cast(Any, active.host)
         if {*map(type, members)} in ({str}, {bytes}):
             members.sort()
-        return iter(members if host is None else host.order_set(members))
+        ordered = iter(members if host is None else host.order_set(members))
+        return while_unchanged(ordered, self.original, len(members), "Set")
 
     def __repr__(self) -> str:
         return "{" + ", ".join(map(repr, self)) + "}"
@@ -51,14 +58,13 @@ class _HostSet(frozenset[Any]):
 
 def _watch(value: Any) -> Any:
     order, cls = _current.get(), type(value)
-    if cls not in (set, frozenset) or len(value) < 2:
+    if not issubclass(cls, set | frozenset) or cls.__iter__ not in _NATIVE or len(value) < 2:
         return value
     if order is None:
-        return (
-            value
-            if not hasattr(active.host, "order_set") or not is_salted(frozenset(value))
-            else _HostSet(value)
-        )
+        if hasattr(active.host, "order_set") and is_salted(frozenset(value)):
+            original, value = value, _HostSet(value)
+            value.original = original
+        return value
     if all(_has_fixed_hash(each, has_integers=cls is frozenset) for each in value):
         return value
     watched = ThawedFrozenSet(value)
@@ -130,13 +136,28 @@ def call_hook(name: str, operand: ast.expr) -> ast.expr:
 
 def _insert_hooks(tree: ast.Module) -> None:
     def hook(name: str, operand: ast.expr) -> ast.expr:
-        if isinstance(operand, ast.Starred) or (
-            name == "_watch" and isinstance(operand, ast.List | ast.Tuple | ast.Lambda)
-        ):
+        if isinstance(operand, ast.Starred):
+            return ast.copy_location(ast.Starred(hook("_watch_all", operand.value), ast.Load()), operand)
+        if name == "_watch" and isinstance(operand, ast.List | ast.Tuple | ast.Lambda):
             return operand
         return call_hook(name, operand)
 
-    for node in list(ast.walk(tree)):
+    nodes = list(ast.walk(tree))
+    own = {node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)}
+    aliases = {node.asname: node.name for node in nodes if isinstance(node, ast.alias)}
+
+    def name_reader(callee: ast.expr) -> str:
+        """A function of the user's own must get the set itself, which it may change."""
+        match callee:
+            case ast.Name(name) if name not in {getattr(node, "name", "") for node in tree.body}:
+                return aliases.get(name, name)
+            case ast.Attribute(ast.Name(module), name) if aliases.get(module, module) in _MODULES:
+                return name
+            case ast.Attribute(owner, name) if name in _METHODS:
+                return name if name not in own or isinstance(owner, ast.Constant) else ""
+        return ""
+
+    for node in nodes:
         match node:
             case ast.For() | ast.comprehension():
                 node.iter = hook("_watch", node.iter)
@@ -150,6 +171,12 @@ def _insert_hooks(tree: ast.Module) -> None:
                 node.value = hook("_watch", node.value)
             case ast.Call(ast.Attribute(owner, "pop") as method, []):
                 method.value = hook("_pop", owner)
+            case ast.Call(ast.Attribute(ast.Name("set"), "pop") as method, [owner]):
+                method.value, node.args = hook("_pop", owner), []
+            case ast.BinOp(ast.Constant(str()), ast.Mod()):
+                node.right = hook("_watch", node.right)
+            case ast.Call(ast.Name("min" | "max"), [_, _, *_]):
+                pass
             case ast.Call(ast.Name("set" | "frozenset"), [items]):
                 node.args = [hook("_collect", items)]
             case ast.Call(ast.Name("sorted" | "min" | "max" | "sum"), [items], keywords) if all(
@@ -160,8 +187,11 @@ def _insert_hooks(tree: ast.Module) -> None:
                 node.args = [hook("_watch_all", items)]
             case ast.Call(ast.Name("map"), [ast.Name(name) as function, items]) if name in _READERS:
                 node.args = [function, hook("_watch_all", items)]
-            case ast.Call(ast.Name(name) | ast.Attribute(_, name)) if name in _READERS:
-                node.args = [hook("_watch", each) for each in node.args]
+            case ast.Call(callee, arguments) if (name := name_reader(callee)) in _READERS:
+                count = {"reduce": 2, "sum": 1}.get(
+                    name, len(arguments)
+                )  # a start value is part of the result
+                node.args = [*(hook("_watch", each) for each in arguments[:count]), *arguments[count:]]
 
 
 def _bind(code: CodeType, hooks: dict[str, Any]) -> CodeType:

@@ -5,15 +5,11 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Iterable, Iterator
-from functools import cached_property, partial
 from types import FunctionType, ModuleType
 from typing import Any
 
 from checker.frontend.confinement.cells import read_closure
 from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
-
-_WRAPPERS = (staticmethod, classmethod, property, partial)
-
 
 MODULE = "module "
 """The prefix of a fact that names a module whose code has run, although no other module leads to it."""
@@ -50,12 +46,10 @@ class UserCode:
             elif issubclass(cls, type):
                 if owner_of_class(value) is Owner.USER:
                     pending += [*value.__mro__, *vars(value).values(), sys.modules.get(value.__module__)]
-            else:
-                pending += (
-                    gc.get_referents(value)
-                    if cls in _WRAPPERS
-                    else [value.func if cls is cached_property else cls]
-                )
+            else:  # a wrapper or a registry holds functions, directly or in a dict
+                parts = gc.get_referents(value)
+                parts += [item for part in parts if type(part) is dict for item in part.values()]
+                pending += [cls, *(part for part in parts if type(part) is FunctionType)]
 
     def _enter(self, names: dict[str, Any]) -> list[Any]:
         is_new = id(names) not in self.namespaces

@@ -50,7 +50,8 @@ class Iteration:
         return iter(self.arrange(members))
 
 
-def _while_unchanged(items: Iterator[Any], collection: Sized, size: int, noun: str) -> Iterator[Any]:
+def while_unchanged(items: Iterator[Any], collection: Sized, size: int, noun: str) -> Iterator[Any]:
+    """Yield the items, and raise Python's error once their collection has another size."""
     for item in items:
         yield item
         if len(collection) != size:
@@ -73,7 +74,7 @@ class ThawedDict(dict[Any, Any]):
         if count < 2:
             return iter(dict.keys(self))
         first = self.iteration.order(keys[:count], self.identity, self.kind)
-        return _while_unchanged(chain(first, keys[count:]), self, len(keys), "dictionary")
+        return while_unchanged(chain(first, keys[count:]), self, len(keys), "dictionary")
 
     def __reversed__(self) -> Iterator[Any]:
         keys: list[Any] = list(self)
@@ -162,7 +163,7 @@ class _Members:
         ordered = (
             self.iteration.order(sorted(members, key=order), self.identity) if size > 1 else iter(members)
         )
-        return _while_unchanged(ordered, self if self.original is None else self.original, size, "Set")
+        return while_unchanged(ordered, self if self.original is None else self.original, size, "Set")
 
     def __repr__(self: Any) -> str:
         return "{" + ", ".join(map(repr, self)) + "}" if self else "set()"

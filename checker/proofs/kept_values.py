@@ -126,7 +126,9 @@ def _is_opaque(parent: Any, child: ast.expr, kinds: list[FiniteType]) -> bool:
             )
             return not is_string and not any(map(_is_open, members))
         case ast.Call(func=ast.Name("sorted" | "min" | "max"), keywords=keywords):
-            return not is_string and any(each.arg == "key" for each in keywords)
+            return not is_string and any(x.arg == "key" and isinstance(x.value, ast.Lambda) for x in keywords)
+        case ast.Call(func=ast.Name("any" | "all" | "filter" | "map")) | ast.Attribute(attr="sort"):
+            return False
         case ast.Call(func=ast.Name(name)) if is_string:
             return name in ("isinstance", "str", "print") or not hasattr(builtins, name)
         case ast.Call():

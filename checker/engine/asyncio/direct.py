@@ -29,7 +29,7 @@ from checker.frontend.owners import is_spec_file
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
 from checker.lang.introspection import signature
-from checker.lang.processes import limit_sink, scheduler, serving
+from checker.lang.processes import limit_sink, report_limit, scheduler, serving
 from checker.lang.thawed import Iteration
 
 
@@ -216,6 +216,11 @@ class Call:
         try:
             result = self.request.method(service, *arguments, **keywords)
             if not isinstance(result, Coroutine):
+                if step.state.locate(result) is not None:
+                    name = self.request.method.__name__
+                    report_limit(
+                        f"`{name}` returns a part of its service. The caller gets a copy, so a change to that is lost. Return a copy yourself."
+                    )
                 return Reply(False, freeze(result))
             result.send(None)
         except StopIteration as stop:

@@ -42,7 +42,7 @@ RIVALS = 0.4
 """The share of the endings in which another client's request arrives just before the one that must be answered."""
 
 DELAYS = (2, 0, 6, 14)
-"""The rounds after which a client settles for a node that does not answer at once. Schedules take them in turn."""
+"""The rounds after which a client settles for a node that does not answer at once. Each failure tries the next."""
 
 
 class Stall(NamedTuple):
@@ -66,6 +66,7 @@ class Progress:
         self.reached: list[str] = []
         self.schedule, self.unmet, self.flooded, self.mismatched = FAIR, "", "", ""
         self.requests: dict[str, Any] = {}
+        self.failures = Counter[str]()
         self.unanswered = Counter[
             tuple[str, int]
         ]()  # how often each node has been asked in vain, for each goal
@@ -75,7 +76,7 @@ class Progress:
     ) -> Stall | None:
         """Return a stall if every schedule fails. Raises Violated."""
         failed = []
-        self.requests, self.unanswered = {}, Counter()
+        self.requests, self.unanswered, self.failures = {}, Counter(), Counter()
         for schedule in schedules:
             ending, self.schedule = _Ending(ClusterNodes(instance, trace), self, schedule), schedule
             try:
@@ -83,6 +84,7 @@ class Progress:
                 return None
             except Stuck:
                 failed.append(ending)
+                self.failures[ending.name] += 1
             except _Excused:
                 return None
             except Flooded:
@@ -224,7 +226,11 @@ class _Ending(Ending):
         targets = [choice.choice(servers)] if goal.everywhere and servers else self.nodes
         types = self._shuffle_types(targets, choice)[: 1 if goal.requests else None]
         where = f"at {cluster.names[targets[0]]}" if goal.everywhere else "at any of them"
-        delay, seed = DELAYS[SCHEDULES.index(self.schedule) % len(DELAYS)], choice.random()
+        # A patient client lets the nodes settle first, which must not excuse the stall of a later goal.
+        delay, seed = (
+            DELAYS[(progress.seed % 2 + progress.failures[self.name]) % len(DELAYS)],
+            choice.random(),
+        )
         has_rival = choice.random() < RIVALS
         used = {identify_request(cluster, each) for each in _list_requests(cluster.trace)}
 

@@ -46,7 +46,6 @@ class Runs:
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
         self.count = self.steps = self._errors = self._duplicates = self._excuses = self._last = 0
-        self._has_crowd = False
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
         self.mismatched: set[str] = set()
@@ -54,19 +53,13 @@ class Runs:
         self.error: Violated | None = None
 
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
-        """Take the next run. Every other one is plain, with an ending. If a bug is likely, most are duels instead.
-
-        If a goal wants an answer, every second ending is followed by a run with a crowd of clients, which is not counted.
-        """
-        is_crowd, self._has_crowd = self._has_crowd, False
-        self.count += not is_crowd
-        is_plain = is_crowd or self.count % (6 if is_suspect else 2) == 1
+        """Take the next run. Every other one is plain, with an ending. If a bug is likely, most are duels instead."""
+        self.count += 1
+        is_plain = self.count % (6 if is_suspect else 2) == 1
         instance = self.instance if is_plain or self._duplicates >= MAX_SETBACKS else self._duplicating
-        steps, random = instance.steps, Random(f"{seed} {self.count}{' crowd' * is_crowd}")
+        steps, random = instance.steps, Random(f"{seed} {self.count}")
         has_ending = is_plain and bool(self._goals) and self._excuses < 2
-        wants_answer = any(goal.kind == "answers" for goal in self._goals.values())
-        self._has_crowd = has_ending and wants_answer and not is_crowd and self.count % 4 == 3
-        styles = [CROWD] if is_crowd else [DUEL] if is_suspect and not is_plain else [RATES, DUEL]
+        styles = [DUEL] if is_suspect and not is_plain else [RATES, DUEL, *[CROWD] * has_ending]
         try:
             return self._play(instance, random, styles, has_ending=has_ending)
         except Violated as violation:

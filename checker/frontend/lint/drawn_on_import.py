@@ -1,4 +1,4 @@
-"""Finds the ids and deadlines that a module computes on import. Each real process would have its own.
+"""Finds the ids, deadlines and orders of sets that a module computes on import. Each real process would have its own.
 
 The checker imports a module once, so its processes share such a value. The rule goes by names, and over-approximates.
 """
@@ -8,6 +8,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from enum import Enum
 from inspect import isclass, isfunction
 from typing import Any
 
@@ -18,7 +19,7 @@ from checker.frontend.user_code import UserCode
 from checker.lang import source
 from checker.lang.errors import Location
 
-ID, TIME, DEADLINE = "id", "time", "deadline"
+ID, TIME, DEADLINE, ORDER = "id", "time", "deadline", "order"
 
 _SOURCES = {
     **dict.fromkeys(("uuid1", "uuid4", "uuid6", "uuid7", "urandom", "getpid", "gethostname", "randbits"), ID),
@@ -41,7 +42,12 @@ def find_drawn_values(roots: Iterable[Any]) -> Iterator[tuple[str, str, Location
             tree = source.module_tree(file := str(names.get("__file__")))
             for name, value in _list_bindings(tree.body if tree else []):
                 known = (drawn.get(getattr(x, "id", None) or getattr(x, "attr", "")) for x in _walk(value))
-                if found := next(filter(None, known), None) or _classify(value, names, set(), file):
+                ordered = _lists_set(value, names) and (ORDER, source.at_node(file, value))
+                if (
+                    found := next(filter(None, known), None)
+                    or _classify(value, names, set(), file)
+                    or ordered
+                ):
                     drawn.setdefault(name, found)
     yield from {place: (name, kind, place) for name, (kind, place) in drawn.items() if name in used}.values()
 
@@ -61,6 +67,42 @@ def _list_bindings(body: Iterable[ast.AST]) -> Iterator[tuple[str, ast.expr]]:
                 pass
             case ast.stmt():
                 yield from _list_bindings(ast.iter_child_nodes(node))
+
+
+def _lists_set(node: ast.expr, names: dict[str, Any]) -> bool:
+    """True if an expression lists the members of a set whose order may depend on the hash seed."""
+    match node:
+        case ast.Call(
+            ast.Name("list" | "tuple" | "dict" | "enumerate" | "zip" | "iter" | "next")
+            | ast.Attribute(_, "join" | "fromkeys"),
+            parts,
+        ):
+            pass
+        case ast.ListComp() | ast.DictComp() | ast.GeneratorExp():
+            parts = [each.iter for each in node.generators]
+        case ast.List(items) | ast.Tuple(items):
+            parts = [each.value for each in items if isinstance(each, ast.Starred)]
+        case _:
+            return False
+    return any(_is_salted_set(each, names) or _lists_set(each, names) for each in parts)
+
+
+def _is_salted_set(node: ast.expr, names: dict[str, Any]) -> bool:
+    match node:
+        case ast.Call(ast.Name("set" | "frozenset"), [ast.Name(name)]) | ast.Name(name):
+            value: Any = names.get(name)
+            is_set = type(value) in (set, frozenset) or (
+                isinstance(node, ast.Call) and type(value) in (list, tuple, dict)
+            )
+            return is_set and len(value) > 1 and any(isinstance(each, str | bytes | Enum) for each in value)
+        case ast.BinOp(left, _, right):
+            return _is_salted_set(left, names) or _is_salted_set(right, names)
+        case ast.Set() | ast.SetComp() | ast.Call(ast.Name("set" | "frozenset")):
+            return any(
+                isinstance(each, ast.JoinedStr) or type(getattr(each, "value", 0)) is str
+                for each in ast.walk(node)
+            )
+    return False
 
 
 def _walk(node: ast.AST) -> Iterator[ast.AST]:

@@ -27,6 +27,7 @@ class Store(Service):
     def update(self, change): self.value = change(self.value)
     def read(self): return self.items
     def write(self, items): self.items = items
+    def retry(self, attempt): return self.value, attempt()
     def handle(self): return self
     def __getitem__(self, key): return self.value
     def __setitem__(self, key, value): self.value = value
@@ -55,6 +56,8 @@ class Store(Service):
         ("store = s.store.handle()\nstore.put(store.get() + 1)", False),
         ("with s.store.editing() as n:\n    s.store.put(n + 1)", False),
         ("s.store.slow_add()", False),
+        ("s.store.retry(lambda: s.store.put(s.store.get() + 1))", False),
+        ("n = s.store.number\ns.store.value = n + 1 + 0 * s.store.number", False),
         ("s.store.add()", True),
         ("s.store.update(lambda n: n + 1)", True),
         ("s.store.add()\nuntil(lambda: s.store.get() == 2)", True),
@@ -64,6 +67,33 @@ def test_others_run_at_a_plain_method(body, holds, tmp_path):
     goal = at_end("s.store.value + len(s.store.items) == 2")
     result = run_blocking(tmp_path, body, STORE, fields="store: Store", nodes=2, members=goal)
     assert (result.holds, violated(result)) == (holds, [] if holds else ["goal"])
+
+
+def test_a_copy_that_replaces_a_part_of_a_service_is_reported(tmp_path):
+    result = run_blocking(tmp_path, "s.store.read().append(1)", STORE, fields="store: Store")
+    assert "The caller gets a copy" in str(result.warnings)
+
+
+def test_a_plain_method_can_call_an_inner_service(tmp_path):
+    top = "class Outer(Service):\n    cell: Cell\n    def mark(self): self.cell.put(1)"
+    assert run_blocking(
+        tmp_path, "s.outer.mark()", top, fields="outer: Outer", members=at_end("s.outer.cell.value")
+    ).holds
+
+
+@pytest.mark.parametrize("define", ["def", "async def"])
+@pytest.mark.parametrize(
+    ("body", "holds"),
+    [
+        ("keys = {'a', 'b'}\nfor key in keys:\n    keys.discard(key)", False),
+        ("keys = {'a', 'b'}\nmin(keys, {'x', 'y', 'z'}, key=len).add('c')\nassert len(keys) == 3", True),
+        ("assert functools.reduce(set.intersection, [{'a'}], {'a', 'b'}) == {'a'}", True),
+        ("keys = {'a', 'b'}\nextend(keys)\nassert len(keys) == 3", True),
+    ],
+)
+def test_a_watched_set_behaves_as_in_cpython(body, holds, define, tmp_path):
+    top = "import functools\ndef extend(keys):\n    keys.add('c')"
+    assert run(tmp_path, body, top=top, define=define).holds == holds
 
 
 def test_a_fault_hits_a_plain_method(tmp_path):
@@ -103,6 +133,17 @@ def test_a_module_that_only_a_name_leads_to_has_its_orders_too(tmp_path, monkeyp
 ID = "str(uuid.uuid4())"
 REPORTED = {
     "three members": ("s.log.append(list({'a', 'b', 'c'})[1])", "", "set"),
+    "listed on import": ("s.log.append(PEERS[0])", "PEERS = list({'a', 'b'})", "a set had on import"),
+    "cached helper": (
+        "s.log.append(first())",
+        "import functools\n@functools.cache\ndef first():\n    return [*{'a', 'b', 'c'}][0]",
+        "set",
+    ),
+    "starred": ("s.log.append(list(zip(*[{'a', 'b', 'c'}])))", "", "set"),
+    "subclass": ("s.log.append(list(Keys('abc')))", "class Keys(set): ...", "set"),
+    "unbound pop": ("s.log.append(set.pop({'a', 'b', 'c'}))", "", "set"),
+    "alias": ("s.log.extend(take({'a', 'b', 'c'}, 1))", "from itertools import islice as take", "set"),
+    "percent": ("s.log.append('%s' % {'a', 'b', 'c'})", "", "set"),
     "alarm": ("signal.alarm(5)", "", "never rings"),
     "timer": ("signal.setitimer(signal.ITIMER_REAL, 5)", "", "never rings"),
     "compared ids": (f"s.n = int({ID} < {ID})", "", "orders random ids"),
@@ -131,6 +172,7 @@ REPORTED = {
 HARMLESS = {
     "sorted set": ("s.log.append(sorted({'a', 'b', 'c'}))", ""),
     "numbers": ("s.log.append(list({1, 2, 3}))", ""),
+    "sorted on import": ("s.log.append(PEERS[0])", "PEERS = sorted({'a', 'b'})"),
     "no alarm": ("signal.alarm(0)", ""),
     "equal ids": (f"assert {ID} != {ID} and max([{ID}])", ""),
     "words": ("a, b = 'first', 'second'\nassert a < b", ""),
@@ -196,7 +238,8 @@ def test_a_finite_loop_needs_no_wider_search(name, tmp_path, monkeypatch):
 )
 def test_a_check_in_which_no_run_ends_is_inconclusive(loop, tmp_path, monkeypatch):
     monkeypatch.setattr(widening, "BLOCKING_STATES", 1)
-    result = run_blocking(tmp_path, f"{loop}\ns.n = 1", nodes=2, members=always("s.n == 0"))
+    daemon = "@process(daemon=True)\nasync def idle(self, s):\n    while True:\n        await s.other.get()\n"
+    result = run_blocking(tmp_path, f"{loop}\ns.n = 1", nodes=2, members=daemon + always("s.n == 0"))
     assert result.verdict.evidence is Evidence.UNKNOWN
     assert "no run ends" in result.properties[0].evidence
     assert "at most 4 iterations" in result.bounds_reached[0].bound

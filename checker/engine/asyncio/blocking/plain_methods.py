@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import ast
 import inspect
-from collections.abc import Callable, Iterable
+import sys
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import wraps
 from typing import Any
@@ -28,17 +29,25 @@ _OPERATORS = frozenset(
 _WAITS = frozenset({"sleep", "step", "until"})
 
 
-def interleave_plain_methods(services: Iterable[type[Any]]) -> None:
+def interleave_plain_methods(services: Sequence[type[Any]]) -> None:
     """In the template of the guests: replace the methods. Those of ready-made services are local by design."""
     replacements: list[tuple[type[Any], str, Any]] = []
     for cls in services:
+        has_services = any(
+            each.__name__ in str(hint) for each in services for hint in field_hints(cls).values()
+        )
         for name, member in inspect.getmembers_static(cls):
-            method: Any = member.fset if isinstance(member, property) else member
-            if (name in _OPERATORS or not name.startswith("__")) and _uses_service(cls, method):
-                call = _interleave(
-                    name, method, is_remote=method is member and _only_uses_data(cls, method, set())
+            if name.startswith("__") and name not in _OPERATORS:
+                continue
+            if isinstance(member, property):
+                parts = (
+                    x and _interleave(name, x, is_remote=False) if _uses_service(cls, x) else x
+                    for x in (member.fget, member.fset)
                 )
-                replacements.append((cls, name, call if method is member else member.setter(call)))
+                replacements.append((cls, name, property(*parts, member.fdel)))
+            elif _uses_service(cls, member):
+                is_remote = not has_services and _only_uses_data(cls, member, set())
+                replacements.append((cls, name, _interleave(name, member, is_remote=is_remote)))
     for replacement in replacements:
         setattr(*replacement)
 
@@ -86,14 +95,14 @@ def _only_uses_data(cls: type[Any], method: Any, seen: set[str]) -> bool:
 def _interleave(name: str, method: Callable[..., Any], *, is_remote: bool) -> Callable[..., Any]:
     @wraps(method)
     def call(service: Any, /, *arguments: Any, **keywords: Any) -> Any:
-        guest = current_guest()
-        if guest is None or guest.is_atomic or guest.state.locate(service) is None:
+        guest, caller = current_guest(), sys._getframe(1).f_code.co_qualname
+        is_inner = caller.startswith(tuple(f"{base.__qualname__}." for base in type(service).__mro__))
+        if guest is None or is_inner or guest.is_testing or guest.state.locate(service) is None:
             return method(service, *arguments, **keywords)
         if is_remote and _is_data([*arguments, *keywords.values()]):
             return guest.call(name, service, *arguments, **keywords)
         guest.step()
-        with guest.running_atomically():
-            return method(service, *arguments, **keywords)
+        return method(service, *arguments, **keywords)
 
     return call
 

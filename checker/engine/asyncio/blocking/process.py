@@ -7,7 +7,7 @@ import functools
 import sys
 import warnings
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from itertools import count
 from types import FrameType, ModuleType
 from typing import Any, NoReturn, TypeVar
@@ -111,7 +111,7 @@ class Process(Guest):
         self.state = RealState(context.layout, (), Iteration(self.arrange), self._refuse_labels)
         self.state.wiring, self._stale = context.layout.wiring, stale
         self.farewells: dict[Any, RemoteCall] = {}
-        self.tracked, self.is_atomic = context.facts.tracked, False
+        self.tracked, self.is_testing = context.facts.tracked, False
         self._hooks, self._orders = (
             context.hooks if coverage is None else None,
             dict[frozenset[Any], list[Any]](),
@@ -321,17 +321,9 @@ class Process(Guest):
     def until(self, condition: Callable[[], object], label: str = "") -> None:
         """Continue in a state in which a condition holds."""
         self.ask(Kind.WAIT, label)
-        with self.running_atomically():
-            self.ask(Kind.TEST, bool(condition()))
-
-    @contextmanager
-    def running_atomically(self) -> Iterator[None]:
-        """Let no other process run at the plain methods of services in this block."""
-        was_atomic, self.is_atomic = self.is_atomic, True
-        try:
-            yield
-        finally:
-            self.is_atomic = was_atomic
+        self.is_testing = True
+        self.ask(Kind.TEST, bool(condition()))
+        self.is_testing = False
 
     def block(self, seconds: float | None) -> None:
         """Replace `time.sleep`, which lets other processes run."""

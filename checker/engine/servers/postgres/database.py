@@ -33,6 +33,7 @@ from checker.engine.servers.postgres.sql import (
     ENDS,
     IDLE_TIMEOUTS,
     RESETS,
+    TIE_BREAKER,
     TIMEOUTS,
     Statement,
     read_statement,
@@ -289,13 +290,13 @@ class Database:
                 each for each in self._compute(version, whole).limits if each.endswith(limits.UNORDERED)
             ]
         has_run = sql and outcome.reply and not find_error(outcome.reply)
-        if has_run and (sql in self._tied or self._has_tie(version, event)):
+        if has_run and (sql in self._tied or self._has_tie(version, event, outcome.reply)):
             self._tied.add(sql)
             found.append(limits.describe(sql, limits.TIE))
         return outcome._replace(limits=(*outcome.limits, *found))
 
-    def _has_tie(self, version: int, event: Event) -> bool:
-        """True if a statement has another effect when the rows that it sorts or aggregates arrive in reverse."""
+    def _has_tie(self, version: int, event: Event, usual: bytes | None) -> bool:
+        """True if a statement has another effect when the rows that it sorts or aggregates arrive in other orders."""
         request = event.action
         assert isinstance(request, Request)
         statement, random = (
@@ -305,17 +306,23 @@ class Database:
         reads_tables = not statement.words.isdisjoint({*self.tables.keys, *self.tables.opaque})
         if not reads_tables or not statement.may_have_ties(self.tables.keys, random):
             return False
-        effects = set()
-        for direction in ("ASC", "DESC"):
-            messages = replace_sql(request.messages, statement.sql, statement.break_ties(direction, random))
-            variant = event._replace(action=request._replace(messages=messages), is_paused=False)
-            reply, after, _, _ = self._compute(version, variant)
-            if reply is None or find_error(reply):  # DISTINCT and UNION allow no further key
-                return True
+
+        def compute(key: str) -> tuple[bytes, tuple[str, ...]] | None:
+            messages = replace_sql(request.messages, statement.sql, statement.break_ties(key, random))
+            reply, after, _, _ = self._compute(
+                version, event._replace(action=request._replace(messages=messages), is_paused=False)
+            )
+            if reply is None or find_error(reply):
+                return None
             if statement.is_write:
                 after = self._compute(after, Event(event.client, Request((), COMMIT))).version
-            effects.add((reply, self.states[after].contents.rows))
-        return len(effects) > 1
+            return reply, self.states[after].contents.rows
+
+        effects = {compute(f"{TIE_BREAKER}() {order}") for order in ("ASC", "DESC", "% 2")}
+        if None in effects:  # DISTINCT and UNION can only be ordered by their own columns
+            columns = range(1, 1 + int.from_bytes(dict(split(usual or b"")).get(b"D", b"\0\1")[:2]))
+            effects = {compute(", ".join(f"{n} {order}" for n in columns)) for order in ("ASC", "DESC")}
+        return None in effects or len(effects) > 1
 
     def predict(self, event: Event, must_be_inert: bool) -> bytes | None:
         """Return the reply in the first state, unless the statement fails or locks a table, even to read it."""
@@ -382,7 +389,9 @@ class Database:
         activity = self._describe_session(before or Activity(IDLE), client, statement, names, effect, locks)
         gained = activity.advisory_locks - (before.advisory_locks if before else 0)
         marked = 0 if marks is None else len(self.tables.read_marks() - marks)
-        is_guarded = reply and activity.status != ABORTED and not names.isdisjoint(self.tables.guarded)
+        is_guarded = (
+            reply and activity.status != ABORTED and not statement.words.isdisjoint(self.tables.guarded)
+        )
         seen = limits.Observation(
             statement, reply, effect.notices, effect.timeouts, locks, written,
             locked=0 if marks is None else max(marked, gained, count_rows(reply, b"INSERT")),

@@ -53,7 +53,8 @@ def list_limits(seen: Observation, tables: Tables) -> tuple[str, ...]:
     has_fine_locks = any(lock.startswith(("page SIRead", "tuple SIRead")) for lock in seen.locks)
     is_touched = {
         SEVERAL_ROWS: seen.locked > 1,
-        UNORDERED: statement.depends_on_order(len({body for kind, body in packets if kind == b"D"})),
+        UNORDERED: statement.depends_on_order(len({body for kind, body in packets if kind == b"D"}))
+        or statement.picks_any_row(tables.keys),
         PROGRAM: seen.runs_program,
         STALE: statement.locks_after_read(tables.words.values(), tables.opaque),
         SAMPLED: RANDOM in seen.notices,

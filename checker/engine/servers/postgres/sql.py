@@ -52,6 +52,7 @@ Keys = Mapping[str, Collection[frozenset[str]]]
 """For each table, the columns of its unique keys."""
 
 _AGGREGATES = frozenset({"string_agg", "array_agg", "xmlagg", "json_agg", "jsonb_agg", "json_object_agg"})
+_POSITIONAL = frozenset({"row_number", "ntile", "lag", "lead", "first_value", "last_value", "nth_value"})
 _AFTER_ORDER = frozenset(
     {")", ";", "limit", "offset", "fetch", "for", "rows", "range", "groups", "returning", "on"}
 )
@@ -194,6 +195,28 @@ class Statement:
             self.verb == "insert" or _is_unique(tables[0], _list_fixed(tree), keys)
         )
 
+    def picks_any_row(self, keys: Keys) -> bool:
+        """True if DISTINCT ON, a window or UPDATE ... FROM takes whichever of several rows comes first."""
+        if self.words.isdisjoint({"distinct", "over", "update"}) or (tree := self._tree) is None:
+            return False
+        queries = [x.parent for x in tree.find_all(exp.Distinct) if x.args.get("on")]
+        queries += [x for x in tree.find_all(exp.Window) if not self.words.isdisjoint(_POSITIONAL)]
+        joined = [
+            x for x in tree.find_all(exp.Table) if type(x.find_ancestor(exp.Select, exp.Update)) is exp.Update
+        ]
+        equal = {
+            x.name.lower()
+            for test in tree.find_all(exp.EQ)
+            for x in test.find_all(exp.Column)
+            if x.find_ancestor(exp.Where, exp.Join)
+        }
+        return any(not each.args.get("order") for each in queries) or any(
+            type(each.parent) is not exp.Update
+            and each.name.lower() in keys
+            and not _is_unique(each, equal, keys)
+            for each in joined
+        )
+
     def may_have_ties(self, keys: Keys, random: Collection[str]) -> bool:
         """False if the text shows that every order is total. An order by a `random` column counts as a tie."""
         if not self.words.isdisjoint(_AGGREGATES) or self._tree is None:
@@ -210,9 +233,9 @@ class Statement:
                 return True
         return False
 
-    def break_ties(self, direction: str, random: Collection[str]) -> str:
-        """Return the text with a last key in each order, which ranks rows by their arrival. `direction` is ASC or DESC."""
-        key, insertions = f"{TIE_BREAKER}() {direction}", []
+    def break_ties(self, key: str, random: Collection[str]) -> str:
+        """Return the text with a last key in each order. It also comes before any `random` column."""
+        insertions = []
         tokens = [(self.sql[each.start : each.end + 1].lower(), each.start) for each in self._tokens]
         tokens.append((";", self._tokens[-1].end + 1))
         for index, (word, _) in enumerate(tokens):

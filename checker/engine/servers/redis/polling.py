@@ -51,8 +51,8 @@ def _select(
     readers, writers = list(readers), list(writers)
     if _sockets.keys().isdisjoint(map(_number_of, (*readers, *writers))):
         return _SELECT(readers, writers, others, timeout)
-    if writable := [each for each in writers if _number_of(each) in _sockets]:
-        return [], writable, []
+    writable = [each for each in writers if _number_of(each) in _sockets]
+    timeout = 0 if writable else timeout
     pairs = [(each, _sockets.get(_number_of(each))) for each in readers]
     expecting = [(each, own) for each, own in pairs if own and own.is_expecting()]
     if len(expecting) > 1 and timeout is None:
@@ -60,7 +60,7 @@ def _select(
     ready = [each for each, own in expecting if own.wait(timeout)]
     if not ready:
         current_guest().block(timeout)
-    return ready, [], []
+    return ready, writable, []
 
 
 class _Poll:

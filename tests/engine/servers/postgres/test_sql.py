@@ -331,8 +331,10 @@ LIMITS = {
         [put("x", 1), "UPDATE cell SET v = 2 WHERE v = 1", LOCK_X, *transact(*BOTH, LOCK_X), "SELECT k FROM cell ORDER BY k"],
     ),
     "UNORDERED": (
-        ["SELECT k FROM cell", "SELECT k FROM cell LIMIT 1", "DELETE FROM cell WHERE k = (SELECT k FROM cell LIMIT 1)"],
-        ["SELECT k FROM cell ORDER BY k LIMIT 1", f"{X} LIMIT 21", "SELECT 1 FROM cell LIMIT 1", "SELECT v FROM cell",
+        ["SELECT k FROM cell", "SELECT k FROM cell LIMIT 1", "SELECT DISTINCT ON (v) k FROM cell",
+         "SELECT max(k || n) FROM (SELECT k, row_number() OVER () n FROM cell) _", "UPDATE parent SET id = 1 + v FROM cell",
+         "DELETE FROM cell WHERE k = (SELECT k FROM cell LIMIT 1)"],
+        ["UPDATE parent SET id = 1 + v FROM cell WHERE k = 'x'", "SELECT k FROM cell ORDER BY k LIMIT 1", f"{X} LIMIT 21", "SELECT 1 FROM cell LIMIT 1", "SELECT v FROM cell",
          *transact("DECLARE c CURSOR FOR SELECT k FROM cell ORDER BY k", "FETCH ALL FROM c")],
     ),
     "PROGRAM": (
@@ -348,12 +350,13 @@ LIMITS = {
     "CACHED": (["SELECT nextval('batches')"], ["SELECT nextval('tokens')"]),
     "REAL_TIME": (["SELECT ends < 'now' FROM lease", "SELECT LOCALTIME IS NULL"], ["SELECT ends < now() FROM lease"]),
     "TIE": (
-        ["SELECT k FROM cell ORDER BY v LIMIT 1", "SELECT k FROM cell ORDER BY v DESC", "SELECT array_agg(k) FROM cell",
+        ["SELECT k FROM cell ORDER BY v LIMIT 1", "SELECT k FROM cell ORDER BY v DESC", "SELECT array_agg(k)::text FROM cell",
          "SELECT DISTINCT ON (v) k FROM cell ORDER BY v", "SELECT max(k || n) FROM (SELECT k, row_number() OVER (ORDER BY v) n FROM cell) _",
+         "SELECT k FROM (TABLE cell UNION ALL VALUES ('z', 0)) _ ORDER BY v LIMIT 1 OFFSET 1", "SELECT DISTINCT k, v FROM cell ORDER BY v",
          "SELECT n FROM job ORDER BY id LIMIT 1", "DELETE FROM cell WHERE k = (SELECT k FROM cell ORDER BY v LIMIT 1 FOR UPDATE SKIP LOCKED)"],
         ["SELECT k FROM cell ORDER BY v, k LIMIT 1", "SELECT v FROM cell ORDER BY v LIMIT 1", "SELECT string_agg(k, '' ORDER BY k) FROM cell",
          "SELECT k FROM cell WHERE k > 'x' ORDER BY v LIMIT 1", "SELECT DISTINCT v FROM cell ORDER BY v", "SELECT n FROM job ORDER BY n, id",
-         "SELECT array_agg(DISTINCT k)::text FROM cell"],
+         "SELECT array_agg(DISTINCT k)::text FROM cell", "SELECT k, v FROM cell UNION SELECT 'z', 1 ORDER BY k"],
     ),
     "NO_SLEEP": (["SELECT pg_sleep(1)"], ["SELECT 'pg_sleep(1)'"]),
     "SUPERUSER": (["SELECT count(*) FROM secret"], ["SET ROLE pg_monitor", "SELECT count(*) FROM secret"]),
