@@ -92,7 +92,19 @@ def _narrate(tabulation: Tabulation, before: Step, step: Step, services: list[La
     at = first.at
     old, new = (view.status_of(instance, each.state) for each in (before, step))
     outcome = _describe_outcome(instance.name, old, new, at, is_effect=event.sender == own)
-    return describe_step(evolve(step, event=event, outcome=outcome), own, at, services)
+    described = describe_step(evolve(step, event=event, outcome=outcome), own, at, services)
+    assert described.summary is not None
+    short = described.summary[1]  # a pause or a choice is often the cause, so it must stay
+    notes = (
+        note
+        for part in label.parts
+        for note in part.notes
+        if note not in short and not note.startswith("then ")
+    )
+    return evolve(
+        described,
+        summary=(own, ", ".join(filter(None, [short, *(notes if first.template == REPLY else ())]))),
+    )
 
 
 def _describe_outcome(name: str, old: Status, new: Status, start: Location | None, *, is_effect: bool) -> str:

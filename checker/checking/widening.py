@@ -83,7 +83,11 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
         for prop in first.properties
         if not prop.holds and (prop in first.violated or not first.violated)
     }
-    if not skipped or (kinds & {"always", "step"} and first.violated and not options.keep_going):
+    if (
+        not skipped
+        or first.stopped
+        or (kinds & {"always", "step"} and first.violated and not options.keep_going)
+    ):
         return first
     limit = max(PAUSE_STATES, MULTIPLE * (first.states.distinct if first.states else 0))
     is_optional = kinds <= {"deadlock"} and start_meter().budget.max_states is None
@@ -93,10 +97,8 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
             (lambda: start().with_state_limit(limit)) if is_optional and not cap_level.get() else start
         )
 
-    second = (
-        None if first.stopped else search_with_widening(search_paused, start_meter, options, BLOCKING_STATES)
-    )
-    if second is not None and (second.holds or second.violated or not kinds <= {"deadlock"}):
+    second = search_with_widening(search_paused, start_meter, options, BLOCKING_STATES)
+    if second.holds or second.violated or not kinds <= {"deadlock"}:
         return second
     text = (
         f"only the behaviours without a pause of the clock were covered. The search with pauses was abandoned"

@@ -34,7 +34,7 @@ _READERS = frozenset(
 """The functions and methods of the standard library that iterate over their arguments."""
 
 _MODULES = ("collections", "functools", "heapq", "itertools", "math", "statistics")
-_METHODS = ("extend", "extendleft", "format", "fromkeys", "join")
+_METHODS = ("add_all", "executemany", "extend", "extendleft", "format", "fromkeys", "join")
 _NATIVE = (set.__iter__, frozenset.__iter__)
 
 _current: ContextVar[Order | None] = ContextVar("order", default=None)
@@ -187,7 +187,7 @@ def _insert_hooks(tree: ast.Module) -> None:
                 node.args = [hook("_watch_all", items)]
             case ast.Call(ast.Name("map"), [ast.Name(name) as function, items]) if name in _READERS:
                 node.args = [function, hook("_watch_all", items)]
-            case ast.Call(callee, arguments) if (name := name_reader(callee)) in _READERS:
+            case ast.Call(callee, arguments) if (name := name_reader(callee)) in (*_READERS, *_METHODS):
                 count = {"reduce": 2, "sum": 1}.get(
                     name, len(arguments)
                 )  # a start value is part of the result

@@ -7,6 +7,7 @@ import pytest
 from checker.api import check
 from checker.checking import widening
 from checker.lang.errors import SpecError
+from checker.report.behaviour import violation_lines
 from checker.result.result import Evidence
 from tests.engine.asyncio.specs import always, at_end, build, codes, run, violated
 
@@ -77,7 +78,7 @@ def test_a_copy_that_replaces_a_part_of_a_service_is_reported(tmp_path):
 def test_a_plain_method_can_call_an_inner_service(tmp_path):
     top = "class Outer(Service):\n    cell: Cell\n    def mark(self): self.cell.put(1)"
     assert run_blocking(
-        tmp_path, "s.outer.mark()", top, fields="outer: Outer", members=at_end("s.outer.cell.value")
+        tmp_path, "s.outer.mark()", top, fields="outer: Outer", members=at_end("s.outer.cell.value == 1")
     ).holds
 
 
@@ -263,7 +264,8 @@ def test_a_bug_that_needs_no_pause_is_found_without_them(tmp_path):
 
 
 def test_a_bug_that_needs_a_pause_is_found_next(tmp_path):
-    assert violated(run_blocking(tmp_path, LEASE, members=always("s.n == 0"))) == ["goal"]
+    [goal] = run_blocking(tmp_path, LEASE, members=always("s.n == 0")).violated
+    assert "after a pause" in str([line.text for line in violation_lines(goal, 200)])
 
 
 def test_an_abandoned_search_with_pauses_is_a_warning_unless_a_witness_needs_it(tmp_path, monkeypatch):

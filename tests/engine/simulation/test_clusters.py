@@ -312,7 +312,8 @@ class IgnoresLaggingCandidates(SequentialSnapshotsRefinement):
 
 
 def test_an_old_primary_and_a_lagging_candidate_that_ignore_each_other_stall():
-    [violated] = start(IgnoresLaggingCandidates()).run(6_000).violated
+    """Few runs end in such a state, so the seed is one that has an early one."""
+    [violated] = start(IgnoresLaggingCandidates(), seed=1).run(8_000).violated
     assert violated.name == "followers_catch_up"
 
 

@@ -1,7 +1,7 @@
 """Warns where it would matter that threads share a pool of connections. Here, each process has a pool of its own.
 
 Threads could tell in two ways: one gets what another has left in a session, or the pool runs dry while each holds one
-connection and waits for a second.
+connection and waits for a second. SQLAlchemy's loaders are watched here too, because their order is that of a set.
 """
 
 from __future__ import annotations
@@ -23,6 +23,14 @@ EXHAUSTION = (
     "this takes a second connection from a pool. Each process has its own pool here, but threads that share one can "
     "exhaust it."
 )
+
+LOADERS = (
+    "this loads several relationships in an order that differs between interpreters. Only one order is explored, which "
+    "matters if another session commits in between."
+)
+
+_loads: dict[tuple[Any, ...], Any] = {}
+"""The first relationship that the last query has loaded, by the path to its parent."""
 
 sessions: list[Session] = []
 """Those of this guest, in the order in which they were opened."""
@@ -46,6 +54,13 @@ def _take_back(connection: object) -> None:
         current_guest().report(LEAK)
 
 
+def _note_query(query: Any) -> None:
+    if not query.is_relationship_load or query.lazy_loaded_from is not None:
+        _loads.clear()
+    elif (path := query.loader_strategy_path.path) and _loads.setdefault(path[:-1], path[-1]) is not path[-1]:
+        current_guest().report(LOADERS)
+
+
 def _follow(cls: type[Any], name: str, notice: Callable[..., object]) -> None:
     """Call `notice` with the result and the arguments, after each call of a method."""
     method = getattr(cls, name)
@@ -65,6 +80,8 @@ def watch_pools() -> None:
         _follow(pools.QueuePool, "connect", lambda proxy, pool: _lend(proxy.dbapi_connection, pool))
         listen(pools.QueuePool, "connect", lambda connection, _: _known.pop(id(connection), None))
         listen(pools.QueuePool, "checkin", lambda connection, _: _take_back(connection))
+        if (orm := sys.modules.get("sqlalchemy.orm")) is not None:
+            listen(orm.Session, "do_orm_execute", _note_query)
     if (pools := sys.modules.get("psycopg2.pool")) is not None:
         for cls in (pools.SimpleConnectionPool, pools.ThreadedConnectionPool):
             _follow(cls, "getconn", lambda connection, pool, *_, **__: _lend(connection, pool))

@@ -108,3 +108,31 @@ def test_a_long_statement_keeps_its_set_and_where():
     text = shorten(f"UPDATE job SET {columns} WHERE id = 7 AND version = 3")
     assert text.endswith("column_11 = '' WHERE id = 7 AND version = 3")
     assert "x" * 50 not in text
+
+
+ORM = """
+from sqlalchemy import Column, Integer, create_engine, select
+from sqlalchemy.orm import DeclarativeBase, Session, relationship, selectinload
+
+class Base(DeclarativeBase): ...
+
+class Row(Base):
+    __tablename__ = "t"
+    n = Column(Integer, primary_key=True)
+
+LINKS = [f"link{n}" for n in range(6)]
+for name in LINKS:
+    setattr(Row, name, relationship(Row, primaryjoin="Row.n == remote(foreign(Row.n))", viewonly=True, uselist=True, omit_join=False))
+
+def load(count):
+    options = [selectinload(getattr(Row, name)) for name in LINKS[:count]]
+    Session(create_engine("postgresql+psycopg://db.invalid/a")).scalars(select(Row).where(Row.n == 1).options(*options)).all()
+"""
+
+
+def test_the_loaders_of_a_query_are_no_loop_but_their_order_is_reported(tmp_path):
+    code, output = run(tmp_path, ORM, One="load(1)", Six="load(6)")
+    one, six = output.split("holds:")[1:]
+    assert (code, "cut off" in output) == (0, False), output
+    assert "several relationships" not in one
+    assert "several relationships" in six
