@@ -31,6 +31,7 @@ HARMLESS = {
     NoteCode.COROUTINES_RUN,
     NoteCode.REPLACED_EXACTLY,  # what that excludes has codes of its own
     NoteCode.NO_SYMMETRY,
+    NoteCode.PACKAGE_LIMIT,
     NoteCode.PYTHON_FALLBACK,
 }
 """Listed again here, so that hiding another code needs a second look."""

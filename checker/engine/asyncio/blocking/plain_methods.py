@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import wraps
-from typing import Any
+from typing import Any, cast
 
 from checker.engine.asyncio.blocking.guest import current_guest
 from checker.engine.asyncio.snapshots import Unstorable, freeze
@@ -40,11 +40,11 @@ def interleave_plain_methods(services: Sequence[type[Any]]) -> None:
             if name.startswith("__") and name not in _OPERATORS:
                 continue
             if isinstance(member, property):
-                parts = (
-                    x and _interleave(name, x, is_remote=False) if _uses_service(cls, x) else x
-                    for x in (member.fget, member.fset)
+                getter, setter = (
+                    _interleave(name, x, is_remote=False) if x and _uses_service(cls, x) else x
+                    for x in cast(Any, (member.fget, member.fset))
                 )
-                replacements.append((cls, name, property(*parts, member.fdel)))
+                replacements.append((cls, name, property(getter, setter, member.fdel)))
             elif _uses_service(cls, member):
                 is_remote = not has_services and _only_uses_data(cls, member, set())
                 replacements.append((cls, name, _interleave(name, member, is_remote=is_remote)))
