@@ -116,7 +116,7 @@ def search_with_pauses(search: Search, start_meter: Callable[[], Meter], options
 def _describe_progress(result: Result | None) -> str:
     return (
         f" after {result.states.distinct:,} states, at depth {result.states.depth}"
-        if result is not None and result.states
+        if result is not None and result.states and result.states.distinct
         else ""
     )
 

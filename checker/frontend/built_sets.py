@@ -18,7 +18,7 @@ from typing import Any, NamedTuple, cast
 
 from checker.frontend.bytecode import nested_code
 from checker.frontend.confinement.barrier import active, lock
-from checker.frontend.confinement.sandbox import is_salted
+from checker.frontend.confinement.objects import is_salted
 from checker.frontend.orders import Order
 from checker.frontend.owners import is_spec_file
 from checker.lang import source

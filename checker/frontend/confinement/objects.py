@@ -77,3 +77,10 @@ def is_heap_type(cls: type[Any]) -> bool:
 def is_immutable_type(cls: type[Any]) -> bool:
     """True for a native class whose attributes cannot be set."""
     return bool(cls.__flags__ & _IMMUTABLE_TYPE)
+
+
+def is_salted(value: Any) -> bool:
+    """True if the hash of a value may differ between two interpreters."""
+    if type(value) in (tuple, frozenset):
+        return any(map(is_salted, value))
+    return type(value) not in (int, float, bool)

@@ -50,6 +50,7 @@ from checker.frontend.confinement.barrier import (
 )
 from checker.frontend.confinement.import_time import EPOCH as EPOCH
 from checker.frontend.confinement.import_time import UPTIME as UPTIME
+from checker.frontend.confinement.objects import is_salted
 from checker.frontend.owners import Owner, owner_of
 
 T = TypeVar("T")
@@ -261,13 +262,6 @@ def _hash(host: Host, value: Any) -> int:
             "`hash` of a string differs from one interpreter to the next, but is the same here. Use `zlib.crc32`."
         )
     return hash(value)
-
-
-def is_salted(value: Any) -> bool:
-    """True if the hash of a value may differ between two interpreters."""
-    if type(value) in (tuple, frozenset):
-        return any(map(is_salted, value))
-    return type(value) not in (int, float, bool)
 
 
 def _ordering(original: Callable[..., Any]) -> Callable[..., Any]:

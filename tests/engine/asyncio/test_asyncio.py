@@ -253,7 +253,7 @@ def test_a_loop_that_never_repeats_is_bounded_in_the_verdict(tmp_path, monkeypat
         await asyncio.sleep(1)
     """
     result = run(tmp_path, body)
-    assert str(result.verdict) == "exhaustive within bounds"
+    assert "no run ends" in result.properties[0].evidence
     assert "at most 4 iterations" in result.bounds_reached[0].bound
     assert codes(result) == {"guessed-bound"}
 

@@ -127,7 +127,7 @@ def test_tasks_that_go_deeper_one_by_one_are_no_loop(tmp_path):
 
 @pytest.mark.parametrize("name", ENDLESS)
 def test_an_endless_loop_is_cut_off(name, tmp_path):
-    result = run(tmp_path, ENDLESS[name])
+    result = run(tmp_path, ENDLESS[name], options="daemon=True")
     assert str(result.verdict) == "exhaustive within bounds"
     assert "at most 4 iterations" in result.bounds_reached[0].bound
     assert "guessed-bound" in codes(result)
@@ -149,7 +149,7 @@ ALWAYS_ADVANCING = {
 
 @pytest.mark.parametrize("name", ALWAYS_ADVANCING)
 def test_falling_ranks_do_not_excuse_a_loop_for_ever(name, tmp_path):
-    result = run(tmp_path, ALWAYS_ADVANCING[name])
+    result = run(tmp_path, ALWAYS_ADVANCING[name], options="daemon=True")
     assert str(result.verdict) == "exhaustive within bounds"
     assert "at most 64 iterations" in result.bounds_reached[0].bound
     assert "guessed-bound" in codes(result)

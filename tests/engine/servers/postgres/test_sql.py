@@ -270,7 +270,7 @@ def test_a_function_changes_only_its_own_session():
 
 
 def test_a_statement_that_waits_has_read_the_clock():
-    stamp = "UPDATE lease SET ends = now() RETURNING extract(epoch FROM ends)::text"
+    stamp = "UPDATE lease SET ends = statement_timestamp() RETURNING extract(epoch FROM ends)::text"
     found = search(["BEGIN", "SELECT 1 FROM lease FOR UPDATE", "COMMIT"], [stamp], schema=SCHEMA)
     assert len(found.seen) == 1
 

@@ -191,4 +191,5 @@ def test_every_public_method_is_compared(oracle: Server, monkeypatch: pytest.Mon
     expected = asyncio.run(record(real, lambda: oracle.channels[2].query("PEXPIREAT", "k", "1")))
     assert asyncio.run(record(service.client(**options), service.tick)) == expected
     assert expected.count(redis.TimeoutError) == 2
+    assert asyncio.run(service.attempt(("BRPOP", "l", "0"))) is None
     assert uncalled == set()
