@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import evolve
 
-from checker.checking.cached_properties import warn_of_cached_properties
 from checker.checking.missed_lines import are_unreachable
 from checker.checking.task import Explored
 from checker.engine.search.system import OutOfBudget
 from checker.engine.twin.replay import can_replay
+from checker.frontend.cached_properties import find_stale_caches
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import ProcessView, format_place
 from checker.frontend.lint import diagnose
@@ -48,7 +48,7 @@ def check_exactness(
     adapter, search = declaration.adapter, explored and explored.exploration
     if adapter is None or not adapter.plain or declaration.first is not None:
         return ()
-    caches = tuple(warn_of_cached_properties(declaration))
+    caches = tuple(Diagnostic(WarningCode.MODEL_LIMIT, *each) for each in find_stale_caches(declaration))
     try:
         with adapter.without_widening():  # the verdict is about the current types
             if (lowering := lowering_of(declaration.model)) is None:

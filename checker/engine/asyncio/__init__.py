@@ -10,7 +10,6 @@ the search or rules out the native engine. The result has a `tabulation`, whose 
 It does not use `engine.tables`: there, a node's step cannot read shared state.
 
 - `loop`, `run`, `step`, `context`: one execution of a machine: events, choices, clocks and failures.
-- `orders`: hooks for the order of the sets that the code builds, and of ids.
 - `heap`, `live_variables`, `readings`: the key of a machine's objects, without dead locals and unused clock readings.
   An object that cannot be read is merged with nothing.
 - `snapshots`, `shared_state`: the shared state without types, and which fields a step reads.

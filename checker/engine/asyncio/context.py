@@ -9,7 +9,6 @@ from typing import Any, NoReturn
 
 from attrs import define, field
 
-from checker.engine.asyncio.orders import SetHooks
 from checker.engine.asyncio.readings import Site
 from checker.engine.asyncio.shared_state import Layout
 from checker.engine.asyncio.snapshots import Path
@@ -18,6 +17,7 @@ from checker.frontend.confinement.reach import find_objects_of_threads
 from checker.frontend.confinement.statics import Statics
 from checker.frontend.display.process_view import format_place
 from checker.frontend.owners import Owner, owner_of
+from checker.frontend.process_orders import SetHooks
 from checker.frontend.processes import skipped_pauses
 from checker.frontend.user_code import list_roots
 from checker.lang import source

@@ -6,7 +6,6 @@ runs until it is idle, or until another process could observe or change what it 
 
 from __future__ import annotations
 
-import ast
 import asyncio
 import contextvars
 import copy
@@ -35,6 +34,7 @@ from checker.engine.asyncio.stacks import list_frames
 from checker.engine.asyncio.step import Blocked, ProcessStep, Script, describe_assertion, describe_mistake
 from checker.frontend.confinement.barrier import Abort, locate, refuse
 from checker.frontend.display.process_view import format_locals, format_place
+from checker.frontend.enclosing_statements import has_cleanup
 from checker.frontend.owners import Owner, is_spec_file, owner_of, owner_of_class
 from checker.lang import source
 from checker.lang.errors import Location, SpecError
@@ -521,7 +521,7 @@ class Run(ProcessStep):
         ):
             return None
         frames = (frame for index in self.members for stack in self.list_stacks(index) for frame in stack)
-        return next((locate(frame) for frame in frames if _has_cleanup(frame)), None)
+        return next((locate(frame) for frame in frames if has_cleanup(frame)), None)
 
     def locate_task(self, wait: Wait) -> tuple[Any, ...] | None:
         """Return the task of a wait, and the instructions at which it is."""
@@ -565,19 +565,6 @@ class Run(ProcessStep):
             holder.clear()
         self.loop.current = Member(-1)
         gc.collect(0)  # finalisers run now, where their effects are undone
-
-
-def _has_cleanup(frame: FrameType) -> bool:
-    node = source.code_node(frame.f_code) if owner_of(frame.f_code.co_filename) is Owner.USER else None
-    blocks = (
-        each
-        for each in (ast.walk(node) if node else ())
-        if isinstance(each, ast.Try | ast.With | ast.AsyncWith)
-    )
-    return any(
-        getattr(each, "finalbody", True) and each.lineno < frame.f_lineno <= (each.body[-1].end_lineno or 0)
-        for each in blocks
-    )
 
 
 def _to_request(call: RemoteCall) -> Request:

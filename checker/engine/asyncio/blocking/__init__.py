@@ -10,6 +10,6 @@ replies that it has had: `program` memoises that function, and presents it to th
 | `forks` | starts and ends guests |
 | `program` | the checker's side: the memoised requests, and the coroutine that serves them |
 | `guest`, `process` | the guest's side: any confined function, and one that has a state and services |
-| `plain_methods`, `loops` | the methods of a service that are a plain `def`, and which loops are finite |
+| `plain_methods` | lets other processes run at a method of a service that is a plain `def` |
 | `isolation`, `guest_loop` | what keeps a guest from the outside world, and its event loop for `asyncio.run` |
 """

@@ -6,7 +6,6 @@ can hit it. Any other may wait, call a server or hand out the service itself, so
 
 from __future__ import annotations
 
-import ast
 import inspect
 import sys
 from collections.abc import Callable, Sequence
@@ -16,17 +15,13 @@ from typing import Any, cast
 
 from checker.engine.asyncio.blocking.guest import current_guest
 from checker.engine.asyncio.snapshots import Unstorable, freeze
-from checker.frontend.bytecode import names_in
-from checker.frontend.owners import Owner, owner_of
-from checker.lang import source
+from checker.frontend.service_methods import only_uses_data, uses_service
 from checker.lang.hints import field_hints
-from checker.lang.processes import LOCAL_METHOD
 
 _OPERATORS = frozenset(
     f"__{name}__"
     for name in ["getitem", "setitem", "delitem", "contains", "len", "iter", "enter", "exit", "call"]
 )
-_WAITS = frozenset({"sleep", "step", "until"})
 
 
 def interleave_plain_methods(services: Sequence[type[Any]]) -> None:
@@ -41,55 +36,15 @@ def interleave_plain_methods(services: Sequence[type[Any]]) -> None:
                 continue
             if isinstance(member, property):
                 getter, setter = (
-                    _interleave(name, x, is_remote=False) if x and _uses_service(cls, x) else x
+                    _interleave(name, x, is_remote=False) if x and uses_service(cls, x) else x
                     for x in cast(Any, (member.fget, member.fset))
                 )
                 replacements.append((cls, name, property(getter, setter, member.fdel)))
-            elif _uses_service(cls, member):
-                is_remote = not has_services and _only_uses_data(cls, member, set())
+            elif uses_service(cls, member):
+                is_remote = not has_services and only_uses_data(cls, member, set())
                 replacements.append((cls, name, _interleave(name, member, is_remote=is_remote)))
     for replacement in replacements:
         setattr(*replacement)
-
-
-def _uses_service(cls: type[Any], method: Any) -> bool:
-    if not inspect.isfunction(method) or hasattr(method, LOCAL_METHOD):
-        return False
-    code = getattr(inspect.unwrap(method), "__code__", method.__code__)
-    is_own = owner_of(code.co_filename) in (Owner.USER, Owner.INSTALLED)
-    return is_own and (
-        _list_attributes(method) is None or not {*field_hints(cls), *dir(cls)}.isdisjoint(names_in(code))
-    )
-
-
-def _list_attributes(method: Callable[..., Any]) -> list[str] | None:
-    """Return what a method reads of `self`. None if that object may get anywhere else, or outlive the call."""
-    _, tree = source.function_node(method) or (None, None)
-    if (
-        tree is None
-        or not tree.args.args
-        or source.nodes_in(tree, ast.Yield)
-        or len(source.nodes_in(tree, ast.FunctionDef)) > 1
-    ):
-        return None
-    me = tree.args.args[0].arg
-    names = [
-        each.attr for each in source.nodes_in(tree, ast.Attribute) if getattr(each.value, "id", "") == me
-    ]
-    return names if len(names) == sum(each.id == me for each in source.nodes_in(tree, ast.Name)) else None
-
-
-def _only_uses_data(cls: type[Any], method: Any, seen: set[str]) -> bool:
-    if (
-        cls.__quorate_external__
-        or hasattr(method, LOCAL_METHOD)
-        or (names := _list_attributes(method)) is None
-    ):
-        return False
-    members = [inspect.getattr_static(cls, name, None) for name in names if name not in seen]
-    return _WAITS.isdisjoint(names_in(inspect.unwrap(method).__code__)) and all(
-        _only_uses_data(cls, each, {*seen, *names}) for each in members if inspect.isfunction(each)
-    )
 
 
 def _interleave(name: str, method: Callable[..., Any], *, is_remote: bool) -> Callable[..., Any]:

@@ -17,7 +17,6 @@ from checker.engine.asyncio.blocking.guest import Guest, current_guest, is_plumb
 from checker.engine.asyncio.blocking.messages import Channel, Kind, Message, RemoteCall
 from checker.engine.asyncio.blocking.plain_methods import interleave_plain_methods
 from checker.engine.asyncio.context import Context
-from checker.engine.asyncio.orders import SetHooks
 from checker.engine.asyncio.shared_state import RealState, Value, View
 from checker.engine.asyncio.snapshots import Path, Unstorable, freeze, thaw
 from checker.engine.asyncio.stacks import find_caller
@@ -32,6 +31,7 @@ from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement.barrier import paused
 from checker.frontend.display.show import show
 from checker.frontend.owners import Owner, owner_of, owner_of_class, owner_of_module
+from checker.frontend.process_orders import SetHooks
 from checker.frontend.user_code import MODULE
 from checker.lang import processes
 from checker.lang.errors import Location, SpecError

@@ -24,7 +24,6 @@ from attrs import define, field
 
 from checker.engine.asyncio.blocking import process
 from checker.engine.asyncio.blocking.forks import Template
-from checker.engine.asyncio.blocking.loops import is_progress
 from checker.engine.asyncio.blocking.messages import Channel, DeadlineError, Kind, Message, RemoteCall
 from checker.engine.asyncio.context import Context, is_in_package
 from checker.engine.asyncio.loop import Member, member
@@ -34,6 +33,7 @@ from checker.engine.asyncio.snapshots import Placeholder, freeze, thaw
 from checker.frontend.code_tracer import CodeTracer
 from checker.frontend.confinement.barrier import paused
 from checker.frontend.display.process_view import format_place
+from checker.frontend.enclosing_statements import is_in_finite_loop
 from checker.lang.errors import Location, SpecError
 from checker.lang.processes import is_always_true
 
@@ -68,7 +68,17 @@ class Point:
             each.message for each in self.list_history() if each.message.position == self.message.position
         ]
         requests = [each for each in same if each.kind is self.message.kind]
-        return sum(takewhile(bool, (is_progress(*pair) for pair in [*pairwise(requests)][::-1])))
+        return sum(takewhile(bool, (_is_progress(*pair) for pair in [*pairwise(requests)][::-1])))
+
+
+def _is_progress(earlier: Message, later: Message) -> bool:
+    """True if a finite loop has led from one request to another at the same position.
+
+    That loop is in the innermost call that both stacks share.
+    """
+    shared = [new for old, new in zip(earlier.stack, later.stack, strict=False) if old == new]
+    is_new = later.kind is Kind.CALL and earlier.subject.topic != later.subject.topic
+    return not shared or is_in_finite_loop(*shared[-1][:3], is_new=is_new)
 
 
 class Programs:

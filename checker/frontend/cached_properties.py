@@ -11,14 +11,14 @@ from checker.frontend.classes import user_classes
 from checker.frontend.declared import Declaration
 from checker.frontend.lint.functions import functions_of
 from checker.lang import source
+from checker.lang.errors import Location
 from checker.lang.node_class import BaseNode
 from checker.lang.plain import has_mutable_part, python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import RecordType
-from checker.result.diagnostics import Diagnostic, WarningCode
 
 
-def warn_of_cached_properties(declaration: Declaration) -> Iterator[Diagnostic]:
+def find_stale_caches(declaration: Declaration) -> Iterator[tuple[str, Location | None]]:
     """Yield a warning for each one that may read a field which changes. A running node forgets them after each step too."""
     for record in dict.fromkeys(
         part for part in all_parts(declaration.state) if isinstance(part, RecordType)
@@ -40,7 +40,7 @@ def warn_of_cached_properties(declaration: Declaration) -> Iterator[Diagnostic]:
                     f"the cached property `{name}` at {at} was computed anew in each step. Python keeps its first "
                     f"value, even after `{changing[0]}` has changed. Use @property, or store the value in a field."
                 )
-                yield Diagnostic(WarningCode.MODEL_LIMIT, text, at)
+                yield text, at
 
 
 def _list_assigned(declaration: Declaration) -> set[str]:

@@ -1,34 +1,25 @@
-"""Tells a loop of a blocking process that nears its end from one that polls.
+"""The statements around the line at which a process waits: loops that near their end, and blocks that clean up.
 
-This only decides how far a loop is followed, so a wrong answer hides nothing that the verdict does not report.
+Whether a loop is finite only decides how far it is followed, so a wrong answer hides nothing that the verdict does not report.
 """
 
 from __future__ import annotations
 
 import ast
 from functools import lru_cache
+from types import FrameType
 
-from checker.engine.asyncio.blocking.messages import Frame, Kind, Message
+from checker.frontend.owners import Owner, owner_of
 from checker.lang import source
 
 MAX_ATTEMPTS = 32
 """A loop over a longer `range` counts as polling if it can end early."""
 
 
-def is_progress(earlier: Message, later: Message) -> bool:
-    """True if a finite loop has led from one request to another at the same position.
-
-    That loop is in the innermost call that both stacks share.
-    """
-    shared = [new for old, new in zip(earlier.stack, later.stack, strict=False) if old == new]
-    is_new = later.kind is Kind.CALL and earlier.subject.topic != later.subject.topic
-    return not shared or _is_finite(shared[-1]._replace(serial=0), is_new=is_new)
-
-
 @lru_cache(maxsize=4096)
-def _is_finite(frame: Frame, *, is_new: bool) -> bool:
-    """True if all loops around a line seem to end. A request that `is_new` has other arguments than the last one."""
-    tree = source.module_tree(frame.file)
+def is_in_finite_loop(file: str, first_line: int, line: int, *, is_new: bool) -> bool:
+    """True if all loops around a line of a function seem to end. A request that `is_new` has other arguments than the last one."""
+    tree = source.module_tree(file)
     if tree is None:
         return False
 
@@ -40,9 +31,7 @@ def _is_finite(frame: Frame, *, is_new: bool) -> bool:
         return not has_exit or (is_new if length is None else length <= MAX_ATTEMPTS)
 
     loops = (x for x in source.nodes_in(tree, ast.stmt) if isinstance(x, ast.While | ast.For | ast.AsyncFor))
-    return all(
-        is_finite(x) for x in loops if frame.first_line <= x.lineno <= frame.line <= (x.end_lineno or 0)
-    )
+    return all(is_finite(x) for x in loops if first_line <= x.lineno <= line <= (x.end_lineno or 0))
 
 
 def _counts(loop: ast.While) -> bool:
@@ -74,3 +63,17 @@ def _measure(node: ast.expr, module: ast.Module) -> int | None:
                 None,
             )
     return None
+
+
+def has_cleanup(frame: FrameType) -> bool:
+    """True if a frame of the user's is inside a `with`, or a `try` with `finally`."""
+    node = source.code_node(frame.f_code) if owner_of(frame.f_code.co_filename) is Owner.USER else None
+    blocks = (
+        each
+        for each in (ast.walk(node) if node else ())
+        if isinstance(each, ast.Try | ast.With | ast.AsyncWith)
+    )
+    return any(
+        getattr(each, "finalbody", True) and each.lineno < frame.f_lineno <= (each.body[-1].end_lineno or 0)
+        for each in blocks
+    )
