@@ -456,7 +456,8 @@ class Adapter:
             self._guard.compare(function, lambda: run(Order(self._is_tied))[0], result)
         while script := order.advance():
             cause, orders = order.choices[len(script) - 1], max(runs + 1, order.estimate_orders())
-            if orders > BEFORE_COMPILING and error is None and self.memo.is_pure(function):
+            is_costly = orders > BEFORE_COMPILING and error is None
+            if is_costly and self.memo.is_pure(function, is_needed=orders > FEW):
                 break
             is_spent = function in self.undecided or self._long_runs[function] > MAX_RUNS
             if is_last := orders > (FEW if is_spent else MAX_ORDERS):

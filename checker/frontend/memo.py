@@ -45,6 +45,7 @@ class Memo:
     _calls: list[Calls] = Factory(list)
     _size: int = 0
     _runs: int = 0
+    _is_trusted: bool = True
 
     def add(self, function: Callable[..., Any]) -> Calls:
         """Start to record the calls of a function."""
@@ -64,15 +65,15 @@ class Memo:
         self._runs += runs
         is_due = calls.runs >= RUNS_BEFORE_COMPILING and self._runs >= RUNS_BEFORE_LOADING
         if is_due and calls.is_pure is None and self.shows_pure is not None:
-            calls.is_pure = self.shows_pure(calls.function)
+            calls.is_pure = self._is_trusted and self.shows_pure(calls.function)
 
-    def is_pure(self, function: Callable[..., Any]) -> bool:
-        """Ask the compiler at once. It remembers its answers."""
-        return self.shows_pure is not None and self.shows_pure(function)
+    def is_pure(self, function: Callable[..., Any], *, is_needed: bool) -> bool:
+        """Ask the compiler at once, which remembers its answers. One that is distrusted is asked only if that `is_needed`."""
+        return (self._is_trusted or is_needed) and self.shows_pure is not None and self.shows_pure(function)
 
     def distrust_compiler(self) -> None:
         """Guard every function from now on."""
-        self.shows_pure = lambda _: False
+        self._is_trusted = False
         for calls in self._calls:
             if calls.is_pure and calls.runs:
                 calls.is_pure = False

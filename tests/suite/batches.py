@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-FORKING = ("blocking", "engine/servers/")
+FORKING = ("blocking", "engine/servers/", "process_differences", "pull_requests")
 """A file with one of these in its path gets a process of its own, and not that of its folder."""
 
 

@@ -493,7 +493,7 @@ def test_a_full_memo_changes_no_count(monkeypatch):
 
 
 def test_the_reference_engine_keeps_every_guard(runs):
-    check(find("simple-paxos")(), engine="python", larger_bounds=False)
+    assert not check(find("simple-paxos")(), engine="python", larger_bounds=False).warnings
     assert {how for _, how in runs} == {"guarded"}
 
 
