@@ -129,17 +129,18 @@ class Context:
 
     def warn_of_order(self, at: Location) -> None:
         """Report that the order of a set has mattered, and that some orders were not tried."""
-        self.warn(
+        text = (
             f"{format_place(at)} depends on the order of a set: only two orders were explored. Use sorted(...), "
-            "any_order(...) or choose(...).",
-            at,
-            WarningCode.ORDER_DEPENDENT_CHOICE,
+            "any_order(...) or choose(...)."
         )
+        self.warnings[f"order {format_place(at)}"] = Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text, at)
 
     def warn_of_built_set(self, at: Location) -> None:
-        """Report that another order of a set outside the state has given another result."""
+        """Report that an order of a set that is only probed has given another result."""
         text = f"{format_place(at)} depends on the order of a set: the other orders are not explored. Use sorted(...) or any_order(...)."
-        self.warn(text, at, WarningCode.ORDER_DEPENDENT_CHOICE)
+        self.warnings.setdefault(
+            f"order {format_place(at)}", Diagnostic(WarningCode.ORDER_DEPENDENT_CHOICE, text, at)
+        )
 
     def watch_model(self) -> None:
         """Watch what the code reaches through `self` and `s`: the constants, and the attributes of classes."""

@@ -375,7 +375,7 @@ class ProcessStep:
             self.abort(refuse(f"this calls `{name}`", why, "Call it in a process.", "process/choose"))
 
     def arrange(self, members: list[Any]) -> list[Any]:
-        """Give a set its order in this step: ascending, or descending."""
+        """Give a set its order in this step: ascending, or descending. The other orders of a larger one are probed."""
         frame = find_user_frame(sys._getframe(1), or_package=True)
         if not self.may_choose or frame is None:
             return members
@@ -385,7 +385,7 @@ class ProcessStep:
         if self._reverses and len(members) > 2:
             self.order_site = locate(frame)
             self.context.has_sampled_order = True
-        return members[::-1] if self._reverses else members
+        return members[::-1] if self._reverses else members if len(members) < 3 else self.order_set(members)
 
     def order_set(self, members: list[T]) -> list[T]:
         """Give a set that the code has built its order. Further runs of the step put each member first, and reverse it."""

@@ -197,6 +197,11 @@ def test_what_cannot_differ_gets_no_warning(name, define, tmp_path):
     assert not codes(run(tmp_path, body, top=f"{TOP}\n{top}", nodes=2, define=define))
 
 
+def test_a_set_of_the_state_is_reported_if_only_a_middle_member_matters(tmp_path):
+    result = run(tmp_path, "s.n = int(next(iter(s.keys)) == 'b')", fields="keys: set[str] = {'a', 'b', 'c'}")
+    assert "order-dependent-choice" in codes(result)
+
+
 def test_a_tiny_timeout_can_pass_between_two_iterations(tmp_path):
     body = "async with asyncio.timeout(1e-9):\n    await asyncio.sleep(0)\n    await asyncio.sleep(0)"
     assert violated(run(tmp_path, body)) == ["no_process_fails"]

@@ -210,6 +210,8 @@ class Statement:
             for x in test.find_all(exp.Column)
             if x.find_ancestor(exp.Where, exp.Join)
         }
+        if any(map(_sets_from_many, tree.find_all(exp.Update))):
+            return True
         return any(not each.args.get("order") for each in queries) or any(
             type(each.parent) is not exp.Update
             and each.name.lower() in keys
@@ -336,6 +338,13 @@ def _list_fixed(query: Any) -> set[str]:
             if len(columns) == 1 and columns[0].parent is test and not test.find(exp.Any):
                 fixed.add(columns[0].name.lower())
     return fixed
+
+
+def _sets_from_many(update: Any) -> bool:
+    """True if an UPDATE takes a value from a list or a subquery that may have two rows for one target."""
+    used = {column.table for each in update.expressions for column in each.find_all(exp.Column)}
+    sources = (x for x in update.find_all(exp.Values, exp.Subquery, exp.CTE) if x.alias and x.alias in used)
+    return any(not x.find(exp.Limit, exp.Group, exp.AggFunc, exp.Distinct) for x in sources)
 
 
 def _is_unique(table: Any, columns: set[str], keys: Keys) -> bool:

@@ -333,6 +333,7 @@ LIMITS = {
     "UNORDERED": (
         ["SELECT k FROM cell", "SELECT k FROM cell LIMIT 1", "SELECT DISTINCT ON (v) k FROM cell",
          "SELECT max(k || n) FROM (SELECT k, row_number() OVER () n FROM cell) _", "UPDATE parent SET id = 1 + v FROM cell",
+         "UPDATE parent SET id = s.n FROM (VALUES (1), (1)) s (n)",
          "DELETE FROM cell WHERE k = (SELECT k FROM cell LIMIT 1)"],
         ["UPDATE parent SET id = 1 + v FROM cell WHERE k = 'x'", "SELECT k FROM cell ORDER BY k LIMIT 1", f"{X} LIMIT 21", "SELECT 1 FROM cell LIMIT 1", "SELECT v FROM cell",
          *transact("DECLARE c CURSOR FOR SELECT k FROM cell ORDER BY k", "FETCH ALL FROM c")],
