@@ -146,10 +146,12 @@ def _insert_hooks(tree: ast.Module) -> None:
     own = {node.name for node in nodes if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)}
     aliases = {node.asname: node.name for node in nodes if isinstance(node, ast.alias)}
 
+    top_level = {getattr(node, "name", "") for node in tree.body}
+
     def name_reader(callee: ast.expr) -> str:
         """A function of the user's own must get the set itself, which it may change."""
         match callee:
-            case ast.Name(name) if name not in {getattr(node, "name", "") for node in tree.body}:
+            case ast.Name(name) if name not in top_level:
                 return aliases.get(name, name)
             case ast.Attribute(ast.Name(module), name) if aliases.get(module, module) in _MODULES:
                 return name

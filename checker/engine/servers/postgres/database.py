@@ -299,12 +299,11 @@ class Database:
         """True if a statement has another effect when the rows that it sorts or aggregates arrive in other orders."""
         request = event.action
         assert isinstance(request, Request)
-        statement, random = (
-            read_statement(read_sql(request.messages)),
-            self.states[version].contents.list_random_columns(),
-        )
-        reads_tables = not statement.words.isdisjoint({*self.tables.keys, *self.tables.opaque})
-        if not reads_tables or not statement.may_have_ties(self.tables.keys, random):
+        statement = read_statement(read_sql(request.messages))
+        if statement.words.isdisjoint({*self.tables.keys, *self.tables.opaque}):
+            return False
+        random = self.states[version].contents.list_random_columns()
+        if not statement.may_have_ties(self.tables.keys, random):
             return False
 
         def compute(key: str) -> tuple[bytes, tuple[str, ...]] | None:
