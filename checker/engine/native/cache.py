@@ -18,6 +18,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
+from functools import lru_cache
 from pathlib import Path
 
 from attrs import frozen
@@ -233,6 +234,7 @@ def _key(text: str, compiler: Compiler, include: Path) -> str:
     return _digest((_strip_comments(text), compiler.identity, *compiler.flags), include)
 
 
+@lru_cache(maxsize=4)  # one build asks for its keys several times
 def _strip_comments(text: str) -> str:
     """Remove the comments from C source. Only they contain the spec's docstrings and line numbers."""
     return _LITERAL_OR_COMMENT.sub(lambda match: match[1] or " ", text)

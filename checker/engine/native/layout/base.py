@@ -62,15 +62,21 @@ class BaseLayouts(ABC):
 
     def __init__(self, program: Program | None = None, types: Iterable[FiniteType] = ()) -> None:
         state_types = (program.state,) if program else tuple(types)
-        mentioned = tuple(dict.fromkeys([*types, *(_walk_types(program) if program else ())]))
-        self.shapes = Shapes(state_types)
         nodes = tuple(_walk_expressions(program)) if program else ()
+        declared = _list_declared_types(program) if program else ()
+        mentioned = tuple(dict.fromkeys([*types, *declared, *(node.type for node in nodes)]))
+        self.shapes = Shapes(state_types)
         evaluator = Evaluator(without_running_mutant(program)) if program else None
         self.limits = Capacities(self.shapes, mentioned, nodes, evaluator)
         self.widths = Widths(self.shapes, self.limits)
         self.names = names.GlobalNames(letters=program is not None and program.marks is not None)
         self._defined: dict[Any, Definition] = {}
         self._tags: dict[FiniteType, int] = {}
+        # A table of values asks for these once for each part of each value.
+        self._type_names: dict[FiniteType, str] = {}
+        self._labels: dict[FiniteType, str] = {}
+        self._tag_names: dict[FiniteType, str] = {}
+        self._literals: dict[tuple[FiniteType, int], tuple[str, Any]] = {}  # keeps each value, and so its id
         if program:
             self.names.claim(("type", self.shape(program.state)), "State")
         self._number_tags(mentioned)
@@ -95,12 +101,14 @@ class BaseLayouts(ABC):
 
     def name(self, type_: FiniteType) -> str:
         """Return the C type for a local variable or parameter, defining the type on first use."""
+        if (name := self._type_names.get(type_)) is not None:
+            return name
         representation = self.representation(type_)
         if representation in BUILT_IN:
             return BUILT_IN[representation]
-        return self._define(
-            ("type", self.shape(type_)), lambda: self._generate_type(representation, type_)
-        ).name
+        key = "type", self.shape(type_)
+        self._type_names[type_] = self._define(key, lambda: self._generate_type(representation, type_)).name
+        return self._type_names[type_]
 
     def storage(self, type_: FiniteType) -> str:
         """Return the C type for a struct field or array item, where integers may be narrower than 64 bits."""
@@ -108,11 +116,14 @@ class BaseLayouts(ABC):
 
     def label(self, type_: FiniteType) -> str:
         """Return a type's name for use in C identifiers. Types with the same C type share this name."""
+        if (label := self._labels.get(type_)) is not None:
+            return label
         shape = self.shape(type_)
         preferred = LABELS[type(shape)](self, shape)
         if len(preferred) > 48:
             preferred = preferred[:40].rstrip("_") + "_etc"
-        return self.names.name(("type", shape), preferred)
+        self._labels[type_] = self.names.name(("type", shape), preferred)
+        return self._labels[type_]
 
     def function_name(self, operation: str, type_: FiniteType) -> str:
         """Return the name of the C function that implements an operation on a type."""
@@ -141,9 +152,11 @@ class BaseLayouts(ABC):
 
     def tag(self, option: FiniteType) -> str:
         """Return the C constant that the `tag` field of a union has when it holds this option."""
+        if (name := self._tag_names.get(option)) is not None:
+            return name
         shape = self.shape(option)
         self._number_tags([UnionType((option,))])
-        name = f"TAG_{names.to_snake_case(self.label(option)).upper()}"
+        name = self._tag_names[option] = f"TAG_{names.to_snake_case(self.label(option)).upper()}"
         self._define(("tag", shape), lambda: Definition(name, f"enum {{ {name} = {self._tags[shape]} }};\n"))
         return name
 
@@ -283,14 +296,13 @@ def _walk_expressions(program: Program) -> Iterator[Expr]:
         yield from iter_subexpressions(body)
 
 
-def _walk_types(program: Program) -> Iterator[FiniteType]:
-    """Yield every type that occurs in a program."""
+def _list_declared_types(program: Program) -> Iterator[FiniteType]:
+    """Yield the types of a program's state, constants and parameters."""
     yield program.state
     yield from (type_ for _, type_, _ in program.constants)
     yield from (p.type for function in program.functions for p in function.parameters)
     choices: list[Choice] = [c for t in (*program.initial, *program.actions) for c in t.choices]
     yield from (choice.type for choice in choices)
-    yield from (node.type for node in _walk_expressions(program))
 
 
 def _union_label(layouts: BaseLayouts, type_: UnionType) -> str:

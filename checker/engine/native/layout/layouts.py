@@ -41,7 +41,11 @@ class Layouts(BaseLayouts):
 
     def literal(self, type_: FiniteType, value: Any) -> str:
         """Format a value as a C constant: an expression for a scalar, a braced initialiser for an aggregate."""
-        return literals.format_literal(self, type_, value)
+        # The values of a table share their parts. Equality would confuse True with 1, so the key is the identity.
+        key = type_, id(value)
+        if (known := self._literals.get(key)) is None:
+            known = self._literals[key] = literals.format_literal(self, type_, value), value
+        return known[0]
 
     def _find_handler(self, operation: str, representation: str) -> Callable[..., Definition] | None:
         return OPERATIONS.get((operation, representation)) or OPERATIONS.get((operation, "any"))

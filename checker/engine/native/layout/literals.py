@@ -44,16 +44,12 @@ def _codes(layouts: BaseLayouts, type_: UnionType, value: Any) -> str:
 def _union(layouts: BaseLayouts, type_: UnionType, value: Any) -> str:
     option = canonical_options(type_)[option_index(type_, value)]
     tag, member = f".tag = {layouts.tag(option)}", payload_member(layouts, option)
-    return (
-        f"{{ {tag} }}"
-        if member is None
-        else f"{{ {tag}, .{member} = {format_literal(layouts, option, value)} }}"
-    )
+    return f"{{ {tag} }}" if member is None else f"{{ {tag}, .{member} = {layouts.literal(option, value)} }}"
 
 
 def _record(layouts: BaseLayouts, type_: RecordType, value: Any) -> str:
     fields = [
-        f".{layouts.field(type_, name)} = {format_literal(layouts, inner, getattr(value, name))}"
+        f".{layouts.field(type_, name)} = {layouts.literal(inner, getattr(value, name))}"
         for name, inner in type_.fields
     ]
     return _braces(fields)
@@ -65,13 +61,13 @@ def _braces(items: list[str]) -> str:
 
 def _tuple(layouts: BaseLayouts, type_: Any, value: Any) -> str:
     members = zip(struct_members(layouts, type_), value, strict=True)
-    return _braces([format_literal(layouts, inner, item) for (_, inner), item in members])
+    return _braces([layouts.literal(inner, item) for (_, inner), item in members])
 
 
 def _items(layouts: BaseLayouts, type_: Any, value: Any) -> str:
     ordered = value if isinstance(value, tuple) else sort_canonically(type_.item, value)
     _check_capacity(layouts, type_, len(ordered))
-    items = [format_literal(layouts, type_.item, item) for item in ordered]
+    items = [layouts.literal(type_.item, item) for item in ordered]
     return f"{{ .length = {len(items)}, .item = {_braces(items)} }}" if items else "{ .length = 0 }"
 
 
@@ -105,14 +101,14 @@ def format_word(value: int) -> str:
 
 
 def _map(layouts: BaseLayouts, type_: Any, value: Any) -> str:
-    items = [format_literal(layouts, type_.value, value[key]) for key in universe(type_.key)]
+    items = [layouts.literal(type_.value, value[key]) for key in universe(type_.key)]
     return f"{{ .at = {_braces(items)} }}"
 
 
 def _bag(layouts: BaseLayouts, type_: Any, value: Any) -> str:
     entries = [(item, value[item]) for item in sort_canonically(type_.item, value)]
     _check_capacity(layouts, type_, len(entries))
-    initialisers = [f"{{ {format_literal(layouts, type_.item, item)}, {count} }}" for item, count in entries]
+    initialisers = [f"{{ {layouts.literal(type_.item, item)}, {count} }}" for item, count in entries]
     return (
         f"{{ .length = {len(initialisers)}, .entry = {_braces(initialisers)} }}"
         if initialisers

@@ -81,6 +81,7 @@ def runtime_identifiers(*, letters: bool = False) -> frozenset[str]:
     return frozenset(identifiers)
 
 
+@cache
 def to_identifier(name: str) -> str:
     """Convert a name to a valid C identifier that is not reserved."""
     sanitised = re.sub(r"\W", "_", name, flags=re.ASCII)
@@ -97,6 +98,7 @@ def enum_constant_name(name: str, member: str) -> str:
     return f"{c_name}_" if taken else c_name
 
 
+@cache
 def to_snake_case(name: str) -> str:
     """Convert a name to snake case: RequestVote becomes request_vote, and RM becomes rm."""
     return re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name).lower()

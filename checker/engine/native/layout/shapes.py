@@ -228,6 +228,7 @@ _REPRESENTATIONS: dict[type[Any], str] = {
 }
 
 
+@cache
 def _is_codes(type_: UnionType) -> bool:
     if not all(isinstance(option, ATOMIC_TYPES) for option in type_.options):
         return False

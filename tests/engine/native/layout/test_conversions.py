@@ -289,3 +289,17 @@ def test_definitions_come_once_and_on_demand() -> None:
     assert not layouts.can_escape("add", SetType(NODES))
     with pytest.raises(InternalError):
         layouts.operation("add", PAIR)
+
+
+def test_equal_constants_of_different_options_are_formatted_differently() -> None:
+    """Literals are cached, and `(True,) == (1,)`."""
+    kind = TupleType((UnionType((BoolType(), SMALL)),))
+    layouts = Layouts(types=[kind])
+    assert layouts.literal(kind, (True,)) != layouts.literal(kind, (1,))
+
+
+def test_cached_literals_survive_the_reuse_of_addresses() -> None:
+    """Each tuple is garbage before the next one is made."""
+    kind = TupleType((SMALL,))
+    layouts = Layouts(types=[kind])
+    assert [layouts.literal(kind, (n,)) for n in range(3)] == ["{ 0 }", "{ 1 }", "{ 2 }"]
