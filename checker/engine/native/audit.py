@@ -101,31 +101,36 @@ class Audit:
             raise self._mismatch_error(
                 state, "its packed form", "the original encoding", "a different encoding"
             )
-        successors = self._compare_transitions(state, words)
+        successors, transitions = self._compare_transitions(state, words)
         self._compare_predicates(state, words)
         self._compare_steps(state, words, successors)
         if self._symmetry is not None:
-            self._symmetry.expanded(state)
+            self._symmetry.expanded(state, transitions)
 
-    def _compare_transitions(self, state: State, words: Words) -> set[Words]:
-        """Compare the transitions from a state, and return its in-bounds successors."""
+    def _compare_transitions(
+        self, state: State, words: Words
+    ) -> tuple[set[Words], list[tuple[int, State]] | None]:
+        """Compare the transitions from a state.
+
+        Return its in-bounds successors, and its transitions in CPython, or None if an action escaped and was not run.
+        """
         host = self._host
         listed = host.library.successors(words)
         escaped = {transition.action for transition in listed if transition.bound < 0}
         native = Counter(
             (t.action, t.bound, _comparable_words(t.bound, t.words, host)) for t in listed if t.bound >= 0
         )
-        python = Counter(
-            (action, bound, successor)
-            for action in range(len(host.system.action_names))
-            if action not in escaped
-            for bound, successor in host.transitions(words, action)
-        )
+        python: Counter[tuple[int, int, Words]] = Counter()
+        transitions = []
+        for action in range(len(host.system.action_names)):
+            for arguments, successor in () if action in escaped else host.system.transitions(action, state):
+                python[action, *host.classify_successor(successor, state, action, arguments)] += 1
+                transitions.append((action, successor))
         if native != python:
             mismatches = [*(native - python), *(python - native)]
             name = host.system.action_names[mismatches[0][0]]
             raise self._mismatch_error(state, f"the steps by `{name}`", native - python, python - native)
-        return {successor for _, bound, successor in native if bound == 0}
+        return {successor for _, bound, successor in native if bound == 0}, None if escaped else transitions
 
     def _compare_predicates(self, state: State, words: Words) -> None:
         library = self._host.library
@@ -141,12 +146,13 @@ class Audit:
 
     def _compare_steps(self, state: State, words: Words, successors: set[Words]) -> None:
         host = self._host
+        decoded = {each: host.codec.decode(each) for each in successors - {words} if host.predicates.steps}
         for number, predicate in host.predicates.steps:
-            for successor in successors - {words}:
+            for successor, after in decoded.items():
                 native = host.library.evaluate(Kind.STEP, number, words, successor)
-                python = predicate.holds(state, host.codec.decode(successor))
+                python = predicate.holds(state, after)
                 if native is not None and native != python:
-                    what = f"`{predicate.name}` of the step to {host.codec.decode(successor)!r}"
+                    what = f"`{predicate.name}` of the step to {after!r}"
                     raise self._mismatch_error(state, what, native, python)
 
     def _mismatch_error(self, state: State, what: str, native: object, python: object) -> Mismatch:

@@ -113,12 +113,13 @@ class SymmetryValidator:
 
     def _find_violation(self, state: State, permutation: Permutation) -> _Violation | None:
         """Return the first violation of symmetry for a state and a permutation, or None."""
+        moved = self._orbits.moved(state, permutation)
         for find_violations in (
             self._predicate_violations,
             self._transition_violations,
             self._step_violations,
         ):
-            for violation in find_violations(state, self._orbits.moved(state, permutation), permutation):
+            for violation in find_violations(state, moved, permutation):
                 return violation
         return None
 

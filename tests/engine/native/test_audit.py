@@ -16,6 +16,7 @@ from checker.engine.declare import declare
 from checker.engine.native.audit import Audit
 from checker.engine.native.compiled_model import compiled
 from checker.engine.native.host import Host, Predicates
+from checker.engine.native.library import Library
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.search.system import Predicate
 from checker.lang.errors import InternalError
@@ -56,3 +57,31 @@ def test_a_predicate_on_which_they_differ_is_found() -> None:
 
     with pytest.raises(InternalError, match="disagree on `consistency`"):
         audit(TwoPhaseCommit(), TwoPhaseCommit(), lie).check_next()
+
+
+class Recorder:
+    """Stands for the validation of symmetry, and records what the audit hands to it."""
+
+    def __init__(self) -> None:
+        self.calls: list[tuple[Any, Any]] = []
+
+    def expanded(self, state: Any, transitions: Any = None) -> None:
+        self.calls.append((state, transitions))
+
+
+@pytest.mark.parametrize("escapes", [False, True])
+def test_symmetry_is_validated_with_all_transitions_or_computes_its_own(
+    escapes: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """The audit does not run an action that escapes, and a partial list would look like an asymmetry."""
+    auditor, recorder = audit(TwoPhaseCommit(), TwoPhaseCommit()), Recorder()
+    monkeypatch.setattr(auditor, "_symmetry", recorder)
+    if escapes:
+        successors = Library.successors
+        monkeypatch.setattr(
+            Library, "successors", lambda *given: [evolve(each, bound=-1) for each in successors(*given)]
+        )
+    auditor.check_next()
+    [(state, transitions)] = recorder.calls
+    system = ReferenceSystem(declare(TwoPhaseCommit()))
+    assert transitions == (None if escapes else [(action, to) for action, _, to in system.successors(state)])
