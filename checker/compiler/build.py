@@ -47,6 +47,7 @@ from checker.compiler.ir.nodes import (
     Put,
     Quantifier,
     Range,
+    SetOperation,
     Stuck,
     Where,
 )
@@ -54,6 +55,7 @@ from checker.compiler.ir.typing import (
     close_map_type,
     is_open,
     is_subtype,
+    is_unbounded,
     join,
     option_for,
     options,
@@ -313,6 +315,13 @@ def _items(value: Expr, type_: FiniteType) -> Expr:
     return evolve(node, items=tuple(coerce(item, type_.item) for item in node.items), type=type_)
 
 
+def _set_operation(value: Expr, type_: FiniteType) -> Expr:
+    node = typing.cast(SetOperation, value)
+    if node.operator != "|":  # the operands may have members that the result lacks
+        return Coerce(value, type=type_, at=value.at)
+    return evolve(node, left=coerce(node.left, type_), right=coerce(node.right, type_), type=type_)
+
+
 def _record(value: Expr, type_: FiniteType) -> Expr:
     node = typing.cast(MakeRecord, value)
     assert isinstance(type_, RecordType)
@@ -343,6 +352,7 @@ _COERCIONS: dict[type[object], Coercion] = {
     MakeTuple: _as_option(_tuple),
     MakeSeq: _as_option(_items),
     MakeSet: _as_option(_items),
+    SetOperation: _as_option(_set_operation),
     MakeRecord: _as_option(_record),
     Comprehension: _as_option(_comprehension),
     MapComprehension: _as_option(_map_comprehension),
@@ -368,7 +378,7 @@ def _misfit(type_: FiniteType, at: Location | None) -> Expr:
 
 
 def _changes_values(source: FiniteType, target: FiniteType) -> bool:
-    """True if a subtype needs more than a `Coerce`, because the frozen form of a string or dict depends on its type."""
+    """True if a subtype needs more than a `Coerce`, because the frozen form of a string or map depends on its type."""
     if source is target or same_type(source, target):
         return False
     if isinstance(source, UnionType) or isinstance(target, UnionType):
@@ -376,7 +386,7 @@ def _changes_values(source: FiniteType, target: FiniteType) -> bool:
     if (
         isinstance(source, MapType)
         and isinstance(target, MapType)
-        and target.mutable
+        and (target.mutable or not (is_unbounded(source.key) or is_unbounded(target.key)))
         and source.key != target.key
     ):
         return True

@@ -46,6 +46,7 @@ from checker.compiler.ir.nodes import (
     With,
 )
 from checker.compiler.ir.scopes import item_type_of
+from checker.compiler.ir.typing import covers
 from checker.compiler.scope import Scope
 from checker.compiler.sources import MISSING
 from checker.compiler.targets import as_sequence, as_tuple, destructure
@@ -365,6 +366,6 @@ def collect(
 
 def apply_hint(value: Expr, hint: FiniteType | None) -> Expr:
     """Coerce a value to the type that its context suggests, if it fits and keeps its Python class."""
-    if hint is None or find_mismatch(value.type, hint) is not None:
+    if hint is None or not covers(hint, value.type) or find_mismatch(value.type, hint) is not None:
         return value
     return build.try_coerce(value, hint) or value

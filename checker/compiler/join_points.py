@@ -27,7 +27,7 @@ from checker.compiler.ir.nodes import INT, Call, Expr, Item, Literal, Local
 from checker.compiler.ir.program import Function, Variable
 from checker.compiler.ir.scopes import free_variables
 from checker.compiler.ir.traversal import iter_subexpressions
-from checker.compiler.ir.typing import is_subtype
+from checker.compiler.ir.typing import covers
 from checker.compiler.scope import Binding, Scope, Self, rename_path
 from checker.lang.errors import InternalError
 from checker.lang.types import FiniteType, IntType, TupleType
@@ -283,6 +283,6 @@ def _variables_in_keys(scope: Scope) -> list[Local]:
 
 def _accepts(function: Function, values: dict[str, Expr]) -> bool:
     return all(
-        is_subtype(value.type, parameter.type) and find_mismatch(value.type, parameter.type) is None
+        covers(parameter.type, value.type) and find_mismatch(value.type, parameter.type) is None
         for parameter, value in zip(function.parameters, values.values(), strict=False)
     )

@@ -38,12 +38,13 @@ from checker.compiler.ir.nodes import (
     For,
     Literal,
     Local,
+    MakeSet,
     MakeTuple,
     Range,
     SetOperation,
     Where,
 )
-from checker.compiler.ir.typing import is_string, is_subtype
+from checker.compiler.ir.typing import covers, is_string, is_subtype
 from checker.compiler.scope import Scope
 from checker.compiler.targets import as_sequence, as_tuple
 from checker.lang.errors import MANUAL
@@ -160,7 +161,13 @@ def build_set_operation(ctx: Context, symbol: Any, left: Expr, right: Expr, node
     """Build a set operation. An intersection or difference keeps the type of the left operand."""
     check_comparable(left.type, right.type, ctx.at(node))
     if symbol in ("-", "&"):
-        if is_subtype(right.type, left.type):
+        fits = (
+            left.type.fault(right.value) is None
+            if isinstance(right, Literal)
+            else covers(left.type, right.type)
+        )
+        is_removal = symbol == "-" and isinstance(right, MakeSet)  # its members are never stored
+        if is_subtype(right.type, left.type) and (fits or is_removal):
             return SetOperation(symbol, left, build.coerce(right, left.type), type=left.type, at=ctx.at(node))
         return ctx.share(right, "others", lambda reference: _filter_set(ctx, symbol, left, reference, node))
     first, second = unify_operands(ctx, left, right, node)

@@ -1,6 +1,7 @@
 """Subtyping and least upper bounds for IR types.
 
-Bounds on integers, lengths and sizes are ignored here, because they are not enforced inside an expression.
+Subtyping ignores bounds on integers, lengths and sizes, because they are not enforced inside an expression. A join
+respects the ranges of integers: they decide how generated code stores a value, and one outside them escapes to CPython.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from attrs import evolve
 
 from checker.compiler.ir.nodes import INT
 from checker.lang.plain import is_partial, is_text, python_class, text_class
+from checker.lang.type_parts import direct_parts
 from checker.lang.types import (
     BagType,
     EnumType,
@@ -72,6 +74,29 @@ def is_subtype(source: FiniteType, target: FiniteType) -> bool:
             return False
 
 
+def covers(target: FiniteType, source: FiniteType) -> bool:
+    """True if `source` is a subtype of `target`, and none of its integers has a smaller range there."""
+    return is_subtype(source, target) and not _is_narrower(target, source)
+
+
+def _is_narrower(target: FiniteType, source: FiniteType) -> bool:
+    match source, target:
+        case _ if source is target:
+            return False
+        case (UnionType(), _) | (_, UnionType()):
+            return any(_is_narrower(option_for(old, target) or old, old) for old in options(source))
+        case IntType(low=a, high=b), IntType(low=c, high=d):
+            return (c is not None and (a is None or a < c)) or (d is not None and (b is None or b > d))
+        case MapType(), MapType() if source.key != target.key and not (
+            is_partial(source) and is_partial(target)
+        ):
+            return False  # a total map cannot get more keys
+        case TupleType(items=items), SeqType(item=item):
+            return any(_is_narrower(item, old) for old in items)
+        case _:
+            return any(map(_is_narrower, direct_parts(target), direct_parts(source)))
+
+
 def option_for(type_: FiniteType, target: FiniteType) -> FiniteType | None:
     """Return the member type of `target` that a non-union type coerces to, preferring an exact match, or None."""
     candidates = options(target)
@@ -85,9 +110,9 @@ def join(left: FiniteType, right: FiniteType) -> FiniteType:
         return left
     if isinstance(left, IntType) and isinstance(right, IntType):
         return INT
-    if is_subtype(left, right):
+    if covers(right, left):
         return right
-    if is_subtype(right, left):
+    if covers(left, right):
         return left
     match left, right:
         case EnumType(), EnumType() if is_text(left) and is_text(right):
