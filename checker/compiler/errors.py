@@ -39,6 +39,13 @@ class ChangesCaller(Signal):
         self.at = at
 
 
+class Undecided(Signal):
+    """An assignment must be compiled once for each outcome of `test`, which says if two places are the same."""
+
+    def __init__(self, test: Expr) -> None:
+        self.test = test
+
+
 class Unreachable(Signal):
     """A statement needs a value that cannot exist, so it is stuck."""
 

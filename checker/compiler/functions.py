@@ -476,7 +476,12 @@ def _compile_body(ctx: Context, scope: Scope, at: Location | None) -> Expr:
     while True:
         try:
             result = compile_block(ctx, ctx.source.node.body, scope, flow)
-            break
+            is_aliased = any(error.problem.code == "subset/aliasing" for error in ctx.errors)
+            if not is_aliased or scope.heap.compares_keys:
+                break
+            # Only now, because each comparison duplicates the code that follows it.
+            scope = evolve(scope, heap=evolve(scope.heap, compares_keys=True))
+            raise Restart
         except Restart:
             ctx.errors.clear()
             ctx.changed_cells.clear()

@@ -137,7 +137,8 @@ class Heap:
     """The sharing between places at one point in a function.
 
     `borrowed` cells belong to the caller, so the function cannot change them. `unordered` are the cells that
-    existed before the innermost enclosing loop over a set began.
+    existed before the innermost enclosing loop over a set began. With `compares_keys`, an assignment branches on whether
+    it replaces an object that a variable refers to.
     """
 
     shared: frozenset[Pair] = frozenset()
@@ -145,6 +146,7 @@ class Heap:
     borrowed: frozenset[str] = frozenset()
     locks: tuple[Lock, ...] = ()
     unordered: frozenset[str] = frozenset()
+    compares_keys: bool = False
 
     def with_pairs(self, pairs: Iterable[Pair]) -> Heap:
         """Return the heap with more pairs. Each is stored in both directions."""

@@ -18,7 +18,7 @@ from checker.compiler.conditions import Condition, compile_condition
 from checker.compiler.context import RESULT, Context
 from checker.compiler.control_flow import assigned_names, used_names
 from checker.compiler.edits import Edit
-from checker.compiler.errors import subset_error
+from checker.compiler.errors import Undecided, subset_error
 from checker.compiler.flavours import DICT, changeable_classes, flavour, require_flavour
 from checker.compiler.heap import Source
 from checker.compiler.ir.nodes import Expr, MakeTuple, Stuck
@@ -95,10 +95,9 @@ def compile_assignment(
     ctx: Context, target: ast.expr, node: ast.expr, type_: FiniteType | None, scope: Scope, flow: Flow
 ) -> Expr:
     """Compile the assignment of an expression to a target, and its continuation."""
-    edit = Edit(ctx, scope, target, flow.live)
     if isinstance(target, ast.Attribute | ast.Subscript):
-        assign_part(edit, target, node)
-        return edit.finish(flow.rest)
+        return _assign_part(ctx, target, node, scope, flow, [])
+    edit = Edit(ctx, scope, target, flow.live)
     if isinstance(target, ast.Name) and isinstance(node, ast.Lambda):
         return flow.rest(scope.commit_walrus().bind(target.id, _make_closure(ctx, node)))
     value = ctx.expr(node, scope, type_)
@@ -129,6 +128,28 @@ def compile_assignment(
     else:
         statements = _unpacking(edit, target, edit.keep(edit.evaluate(node, value, "parts")))
     return edit.finish(lambda scope: flow.then(ctx, statements, scope.commit_walrus()))
+
+
+def _assign_part(
+    ctx: Context,
+    target: ast.Attribute | ast.Subscript,
+    node: ast.expr,
+    scope: Scope,
+    flow: Flow,
+    outcomes: list[bool],
+) -> Expr:
+    """Compile an assignment to a field or item, with a branch for each variable that may refer to the old value."""
+    edit = Edit(ctx, scope, target, flow.live)
+    edit.outcomes = list(outcomes) if scope.heap.compares_keys else None
+    try:
+        assign_part(edit, target, node)
+    except Undecided as request:
+        same, apart = (
+            _assign_part(ctx, target, node, scope, flow, [*outcomes, each]) for each in (True, False)
+        )
+        branch = build.conditional(request.test, same, apart, edit.at)
+        return edit.finish(lambda _: branch)
+    return edit.finish(flow.rest)
 
 
 def _has_star(*displays: ast.Tuple | ast.List) -> bool:

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from checker.api import check
+from checker.api import check, prove
 from checker.compiler.compile_model import ModelCompiler, compile_model
 from checker.compiler.interpreter.stuck import Stuck
 from checker.compiler.ir.passes.pipeline import optimise
@@ -112,6 +112,16 @@ EXACT = [
     "i, e = 0, {0: 1, 2: 5}\ne[i] += (i := 2)\ns.d = e",
     "s.m = Slotted(s.n).v",
     "e = {k: copy.deepcopy(n) for k, n in s.nodes.items()}\ne[1].log.clear()\ns.m = len(e[1].log)",
+    # a variable for one item, beside an assignment to an item that may be the same
+    "a = s.queue[0]\ns.queue[s.n % 2] = Node(a.v + 1)\na.v += 5\ns.m = a.v",
+    "a = s.queue[-1]\ns.queue[s.n % 2 - 2] = Node(7)\na.v += 5\ns.m = a.v",
+    "a = s.queue[s.n - 2]\ns.queue[-1] = Node(7)\na.log.append(1)\ns.m = len(a.log)",
+    "a = s.queue[0]\ns.queue[s.n % 2] = Node(7)\ns.queue[0].v += 5\ns.m = a.v",
+    "l = [Node(1), None, Node(2)]\na = l[2]\nl[-s.n] = None\na.v += 5\ns.m = sum(n.v for n in l if n)",
+    "a, b = s.nodes[s.n % 2 + 1], s.nodes[1]\ns.nodes[1] = Node()\nb.v = 9\ns.m = a.v",
+    "a = s.nodes.get(s.n)\ns.nodes[3 - s.m] = Node(7)\nif a:\n    a.v += 5\n    s.m = a.v",
+    "log = s.nodes[1].log\ns.nodes[s.n % 2 + 1].log = [4]\nlog.append(3)\ns.m = len(log)",
+    "for i in range(len(s.queue)):\n    a = s.queue[i]\n    s.queue[s.n % 2] = Node(7)\n    a.v += 1",
     # a deep copy of a field gets entries that the field never has
     "e = copy.deepcopy(s.d)\ne['k'] = None\ns.m = len(e)",
     "e = copy.deepcopy(s.d)\ne.update({'k': None})\ns.m = len(e)",
@@ -155,7 +165,8 @@ NOT_EXACT = {
     "s.m = max([(1, s.a), (1, s.b), (2, s.a)])[0]": "raises",
     # a removed object that another variable may refer to
     "a = s.queue[-1]\nb = s.queue.pop()\nb.v = 9\ns.m = a.v": "aliasing",
-    "a, b = s.nodes[s.n + 1], s.nodes[1]\ns.nodes[1] = Node()\nb.v = 9\ns.m = a.v": "aliasing",
+    "a, b = s.nodes[s.n + 1], s.nodes[1]\ndel s.nodes[1]\nb.v = 9\ns.m = a.v": "aliasing",
+    "a = s.queue[0]\ns.queue[s.n + 1] = a\na.v = 9": "aliasing",
     # code that runs during a loop or a change, and reads what it changes
     "for x in (y for y in s.xs if y >= s.n):\n    s.n += 1": "mutable",
     "def ok(y):\n    return y >= s.n\nfor x in filter(ok, s.xs):\n    s.n += 1": "mutable",
@@ -212,6 +223,50 @@ def test_the_native_engine_agrees(tmp_path: Path) -> None:
         python.verdict,
         python.states,
     )
+
+
+PAGES = """
+from dataclasses import dataclass
+from typing import Annotated
+from quorate import *
+
+Index = Annotated[int, Between({low}, 1)]
+
+@dataclass
+class Page:
+    keys: Annotated[int, Between(0, 2)]
+
+class State(Shared):
+    pages: {field}
+
+@frozen
+class Pages(Model[State]):
+    @action
+    def clear(self, s: State, i: Index, j: Index) -> None:
+        if {guard}:
+            page = s.pages[i]
+            s.pages[j] = Page(0)
+            page.keys = 2
+
+    @always
+    def one_is_full(self, s: State) -> bool:
+        return len(s.pages) == 2 and (s.pages[0].keys == 2 or s.pages[1].keys == 2)
+"""
+LIST = "Annotated[list[Page], MaxLen(2)] = [Page(2), Page(0)]"
+DICT = "dict[Index, Page] = {0: Page(2), 1: Page(0)}"
+
+
+@pytest.mark.parametrize(
+    ("field", "low", "guard", "exit_code"),
+    [(LIST, -2, "(i - j) % 2", 0), (LIST, -2, "i != j", 1), (DICT, 0, "i != j", 0), (DICT, 0, "True", 1)],
+    ids=["other item", "same item from the end", "other key", "same key"],
+)
+def test_a_proof_knows_whether_an_alias_was_replaced(
+    field: str, low: int, guard: str, exit_code: int, tmp_path: Path
+) -> None:
+    model = loaded(PAGES.format(field=field, low=low, guard=guard), tmp_path).Pages()
+    assert (prove(model).exit_code == 0) == (exit_code == 0)
+    assert check(model, engine="python").exit_code == exit_code
 
 
 def test_consecutive_mutations_become_one_update(tmp_path: Path) -> None:
