@@ -60,10 +60,10 @@ def project(tmp_path, monkeypatch):
 
 
 @contextmanager
-def watching(*arguments: str) -> Iterator[subprocess.Popen[str]]:
+def watching(*arguments: str, setup: str = "") -> Iterator[subprocess.Popen[str]]:
     # A test run in the background inherits an ignored SIGINT.
     start = "import quorate, signal; signal.signal(signal.SIGINT, signal.default_int_handler); quorate.main()"
-    command = [sys.executable, "-P", "-c", start, "check", "--watch", *arguments]
+    command = [sys.executable, "-P", "-c", setup + start, "check", "--watch", *arguments]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
         deadline = threading.Timer(HANG_S, process.terminate)
         deadline.start()
@@ -149,6 +149,38 @@ def test_a_cached_result_is_watched_for_what_its_search_read():
         assert "from the cache" in read_until(process, WAITING)
         save("limits.py", "LIMIT = 0\n")
         assert "FAIL" in read_until(process, WAITING)
+
+
+def test_a_check_is_forked_with_quorate_loaded_and_ends_like_a_process():
+    probe = (
+        "import atexit, os, signal, sys\n"
+        "atexit.register(os.write, 1, b'exit handler\\n')\n"
+        "print('forked:', hasattr(sys, 'watcher'), 'checker.checking.native_search' in sys.modules)\n"
+        "print('default:', signal.getsignal(signal.SIGTERM) is signal.SIG_DFL)\n"
+    )
+    save("limits.py", probe + "LIMIT = 1\n")
+    # The reports of the check must reach standard output, which the waiting command has reserved.
+    setup = "import sys; sys.watcher = True; sys.stdout = open('report.txt', 'w'); "
+    with watching("spec.py", "--timeout", "100", setup=setup) as process:
+        output = read_until(process, WAITING)
+    assert {"forked: True True", "default: True", "exit handler"} <= set(output.splitlines())
+    assert "PASS" in Path("report.txt").read_text()
+
+
+def test_an_update_of_quorate_restarts_the_command():
+    save("own.py", "")
+    setup = (
+        "import sys, quorate; imports = quorate._imports; print('started', flush=True); "
+        "own = sys.modules['own'] = type(sys)('own'); own.__file__ = 'own.py'; is_own = imports.is_own; "
+        "imports.is_own = lambda module: module is own or is_own(module); "
+    )
+    with watching("spec.py", setup=setup) as process:
+        assert "PASS" in read_until(process, WAITING)
+        save("own.py", "# updated")
+        save("limits.py", "LIMIT = 0\n")
+        output = read_until(process, WAITING)
+    assert "started" in output
+    assert "FAIL" in output
 
 
 @pytest.mark.parametrize(
