@@ -100,22 +100,25 @@ class Simulation:
         settings = list_settings(model, list_declared(model, free), uses, self._free)
         self._settings = settings if can_simulate(model) else []
         self._subjects: list[_Subject] = []
-        self._has_any_crashes = "crashes" in self._free
+        self._has_any_crashes, self._in_place = "crashes" in self._free, False
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
         self.with_more_crashes: Result | None = None
 
-    def run(self, steps: int = STEPS) -> Result | None:
+    def run(self, steps: int = STEPS, *, ignores_errors: bool = False) -> Result | None:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
+        self._in_place = bool(self._names)  # goals need whole states
         self._start()
+        for each in self._subjects if ignores_errors else ():
+            each.runs.ignore_errors()
         while active := [each for each in self._subjects if not each.is_done]:
             is_suspect = any(each.runs.broken or each.runs.error for each in active if each.setting.is_meant)
-            spent = sum(each.runs.steps for each in active)  # the others get what a dropped setting has cost
+            spent = sum(each.runs.cost for each in active)  # the others get what a dropped setting has cost
             raising = next((each for each in active if each.runs.error), None)
-            if self._meter.due() and self._meter.look(0, spent, 0, 0):
+            if self._meter.due() and self._meter.look(0, sum(each.runs.steps for each in active), 0, 0):
                 break
             if spent < steps * (SUSPICION if is_suspect else 1):
                 result = self._run_once(
-                    min(active, key=lambda each: each.runs.steps / each.share), is_suspect=is_suspect
+                    min(active, key=lambda each: each.runs.cost / each.share), is_suspect=is_suspect
                 )
             elif raising and raising.runs.error:
                 result = self._examine(raising, raising.runs.error)
@@ -262,7 +265,8 @@ class Simulation:
         if samples and goals and (richer := raise_bounds(model, tuple(samples))):
             with suppress(SpecError, CallError):
                 instance.spare_commands = self._instantiate(richer).list_commands()
-        return Runs(instance, self._instantiate(duplicating) if duplicating else instance, goals, lemmas)
+        other = self._instantiate(duplicating) if duplicating else instance
+        return Runs(instance, other, goals, lemmas, in_place=self._in_place)
 
     def _instantiate(self, model: Model[Any]) -> Instance:
         declaration = declare_written(model, deepcopy(guesses_for(type(model), constants_of(self._model))))

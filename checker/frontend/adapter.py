@@ -445,7 +445,7 @@ class Adapter:
     ) -> tuple[T, int]:
         def run(order: Order) -> tuple[T | None, Exception | None]:
             try:
-                with nullcontext() if _is_traced() else self._built_sets.watched_by(order):
+                with nullcontext() if _is_traced() else self.built_sets.watched_by(order):
                     return attempt(order), None
             except Exception as error:  # no state may have this order of a dict, so the others count too
                 return None, error
@@ -486,7 +486,8 @@ class Adapter:
                 self._types.keep_order(cause.kind)
 
     @cached_property
-    def _built_sets(self) -> BuiltSets:
+    def built_sets(self) -> BuiltSets:
+        """The functions of the spec that may iterate over a set."""
         return BuiltSets(self._guard.statics.objects.values())
 
     @cached_property

@@ -20,7 +20,7 @@ from checker.frontend.bytecode import nested_code
 from checker.frontend.confinement.barrier import active, lock
 from checker.frontend.confinement.objects import is_salted
 from checker.frontend.orders import Order
-from checker.frontend.owners import is_spec_file
+from checker.frontend.owners import is_spec_file, is_user_function
 from checker.lang import source
 from checker.lang.thawed import ThawedFrozenSet, list_unwatched, while_unchanged
 from checker.lang.values import Sort
@@ -213,18 +213,25 @@ def _compile_with_hooks(tree: ast.Module, file: str, extension: Extension | None
         extension.insert(changed)
     hooks = {f"\0{hook.__name__}": hook for hook in (*_HOOKS, *(extension.hooks if extension else ()))}
     old, new = (list(nested_code(compile(each, file, "exec", dont_inherit=True))) for each in (tree, changed))
-    return {a: _bind(b, hooks) for a, b in zip(old, new, strict=True) if a != b}
+    return {a: a if a == b else _bind(b, hooks) for a, b in zip(old, new, strict=True)}
 
 
 class BuiltSets:
-    """The functions among some objects that may iterate over a set."""
+    """The functions among some objects that may iterate over a set.
+
+    It `is_complete` unless one of the spec's functions can get no hooks, because it differs from its source.
+    """
 
     def __init__(self, objects: Iterable[Any], extension: Extension | None = None) -> None:
         self._codes: list[tuple[FunctionType, CodeType, CodeType]] = []
+        self.is_complete = True
         for function in (each for each in objects if type(each) is FunctionType):
             code, file = function.__code__, function.__code__.co_filename
             tree = source.module_tree(file) if is_spec_file(file) or source.is_generated(file) else None
-            if tree is not None and (hooked := _compile_with_hooks(tree, file, extension).get(code)):
+            hooked = tree and _compile_with_hooks(tree, file, extension).get(code)
+            if hooked is None:
+                self.is_complete &= not is_user_function(function)
+            elif hooked != code:
                 self._codes.append((function, code, hooked))
 
     def install(self) -> None:

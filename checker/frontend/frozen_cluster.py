@@ -32,6 +32,17 @@ _HOOKS = {*HANDLERS, "boot", "boots", "first_sends", "begin_history", "may_fire"
 """The methods of `Cluster` that are converted here, or that no action calls."""
 
 
+def has_standard_environment(model: Any) -> bool:
+    """True for a cluster that overrides no action of `Cluster`, nor a method that those use, apart from the hooks."""
+    if not isinstance(model, Cluster) or isinstance(model, RecordingCluster):
+        return False
+    own = {
+        name for name in (*vars(Cluster), "every") if callable(getattr(Cluster, name)) and name[:2] != "__"
+    }
+    owners = type(model).__mro__[: type(model).__mro__.index(Cluster)]
+    return all((own - _HOOKS).isdisjoint(vars(owner)) for owner in owners)
+
+
 class FrozenCluster:
     """A copy of a model whose handlers take and return frozen values."""
 
@@ -86,18 +97,7 @@ class FrozenCluster:
     @staticmethod
     def applies_to(model: Any, commands: Sequence[Parameter]) -> bool:
         """True for a cluster with the standard environment. `commands` is the parameter of `client_requests`, if any."""
-        if not isinstance(model, Cluster) or isinstance(model, RecordingCluster):
-            return False
-        own = {
-            name
-            for name in (*vars(Cluster), "every")
-            if callable(getattr(Cluster, name)) and name[:2] != "__"
-        }
-        is_standard = all(
-            (own - _HOOKS).isdisjoint(vars(owner))
-            for owner in type(model).__mro__[: type(model).__mro__.index(Cluster)]
-        )
-        return is_standard and (
+        return has_standard_environment(model) and (
             bool(commands) or not model.requests or type_arguments(type(model), Cluster)[C] is Never
         )
 

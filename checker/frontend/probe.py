@@ -22,6 +22,7 @@ from checker.frontend.owners import is_user_function
 from checker.frontend.parameters import Parameter
 from checker.frontend.walker import Origin, Walker
 from checker.lang.guesses import Guesses, Outgrown
+from checker.lang.types import Guess
 from checker.lang.values import order
 
 CALLS, MAX_CALLS = 750, 6000
@@ -128,8 +129,9 @@ class _Probe:
         with suppress(Exception):
             if state in seen:
                 return False
-            if declaration.state.fault(state) is not None:
-                declaration.widen(state)
+            if (fault := declaration.state.fault(state)) is not None:
+                if fault.guess is not Guess.NONE or not declaration.plain:  # else freezing has widened it
+                    declaration.widen(state)
                 return False
             seen.add(state)
             return all(inside.function(declaration.model, state) for inside in declaration.boundary)

@@ -46,7 +46,7 @@ from checker.lang.node_class import (
     replies_of,
     timers_of,
 )
-from checker.lang.node_steps import copy_value
+from checker.lang.node_steps import STEPS, copy_value
 from checker.lang.plain import is_mutable_hint, is_mutable_value, unbounded_fields
 from checker.lang.protocol import H
 from checker.lang.shared import NO_DEFAULT, Each, default_of
@@ -80,6 +80,18 @@ def parts_of(cls: type[Any]) -> Sequence[Part]:
 def is_generated_cluster(cls: type[Any]) -> bool:
     """True for a class that `generate_cluster` has returned. Reports name the nodes' methods instead of its own."""
     return PARTS in vars(cls)
+
+
+def list_running_classes(cls: type[Any]) -> Sequence[type[Any]]:
+    """Return the class in which each part of a model runs. Empty unless the model's steps are just those methods."""
+    generated = next(filter(is_generated_cluster, cls.__mro__), None)
+    if generated is None or any(part.may_be_mixed for part in parts_of(cls)):
+        return ()
+    scope = getattr(generated.start, "__globals__", {})
+    original = scope.get("System")
+    if original is None or any(getattr(cls, name) is not getattr(original, name) for name in STEPS):
+        return ()
+    return [scope[f"Running{index}"] for index in range(len(parts_of(cls)))]
 
 
 def fixed_fields(cls: type[BaseNode]) -> dict[str, str]:

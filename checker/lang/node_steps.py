@@ -108,7 +108,7 @@ def without_order(effects: Iterable[Any], *, fifo: bool) -> Hashable:
     return frozenset(numbered.items())
 
 
-def _find_converter(hint: Any) -> Converter:
+def find_converter(hint: Any) -> Converter:
     """Return a function that converts the parts of a value which stand for another class, as freezing does after a step.
 
     Those are a frozenset for a set, a dict for a `Map`, and `each`, whose keys come from `every`.
@@ -118,9 +118,14 @@ def _find_converter(hint: Any) -> Converter:
     )  # unions are equal in any order, but the first option that fits is taken
 
 
+def may_convert(hint: Any) -> bool:
+    """True if `find_converter` may change a value of this type."""
+    return any(cls in (set, dict, Map) for cls, _, _ in hints_in(hint))
+
+
 @memoize
 def _read_hint(hint: Any, _text: str) -> Converter:
-    if not any(cls in (set, dict, Map) for cls, _, _ in hints_in(hint)):
+    if not may_convert(hint):
         return _keep
     for_class: Callable[[Any], Converter] = cache(partial(_make_converter, hint))
     return lambda value, every: for_class(class_of(value))(value, every)
@@ -132,14 +137,14 @@ def _make_converter(hint: Any, cls: type[Any]) -> Converter:
         if declared is set and cls in (set, frozenset):
             return lambda value, _: set(value)
         if declared in (dict, Map) and cls in (dict, declared) and parts:
-            return partial(_convert_table, declared, parts[0], _find_converter(parts[1]))
+            return partial(_convert_table, declared, parts[0], find_converter(parts[1]))
         if declared is cls and cls in (list, tuple) and parts:
             is_fixed = cls is tuple and ... not in parts
-            converters = [_find_converter(part) for part in (parts if is_fixed else parts[:1])]
+            converters = [find_converter(part) for part in (parts if is_fixed else parts[:1])]
             return partial(_convert_items, cls, converters, is_fixed)
         if declared is cls and (names := record_fields(cls)):
             hints = field_hints_of(bare)
-            fields = {name: _find_converter(hints.get(name)) for name in names}
+            fields = {name: find_converter(hints.get(name)) for name in names}
             return partial(_convert_record, builder_of(cls), fields)
     return _keep
 
@@ -177,7 +182,7 @@ def with_copied_states(cls: type[Any]) -> type[Any]:
     types = type_arguments(cls, NodeProtocol)
 
     is_mutable = _takes_mutable(cls)
-    convert_state, convert_message, convert_reply = (_find_converter(types[each]) for each in (S, M, R))
+    convert_state, convert_message, convert_reply = (find_converter(types[each]) for each in (S, M, R))
 
     def convert(model: Any, effect: Any) -> Any:
         match effect:

@@ -18,6 +18,14 @@ W = TypeVar("W")
 T = TypeVar("T")
 
 
+class _Tally:
+    count = 0
+
+
+identity_uses = _Tally()
+"""Counts the operations whose result may depend on which member of a sort is which, such as formatting one."""
+
+
 class Sort:
     """The base class for a type of opaque identities, such as nodes, clients or proposed values.
 
@@ -63,6 +71,7 @@ class Sort:
         return self._number  # not the address: sets then iterate in the same order in every process
 
     def __repr__(self) -> str:
+        identity_uses.count += 1
         return f"{self._label}{self._number}"
 
 
@@ -172,7 +181,7 @@ class Map(Generic[K, V]):
 
     def values(self) -> ValuesView[V]:
         """Return the values, in the canonical order of their keys."""
-        return self.as_dict().values()
+        return dict(enumerate(self._values)).values()  # hashing the keys would be slow
 
     def items(self) -> ItemsView[K, V]:
         """Return the (key, value) pairs, in the canonical order of the keys."""

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Any, cast
 
 from checker.engine.network.conditions import Unsupported
+from checker.engine.network.direct_calls import DirectCalls
 from checker.frontend.declared import Declaration
 from checker.lang.freezing import freeze
+from checker.lang.node_steps import STEPS
 from checker.lang.plain import is_guessed
 from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
 from checker.lang.types import NOTHING, FiniteType
@@ -22,7 +24,7 @@ class Handlers:
     """The types of a cluster's parts, and its handlers, which raise an exception for a result that cannot be frozen."""
 
     def __init__(self, declaration: Declaration) -> None:
-        self._declaration = declaration
+        self._declaration, self.direct = declaration, DirectCalls(declaration)
         fields = cast("dict[str, Any]", dict(declaration.state.fields))
         self.identity_type: FiniteType = fields["nodes"].key
         self.node_type: FiniteType = fields["nodes"].value
@@ -48,13 +50,21 @@ class Handlers:
         model, adapter = self._declaration.model, self._declaration.adapter
         if adapter is None or not adapter.plain:
             return self._declaration.guard.wrap(getattr(model, name))
-        return adapter.handler(name, kinds, finish)
+        guarded = adapter.handler(name, kinds, finish)
+        if name not in STEPS:
+            return guarded
+        return self.direct.speed_up(
+            name, kinds, guarded, partial(freeze, self.node_type), self._freeze_effects
+        )
 
     def _freeze_step(self, step: Any) -> Any:
         """Sort the effects too, since the adapter compares the results for several orders of iteration."""
         if step is None:
             return None
         node, effects = step
+        return freeze(self.node_type, node), sorted(self._freeze_effects(effects), key=order)
+
+    def _freeze_effects(self, effects: Iterable[Any]) -> list[Any]:
         outputs: list[Any] = []
         timers: dict[Any, Any] = {}
         for effect in effects:
@@ -68,7 +78,7 @@ class Handlers:
                     timers[timer] = type(effect)(timer)
                 case _:
                     raise TypeError(effect)
-        return freeze(self.node_type, node), sorted([*outputs, *timers.values()], key=order)
+        return [*outputs, *timers.values()]
 
 
 def _find_command_type(declaration: Declaration) -> FiniteType:

@@ -22,8 +22,10 @@ class Inspected(BaseException):
 class Opaque:
     """A value that can be passed on, but not used. `on_use` learns of an attempt even if the code swallows the error."""
 
+    _on_use: Callable[[], object]
+
     def __init__(self, on_use: Callable[[], object]) -> None:
-        self._on_use = on_use
+        vars(self)["_on_use"] = on_use
 
     def _refuse(self, *_: Any) -> NoReturn:
         self._on_use()
@@ -47,7 +49,7 @@ _OPERATORS = (
     "rshift",
 )
 for _method in (
-    "getattr", "bool", "hash", "repr", "format", "len", "iter", "contains", "getitem", "index", "neg", "abs", "reduce_ex",
+    "getattr", "setattr", "bool", "hash", "repr", "format", "len", "iter", "contains", "getitem", "index", "neg", "abs", "reduce_ex",
     "eq", "ne", "lt", "le", "gt", "ge", *_OPERATORS, *(f"r{operator}" for operator in _OPERATORS),
 ):  # fmt: skip
     setattr(Opaque, f"__{_method}__", vars(Opaque)["_refuse"])
@@ -57,9 +59,11 @@ Sequence.register(Opaque)  # or a sequence pattern would fail without calling a 
 class _ChangedSet(Opaque):
     """An opaque set, with some members added and others removed."""
 
+    change: tuple[int, Members, Members]
+
     def __init__(self, on_use: Callable[[], object], index: int, added: Members, removed: Members) -> None:
         super().__init__(on_use)
-        self.change = index, added, removed
+        vars(self)["change"] = index, added, removed
 
     def __or__(self, members: Any) -> _ChangedSet:
         index, added, removed = self.change

@@ -89,7 +89,7 @@ def search_cluster(
         )
         search = _Search(tables, goals, meter, settings)
         try:
-            with gc_paused(), speculate():
+            with gc_paused(), speculate(), tables.direct.installed():
                 exploration = search.run()
         except Abandoned as name:
             raise Unsupported(
@@ -177,7 +177,7 @@ class _Search:
         if self._failure is not None:  # nothing passes
             return
         self._phase = "checking that the handlers are pure and symmetric"
-        self._audit_effort = self._engine.counters.rows * (tables.group.count - 1) // 2
+        self._audit_effort = tables.audited_calls * (tables.group.count - 1) // 2
         tables.audit(self._meter.poll)
 
     def _poll(self) -> None:

@@ -18,9 +18,13 @@ from checker.engine.network.symmetry import Asymmetric, OrbitNumbering, Permutat
 from checker.engine.search.bounds import describe_bound
 from checker.engine.tables.system import Place, Shared
 from checker.frontend.declared import Declaration
+from checker.frontend.touched_fields import find_touched_fields
 from checker.lang.cluster import Cluster, RecordingCluster
-from checker.lang.freezing import freeze, thaw
-from checker.lang.plain import build
+from checker.lang.freezing import Misfit, freeze, thaw
+from checker.lang.node_handlers import parts_of
+from checker.lang.plain import build, options_of, python_class
+from checker.lang.records import evolve
+from checker.lang.shared import default_of
 from checker.lang.types import Fault, FiniteType, Guess, RecordType, SetType
 from checker.lang.values import order
 from checker.result.exploration import BoundReached
@@ -59,6 +63,21 @@ def describe_excess(fault: Fault) -> BoundReached:
     if fault.bound is None or fault.guess is Guess.OPEN:
         raise TypeError(fault)
     return describe_bound(fault, 0, "", 0)
+
+
+def _find_unread_fields(declaration: Declaration, node_type: FiniteType) -> dict[type[Any], dict[str, Any]]:
+    """Return for each frozen class of a node the fields that `remember` cannot read, with their frozen defaults."""
+    model: Any = type(declaration.model)
+    blanks: dict[type[Any], dict[str, Any]] = {}
+    for kind in options_of(node_type) if parts_of(model) else ():
+        assert isinstance(kind, RecordType)
+        cls = python_class(kind.cls)
+        read = [find_touched_fields(model.remember, side, model, cls, may_return=False) for side in (3, 4)]
+        for name, field in kind.fields:
+            if all(fields is not None and name not in fields for fields in read):
+                with suppress(Misfit):  # it has no default
+                    blanks.setdefault(kind.cls, {})[name] = freeze(field, default_of(cls, name))
+    return blanks
 
 
 class SharedStates:
@@ -102,14 +121,19 @@ class SharedStates:
         self._permute_command = group.make_permuter(handlers.command_type)
         remember = cast("Any", type(self._model)).remember
         self.has_history = remember is not Cluster.remember
+        # A plain history may be changed in place, so it is opaque only as a whole.
+        self._is_plain = declaration.plain
         self._is_symbolic = (
             self.has_history
             and not introspects(declaration, remember)
-            and not declaration.plain
-            and all(map(can_be_opaque, self.kinds[HISTORY:]))
+            and all(map(can_be_opaque, [history] if self._is_plain else self.kinds[HISTORY:]))
         )
-        self._computed: dict[tuple[Shared, Effect], Shared | None] = {}
+        self._suspect_changes: list[tuple[int, int]] = []  # these and the next may have told identities apart
+        self._suspect_updates: dict[tuple[Shared, Effect], Shared | None] = {}
         self._changes: dict[tuple[int, int], Effect | None] = {}
+        self._blanks = _find_unread_fields(declaration, handlers.node_type) if self.has_history else {}
+        self._recall = lru_cache(4096)(self._compute_and_watch)
+        self._project = cache(self._blank_unread_fields)
         self.number_atom = cache(self._number_atom)
         self.decode = lru_cache(4096)(self._decode)
 
@@ -174,15 +198,29 @@ class SharedStates:
 
     def find_effect(self, before: int, after: int) -> Effect:
         """Return what `remember` does when a node's state changes in this way. Raises CallFailed."""
+        if self._blanks:
+            before, after = self._project(before), self._project(after)
         if not self._is_symbolic:
             return Effect(edge=(before, after)) if self.has_history else _NOTHING
         if (before, after) not in self._changes:
+            uses = self._handlers.direct.count_identity_uses()
             self._changes[before, after] = self._compute_effect(before, after)
+            if self._handlers.direct.count_identity_uses() != uses:
+                self._suspect_changes.append((before, after))
         if (effect := self._changes[before, after]) is None:
             raise CallFailed
         return effect
 
+    def _blank_unread_fields(self, number: int) -> int:
+        """Steps that `remember` cannot tell apart then have one effect, which is computed once for each history."""
+        me, node = self._nodes.values[number]
+        return self._nodes.number((me, evolve(node, **self._blanks.get(type(node), {}))))
+
     def _compute_effect(self, before: int, after: int) -> Effect | None:
+        if self._is_plain:
+            (me, old), (_, new) = self._nodes.values[before], self._nodes.values[after]
+            is_kept = self._handlers.direct.keeps_history(self._handlers.node_type, me, old, new)
+            return _NOTHING if is_kept else Effect(edge=(before, after))
         changes = find_changes(self.kinds[HISTORY:], lambda parts: self._remember(parts, before, after))
         if not changes:
             return Effect(edge=(before, after)) if changes is None else _NOTHING
@@ -230,14 +268,21 @@ class SharedStates:
             added, removed = added | {new}, removed | {old}
         if effect.edge or effect.call:
             key = shared, Effect(edge=effect.edge, call=effect.call)
-            computed = self._computed[key] if key in self._computed else self._compute(*key)
+            computed, is_suspect = (
+                (self._suspect_updates[key], False) if key in self._suspect_updates else self._recall(*key)
+            )
             # A pass claims nothing beyond, so that needs no audit.
-            if self._excesses.keys().isdisjoint(added):
-                self._computed[key] = computed
+            if is_suspect and self._excesses.keys().isdisjoint(added):
+                self._suspect_updates[key] = computed
             if computed is None:
                 return None
             shared = computed
         return tuple(sorted(added.union(shared) - removed))
+
+    def _compute_and_watch(self, shared: Shared, effect: Effect) -> tuple[Shared | None, bool]:
+        """Also return whether the code may have told identities apart."""
+        uses = self._handlers.direct.count_identity_uses()
+        return self._compute(shared, effect), self._handlers.direct.count_identity_uses() != uses
 
     def _compute(self, shared: Shared, effect: Effect) -> Shared | None:
         """Run the spec's code on the real history."""
@@ -296,16 +341,22 @@ class SharedStates:
             call=call and (self._permute_identity(call[0], p), self._permute_command(call[1], p)),
         )
 
+    @property
+    def audited_calls(self) -> int:
+        """See `ClusterTransitions`."""
+        return len(self._suspect_changes) + len(self._suspect_updates)
+
     def audit(self, poll: Callable[[], None]) -> None:
-        """Repeat each call of `remember` and `record` under every permutation. Raises Asymmetric if a result differs."""
+        """Do the same as `ClusterTransitions.audit` for the calls of `remember` and `record`."""
         images = self._nodes.list_images
         recompute, permute = cache(self._compute_effect), cache(self.permute_effect)
-        for (before, after), change in self._changes.items():
+        for before, after in self._suspect_changes:
             poll()
+            change = self._changes[before, after]
             for p, edge in enumerate(zip(images(before), images(after), strict=True)):
                 if recompute(*edge) != (change and permute(change, p)):
                     raise Asymmetric("`remember`")
-        for (shared, effect), result in self._computed.items():
+        for (shared, effect), result in self._suspect_updates.items():
             poll()
             for p in range(self._group.count):
                 try:

@@ -89,6 +89,7 @@ class ClusterTransitions:
         self._model: Any = system.model
         self._skips_idle_steps = skips_idle_steps
         self._handlers = handlers = Handlers(system.declaration)
+        self.direct = handlers.direct
         self.worlds = list(dict.fromkeys(system.initial()))
         self.identities = list(self.worlds[0].nodes)
         if len(self.identities) > MAX_NODES:
@@ -104,6 +105,8 @@ class ClusterTransitions:
         self._find_row = lru_cache(MAX_CACHED)(self._compute_row)
         self._number_outputs = lru_cache(MAX_CACHED)(self._read_outputs)
         self._own_events: dict[int, Sequence[int]] = {}
+        self._suspect_locals: list[int] = []  # these and the next may have told identities apart
+        self._suspect_calls: list[tuple[int, int]] = []
         self._number_message = cache(self._check_message)
         self._find_excess = cache(self._check_local)
         self.list_images = cache(self._list_images)
@@ -239,7 +242,10 @@ class ClusterTransitions:
     def list_events(self, local: int) -> Sequence[int]:
         """See `Transitions`."""
         if local not in self._own_events:
+            uses = self.direct.count_identity_uses()
             self._own_events[local] = self._compute_events(local)
+            if self.direct.count_identity_uses() != uses:
+                self._suspect_locals.append(local)
         return self._own_events[local]
 
     def _compute_events(self, local: int) -> Sequence[int]:
@@ -310,7 +316,7 @@ class ClusterTransitions:
                 if checks_type:  # 1.0 and True would get the number of a valid state with 1
                     _require_type(handlers.node_type, after)
                 node = self._nodes.number((me, after))
-            return node, 0 if outputs == () else self._number_outputs(me, *outputs)
+            return node, 0 if not outputs else self._number_outputs(me, *outputs)
         except MemoryError:
             raise
         except Exception:
@@ -342,7 +348,10 @@ class ClusterTransitions:
         """Call a handler at most once, whatever the node's timers are. Raises CallFailed."""
         results = self._results[event]
         if node not in results:
+            uses = self.direct.count_identity_uses()
             results[node] = self._call(node, event)
+            if self.direct.count_identity_uses() != uses or results[node] is None:
+                self._suspect_calls.append((node, event))
         if (result := results[node]) is None:
             raise CallFailed
         return result
@@ -457,25 +466,29 @@ class ClusterTransitions:
     def _initial_indices(self) -> dict[tuple[State, Sequence[int]], int]:
         return {state: index for index, state in enumerate(self.initial)}
 
+    @property
+    def audited_calls(self) -> int:
+        """The number of calls that `audit` repeats under each permutation."""
+        return len(self._suspect_locals) + len(self._suspect_calls) + self.shared.audited_calls
+
     def audit(self, poll: Callable[[], None]) -> None:
-        """Repeat every call of the spec's code under every permutation. Raises Asymmetric if a result differs.
+        """Repeat each call that may have told identities apart under every permutation. Raises Asymmetric if a result differs.
 
         The identity is among them, so a handler with hidden state fails this too. The rows need no audit of their own:
         they are built from these results by code that treats all identities alike.
         """
-        for local, events in self._own_events.items():
+        for local in self._suspect_locals:
             poll()
             compute = cache(self._compute_events)
             for p, image in enumerate(self._locals.list_images(local)):
-                if sorted(compute(image)) != self._permute_events(events, p):
+                if sorted(compute(image)) != self._permute_events(self._own_events[local], p):
                     raise Asymmetric("`request` or `may_fire`")
-        for event, results in self._results.items():
+        for node, event in self._suspect_calls:
+            poll()
             events = [event] * self.group.count if event == _RECOVERY else self._events.list_images(event)
-            for node, result in results.items():
-                poll()
-                if not self._is_symmetric(node, events, result):
-                    cause = Cause.CRASH if event == _RECOVERY else self._events.values[event].cause
-                    raise Asymmetric(f"`{cause.value}`")
+            if not self._is_symmetric(node, events, self._results[event][node]):
+                cause = Cause.CRASH if event == _RECOVERY else self._events.values[event].cause
+                raise Asymmetric(f"`{cause.value}`")
         self.shared.audit(poll)
 
     def _is_symmetric(self, node: int, events: Sequence[int], result: Result | None) -> bool:

@@ -24,6 +24,8 @@ from checker.lang.cluster import Cluster
 from checker.lang.errors import Location, SpecError
 from checker.lang.freezing import thaw
 from checker.lang.goals import takes_model
+from checker.lang.node_handlers import list_running_classes
+from checker.lang.node_runner import Runners
 from checker.lang.node_steps import STEPS, copy_value, isolate
 from checker.lang.plain import field_names
 from checker.lang.protocol import Send
@@ -89,6 +91,7 @@ class Instance:
         self.poll: Callable[[], None] = lambda: None
         self.spare_commands: Sequence[Any] = ()
         self.model: Any = copy.copy(isolate(declaration.model))
+        self.runners = Runners(declaration.model) if list_running_classes(type(declaration.model)) else None
         self.actions = {action.name: action for action in (*declaration.initial, *declaration.actions)}
         self.known = {
             name
@@ -123,7 +126,8 @@ class Instance:
             self._calls += 1
             return handler(*arguments)
 
-        vars(model).update({name: partial(call, getattr(model, name)) for name in STEPS}, after=watch)
+        handlers = self.runners or model
+        vars(model).update({name: partial(call, getattr(handlers, name)) for name in STEPS}, after=watch)
         if self.declaration.plain and type(model).remember is not Cluster.remember:
             vars(model)["remember"] = lambda history, *rest: remember(copy_value(history), *rest)
 

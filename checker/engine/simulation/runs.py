@@ -4,6 +4,9 @@ Two signs say that a violation is near: a false lemma, and a step that raises. M
 
 Half of the runs may duplicate messages although the spec does not allow it. Any message can then arrive very late,
 without the run having to hold back just that one. Such a trace counts only if it needs no second delivery.
+
+Node classes take most of their steps in place. Only the runs that need whole states, for an ending or a lemma, use the
+model's actions, and so does every finding from then on.
 """
 
 from __future__ import annotations
@@ -14,15 +17,26 @@ from contextlib import suppress
 from random import Random
 from typing import NamedTuple
 
+from checker.engine.simulation.calm import CalmRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
+from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch, can_run_in_place
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
 from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, TURNS, Run, Style
-from checker.engine.simulation.shortening import drop_duplicates
+from checker.engine.simulation.shortening import drop_duplicates, repeat
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
 
 LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
 """In how many states of a run lemmas are checked, and how many short runs start where one is false or a step raises."""
+
+SPEED_UP = 10
+"""A run in place costs one step of the budget for this many of its own."""
+
+WHOLE_SHARES = {True: 0.5, False: 0.1}
+"""The steps on whole states that accompany each step of that budget, with goals or lemmas and without."""
+
+CALM_RUNS = 0.55
+"""The share of the runs in place that `calm` schedules."""
 
 MAX_SETBACKS = 4
 """Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
@@ -42,31 +56,88 @@ class Runs:
     """
 
     def __init__(
-        self, instance: Instance, duplicating: Instance, goals: Mapping[str, Goal], lemmas: Sequence[Property]
+        self,
+        instance: Instance,
+        duplicating: Instance,
+        goals: Mapping[str, Goal],
+        lemmas: Sequence[Property],
+        *,
+        in_place: bool,
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
-        self.count = self.steps = self._errors = self._duplicates = self._excuses = self._last = 0
+        self._watch = Watch(instance) if in_place and can_run_in_place(instance) else None
+        self.count = self._whole_count = self._whole_steps = self._in_place_steps = 0
+        self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
         self.mismatched: set[str] = set()
         self.broken: Violated | None = None
         self.error: Violated | None = None
 
+    @property
+    def steps(self) -> int:
+        """The number of steps that the runs have taken."""
+        return self._whole_steps + self._in_place_steps
+
+    @property
+    def cost(self) -> float:
+        """The part of the budget that they have used."""
+        return self._in_place_steps / SPEED_UP if self._watch else self._whole_steps
+
     def take(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
-        """Take the next run. Every other one is plain, with an ending. If a bug is likely, most are duels instead."""
+        """Take the next run."""
         self.count += 1
-        is_plain = self.count % (6 if is_suspect else 2) == 1
+        if self._watch and self._whole_steps > WHOLE_SHARES[bool(self._goals or self._lemmas)] * self.cost:
+            return self._take_in_place(self._watch, Random(f"{seed} in place {self.count}"))
+        return self._take_whole(seed, is_suspect=is_suspect)
+
+    def _take_whole(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
+        """Every other run is plain, with an ending. If a bug is likely, most are duels instead."""
+        has_only_plain = self._watch is not None and not self._lemmas
+        self._whole_count += 2 if has_only_plain and self._whole_count else 1
+        is_plain = has_only_plain or self._whole_count % (6 if is_suspect else 2) == 1
         instance = self.instance if is_plain or self._duplicates >= MAX_SETBACKS else self._duplicating
-        steps, random = instance.steps, Random(f"{seed} {self.count}")
+        steps, random = instance.steps, Random(f"{seed} {self._whole_count}")
         has_ending = is_plain and bool(self._goals) and self._excuses < 2
         styles = [DUEL] if is_suspect and not is_plain else [RATES, DUEL, *[CROWD] * has_ending]
         try:
             return self._play(instance, random, styles, has_ending=has_ending)
         except Violated as violation:
-            return self._make_real(instance, violation, instance.properties)
+            return self._follow_up(instance, violation, random)
         finally:
             self._last = max(TURNS[0], instance.steps - steps)
-            self.steps += self._last
+            self._whole_steps += self._last
+
+    def _take_in_place(self, watch: Watch, random: Random) -> Violated | None:
+        instance = self._duplicating if self._duplicates < MAX_SETBACKS and self.count % 2 else self.instance
+        steps, start = instance.steps, instance.start(random)
+        nodes = InPlaceNodes(instance, watch, start[0], random) if start else None
+        try:
+            if nodes is not None:
+                _play_in_place(instance, nodes, random)
+        except Violated as violation:
+            return self._follow_up(instance, violation, random)
+        finally:
+            self._in_place_steps += max(TURNS[1], nodes.calls if nodes else 0) + instance.steps - steps
+        return None
+
+    def _follow_up(self, instance: Instance, violation: Violated, random: Random) -> Violated | None:
+        """Return a violation if it is real. After an exception, look for one nearby."""
+        try:
+            if violation.name.startswith(RAISES):
+                self.error = self.error or self._make_real(instance, violation, instance.properties)
+                self._errors += 1
+                instance.drops_errors = True
+                _branch(instance, violation.trace[:-1], ERROR_BRANCHES, random)
+                instance.drops_errors = self._errors >= MAX_SETBACKS
+                return None
+        except Violated as nearby:
+            violation = nearby
+        return self._make_real(instance, violation, instance.properties)
+
+    def ignore_errors(self) -> None:
+        """Skip a step that raises, as a running node does."""
+        self.instance.drops_errors = self._duplicating.drops_errors = True
 
     def forbid_duplicates(self) -> None:
         """Let messages be duplicated only if the spec allows it."""
@@ -74,7 +145,8 @@ class Runs:
 
     def excuse_stall(self) -> None:
         """A bound has caused the last stall. Its schedules are not charged, so endings stop if that recurs."""
-        self.steps, self._excuses = self.steps - self._last + TURNS[0], self._excuses + 1
+        self._whole_steps -= self._last - TURNS[0]
+        self._excuses += 1
 
     def _play(
         self, instance: Instance, random: Random, styles: Sequence[Style], *, has_ending: bool
@@ -83,20 +155,10 @@ class Runs:
             return None
         nodes = ClusterNodes(instance, start)
         nodes.requests = count_usable_requests(nodes) if self._goals else instance.model.requests
-        try:
-            with suppress(Flooded):
-                Run(nodes, random, styles).play()
-            self._check_lemmas(nodes, random)
-            return self._end(nodes, random) if has_ending else None
-        except Violated as violation:
-            if not violation.name.startswith(RAISES):
-                raise
-            self.error = self.error or self._make_real(instance, violation, instance.properties)
-            self._errors += 1
-            instance.drops_errors = True
-            _branch(instance, violation.trace[:-1], ERROR_BRANCHES, random)
-            instance.drops_errors = self._errors >= MAX_SETBACKS
-            return None
+        with suppress(Flooded):
+            Run(nodes, random, styles).play()
+        self._check_lemmas(nodes, random)
+        return self._end(nodes, random) if has_ending else None
 
     def _end(self, nodes: ClusterNodes, random: Random) -> Stalled | None:
         group = choose_group(nodes, random.choice(list(self._goals.values())), random)
@@ -131,6 +193,16 @@ class Runs:
         trace = drop_duplicates(duplicating, real, violation)
         self._duplicates += trace is None and not self.broken
         return Violated(violation.name, trace) if trace else None
+
+
+def _play_in_place(instance: Instance, nodes: InPlaceNodes, random: Random) -> None:
+    """Raise Violated if the run has a finding that the model's own actions repeat."""
+    try:
+        with suppress(Flooded):
+            CalmRun(nodes, random).play() if random.random() < CALM_RUNS else Run(nodes, random).play()
+        nodes.check(is_last=True)
+    except Suspected:
+        repeat(instance, (), nodes.list_steps())
 
 
 def _branch(instance: Instance, trace: Trace, count: int, random: Random) -> None:

@@ -146,21 +146,68 @@ class Nodes(Protocol):
         """Take a step of any other type, if the system has one."""
 
 
-class Run:
+class Courier:
+    """Keeps the messages of a run that are due and those that are held back, and respects the order of a link."""
+
+    def __init__(self, nodes: Nodes, random: Random) -> None:
+        self._nodes, self._random = nodes, random
+        self._due: list[Message] = []
+        self._held: list[Message] = []
+
+    def _hold(self, message: Message) -> None:
+        self._held.append(message)
+        if self._nodes.is_lossy and len(self._held) > MAX_HELD:
+            self._lose(self._held.pop(self._random.randrange(MAX_HELD)))
+
+    def _lose(self, message: Message) -> None:
+        for each in (*self._take_earlier(message), message):
+            self._nodes.lose(each)
+
+    def _release(self, messages: Sequence[Message], most: int) -> None:
+        for message in self._random.sample(messages, min(most, len(messages))):
+            if self._nodes.is_up(message.to) and message in self._held:
+                self._held.remove(message)
+                self._deliver(message, keep=False)
+
+    def _deliver(self, message: Message, *, keep: bool) -> None:
+        if self._nodes.is_ordered and (earlier := self._take_earlier(message)):
+            are_lost = self._nodes.is_lossy and self._random.random() < 0.7
+            for each in earlier:
+                if are_lost:
+                    self._nodes.lose(each)
+                else:
+                    self._nodes.deliver(each, keep=False)
+        self._nodes.deliver(message, keep=keep)
+        if keep:
+            self._hold(message)
+
+    def _take_earlier(self, message: Message) -> list[Message]:
+        """Remove and return the messages that this one may not overtake, oldest first."""
+        if not self._nodes.is_ordered:
+            return []
+        earlier = {
+            each.serial: each
+            for each in (*self._held, *self._due)
+            if each.link == message.link and each.serial < message.serial
+        }
+        for messages in (self._held, self._due) if earlier else ():
+            messages[:] = [each for each in messages if each.serial not in earlier]
+        return [earlier[serial] for serial in sorted(earlier)]
+
+
+class Run(Courier):
     """One run with faults, from the current state of `nodes`. It draws one of the `styles`."""
 
     def __init__(
         self, nodes: Nodes, random: Random, styles: Sequence[Style] = (RATES, RATES, DUEL, RELAY)
     ) -> None:
-        self._nodes, self._random = nodes, random
+        super().__init__(nodes, random)
         choices = {**RATES, **random.choice(styles)}
         self._rates = {name: random.choice(rates) for name, rates in choices.items()}
         self._driver, self._group, self._is_deaf = random.randrange(nodes.size), set[int](), False
         self._previous = self._driver
         self._patience = self._isolation = self._broadcasts_left = 0
         self._stale: list[Message] = []  # the latest of each sender and type, when the driver took over
-        self._due: list[Message] = []
-        self._held: list[Message] = []
 
     def play(self, turns: Sequence[int] = TURNS) -> None:
         """Take one of these numbers of turns."""
@@ -256,7 +303,7 @@ class Run:
     def _collect(self) -> None:
         sent, majority = [*self._nodes.take_sent()], self._nodes.size // 2
         self._due += sent
-        if len({each.to for each in sent if each.sender == self._driver}) > 1:
+        if sent[1:] and len({each.to for each in sent if each.sender == self._driver}) > 1:
             self._broadcasts_left -= 1
             if not self._broadcasts_left:
                 self._choose_group(self._random.choice((majority - 1, self._random.randint(0, majority))))
@@ -268,43 +315,3 @@ class Run:
             or (self._is_deaf and message.to == self._driver != message.sender)
             or not self._nodes.is_up(message.to)
         )
-
-    def _hold(self, message: Message) -> None:
-        self._held.append(message)
-        if self._nodes.is_lossy and len(self._held) > MAX_HELD:
-            self._lose(self._held.pop(self._random.randrange(MAX_HELD)))
-
-    def _lose(self, message: Message) -> None:
-        for each in (*self._take_earlier(message), message):
-            self._nodes.lose(each)
-
-    def _release(self, messages: Sequence[Message], most: int) -> None:
-        for message in self._random.sample(messages, min(most, len(messages))):
-            if self._nodes.is_up(message.to) and message in self._held:
-                self._held.remove(message)
-                self._deliver(message, keep=False)
-
-    def _deliver(self, message: Message, *, keep: bool) -> None:
-        earlier = self._take_earlier(message)
-        are_lost = bool(earlier) and self._nodes.is_lossy and self._random.random() < 0.7
-        for each in earlier:
-            if are_lost:
-                self._nodes.lose(each)
-            else:
-                self._nodes.deliver(each, keep=False)
-        self._nodes.deliver(message, keep=keep)
-        if keep:
-            self._hold(message)
-
-    def _take_earlier(self, message: Message) -> list[Message]:
-        """Remove and return the messages that this one may not overtake, oldest first."""
-        if not self._nodes.is_ordered:
-            return []
-        earlier = {
-            each.serial: each
-            for each in (*self._held, *self._due)
-            if each.link == message.link and each.serial < message.serial
-        }
-        for messages in (self._held, self._due) if earlier else ():
-            messages[:] = [each for each in messages if each.serial not in earlier]
-        return [earlier[serial] for serial in sorted(earlier)]

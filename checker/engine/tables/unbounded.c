@@ -60,12 +60,19 @@ static bool check_product(Unbounded *u, const Subject *subject, const Product *p
     return result;
 }
 
+/* The image of a box has the images of its steps, so Python applies no effect again. */
+static Applied apply_in_image(Unbounded *u, const Subject *subject, Word effect) {
+    Tables *t = &u->tables;
+    Applied next = apply(t, u->pass.stored.at[subject->number].box.shared, image(t, EFFECT, effect, t->host->inverses[subject->p]));
+    return (Applied){shared_image(t, next.shared, subject->p), next.place};
+}
+
 static void check_steps(Unbounded *u, Subject subject, Product product) {
     Tables *t = &u->tables;
     Word base = t->stack.length, set = subject.box.sets[subject.mover];
     EACH(label, labels_of(&u->pass.sets, set)) push(t, effect_of(t, label));
     EACH(effect, list_at(t, pop_sorted(t, base))) {
-        Applied next = apply(t, subject.box.shared, effect);
+        Applied next = apply_in_image(u, &subject, effect);
         Word flags = ACTIVE | (next.place == BEYOND ? ON_BEYOND : ON_STEPS);
         if (next.place == DISABLED || (next.place != FAILED && !has_property(t, flags))) continue;
         subject.effect = effect;

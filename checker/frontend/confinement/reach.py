@@ -6,6 +6,7 @@ when it does run.
 
 from __future__ import annotations
 
+import ast
 import builtins
 import dis
 import re
@@ -23,6 +24,7 @@ from checker.frontend.references import resolve
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.model import Model
+from checker.lang.node_class import BaseNode
 
 _STORES = frozenset(
     dis.opmap[f"{verb}_{noun}"] for verb in ("STORE", "DELETE") for noun in ("ATTR", "GLOBAL")
@@ -35,10 +37,10 @@ _PLAIN_SPECIALS = {f"__{name}__" for name in ("aenter", "aexit", "class", "init"
 
 def survey(statics: Statics) -> tuple[bool, bool]:
     """Watch what the functions found so far can name. Return whether all of it is inert, and whether they assign to
-    anything but a local variable or an item.
+    anything but a local variable, an item, or a field of a running node.
     """
     done: set[int] = set()
-    is_inert, assigns = True, False
+    is_inert, assigning = True, set[types.FunctionType]()
     while functions := [
         each for key, each in statics.objects.items() if type(each) is types.FunctionType and key not in done
     ]:
@@ -53,9 +55,47 @@ def survey(statics: Statics) -> tuple[bool, bool]:
                 if not _STORES.isdisjoint(opcodes) or (
                     _STORE_DEREF in opcodes and set(function.__code__.co_freevars) - {"__class__"}
                 ):
-                    assigns = True
+                    assigning.add(function)
                 is_inert = is_inert and (is_generated(function) or _names_only_inert(function, code))
-    return is_inert and statics.is_inert, assigns
+    return is_inert and statics.is_inert, bool(assigning) and not _assign_only_to_nodes(assigning, statics)
+
+
+def _assign_only_to_nodes(functions: set[types.FunctionType], statics: Statics) -> bool:
+    """True if each function assigns only to a `self` that does not outlive its step.
+
+    That holds for the methods of node classes and for generated constructors, unless the code can name a node that
+    exists already, or can call such a function on an object of its choice.
+    """
+    objects = statics.objects.values()
+    classes = [each for each in objects if issubclass(type(each), type) and issubclass(each, BaseNode)]
+    methods = {each for cls in classes for each in vars(cls).values() if type(each) is types.FunctionType}
+    if not classes or any(issubclass(type(each), BaseNode) for each in objects):
+        return False
+    for code in statics.codes.values():
+        is_written = is_spec_file(code.co_filename) and not source.is_generated(code.co_filename)
+        if is_written and "__init__" in code.co_names:
+            return False
+    return all(
+        _assigns_only_to_self(each) if each in methods else is_generated(each) and each.__name__ == "__init__"
+        for each in functions - {each for each in methods if is_generated(each)}
+    )
+
+
+def _assigns_only_to_self(method: types.FunctionType) -> bool:
+    definition = source.code_node(method.__code__)
+    if definition is None or not definition.args.args:
+        return False
+    me = definition.args.args[0]
+    for node in ast.walk(definition):
+        match node:
+            case ast.Global() | ast.Nonlocal():
+                return False
+            case ast.Attribute(owner, ctx=ast.Store() | ast.Del()) if getattr(owner, "id", None) != me.arg:
+                return False
+            case ast.Name(name, ast.Store()) | ast.arg(name) | ast.MatchAs(name=name) if name == me.arg:
+                if node is not me:
+                    return False
+    return True
 
 
 def _names_only_inert(function: types.FunctionType, code: types.CodeType) -> bool:

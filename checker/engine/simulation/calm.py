@@ -1,0 +1,156 @@
+"""Schedules long runs in which most kinds of fault are off, and the others are aimed.
+
+`scheduler` draws each rate on its own, so nearly all of its runs have some fault that keeps a protocol from getting
+far. A calm run turns on only a few. It aims them at the moments that matter: a node crashes or is cut off right after
+it has sent something, and gets old messages right after it has begun something new. A node may also take a burst of
+timeouts and requests before anything arrives. The two schedulers find different bugs.
+"""
+
+from __future__ import annotations
+
+from random import Random
+
+from checker.engine.simulation.scheduler import Courier, Nodes, Style
+
+MIXES: Style = {
+    "move": (0.1, 0.2, 0.4),  # before a turn, another node becomes the driver, which takes the turns
+    "regroup": (0.05, 0.15, 0.4),  # before a turn, the partition changes; it also does with the driver
+    "whole": (0, 0.1, 0.3),  # the driver's side has all nodes, and not a bare majority
+    "request": (0.2, 0.35, 0.6),  # the turn is a request, if the node accepts it
+    "loss": (0, 0.5, 1),  # a message across the partition is lost, and not held back
+    "shuffle": (0, 1),  # any message arrives next, and not the oldest
+    "bridge": (0, 1),  # the answer to an old message arrives at once, even across the partition
+    "insist": (0, 1, 1),  # a timeout that has sent nothing is followed by the node's next one
+    "other": (0.05, 0.3, 0.6),  # before a turn, the system takes a step of its own choice
+}
+"""The probabilities from which every run draws its own."""
+
+FAULTS: Style = {
+    "alone": (0.1, 0.25),  # the driver's side is a minority
+    "cut": (0.05, 0.2),  # the partition changes right after a step that has sent something
+    "noise": (0.1, 0.4),  # any node takes the turn
+    "burst": (0.4, 0.65),  # the node takes a further timeout or request before anything arrives
+    "hold": (0.05, 0.2),  # a message is held back although its link is up
+    "release": (0.4, 0.8),  # held messages reach a node that has multicast, changed its timers or restarted
+    "late": (0.03, 0.2),  # the same after any other step
+    "crash": (0.05, 0.2),  # a node crashes right after it has sent something, and mostly restarts at once
+    "hurry": (0.1,),  # the next turn begins with messages in flight
+}
+"""The same for the faults that a run has turned on."""
+
+SHARES = (0.2, 0.35, 0.5)
+"""Each fault is on with one of these probabilities."""
+
+TURNS = (20, 40, 70, 100)
+
+COPIES, QUICK_RESTARTS, RESTARTS = 0.3, 0.8, 0.3
+"""The probabilities that a duplicate is held back, and that a node restarts at once, or else before a turn."""
+
+
+class CalmRun(Courier):
+    """One run from the current state of `nodes`."""
+
+    def __init__(self, nodes: Nodes, random: Random) -> None:
+        super().__init__(nodes, random)
+        share = random.choice(SHARES)
+        self._rates = {name: random.choice(rates) for name, rates in MIXES.items()}
+        self._rates |= {name: random.choice(x) * (random.random() < share) for name, x in FAULTS.items()}
+        self._driver, self._side = random.randrange(nodes.size), set[int]()
+
+    def play(self) -> None:
+        """Take the turns of the run."""
+        nodes, rates, chance = self._nodes, self._rates, self._random.random
+        self._due += nodes.take_sent()
+        self._partition()
+        for _ in range(self._random.choice(TURNS)):
+            if chance() < rates["move"]:
+                self._driver = (self._driver + 1 + int(chance() * (nodes.size - 1))) % nodes.size
+                self._partition()
+            elif chance() < rates["regroup"]:
+                self._partition()
+            node = int(chance() * nodes.size) if chance() < rates["noise"] else self._driver
+            for other in range(nodes.size):
+                if not nodes.is_up(other) and (other == node or chance() < RESTARTS):
+                    nodes.restart(other)
+            if chance() < rates["other"]:
+                nodes.take_other_step(self._random)
+            self._due += nodes.take_sent()
+            while nodes.is_up(node):
+                self._prod(node)
+                if chance() >= rates["burst"]:
+                    break
+            self._settle()
+
+    def _partition(self) -> None:
+        size, rates, chance = self._nodes.size, self._rates, self._random.random
+        count = size if chance() < rates["whole"] else size // 2 + 1
+        if chance() < rates["alone"]:
+            count = 1 + int(chance() * (size // 2))
+        self._side = {self._driver}
+        while len(self._side) < count:
+            self._side.add(int(chance() * size))
+        if not self._nodes.is_lossy and chance() < 0.5:  # nobody will send these messages again
+            self._due[:0], self._held = self._held, []
+
+    def _prod(self, node: int) -> None:
+        """Give a node a request, or else a timeout."""
+        nodes, chance = self._nodes, self._random.random
+        timers = nodes.list_timers(node)
+        is_request = not timers or chance() < self._rates["request"]
+        if is_request and nodes.request(node, self._random):
+            self._react(node, len(timers))
+            return
+        first = int(chance() * len(timers))
+        for timer in (*timers[first:], *timers[:first]):
+            nodes.fire(node, timer)
+            if self._react(node, len(timers)) or chance() >= self._rates["insist"]:
+                break
+
+    def _settle(self) -> None:
+        """Deliver messages until none is due. Some protocols never fall silent."""
+        nodes, rates, chance, due = self._nodes, self._rates, self._random.random, self._due
+        hurry, shuffle, hold = rates["hurry"], rates["shuffle"], rates["hold"]
+        for _ in range(12 * nodes.size**2):
+            if not due or (hurry and chance() < hurry):
+                return
+            message = due.pop(int(chance() * len(due)) if shuffle else 0)
+            to, side = message.to, self._side
+            if (to in side) != (message.sender in side) or not nodes.is_up(to):
+                self._lose(message) if nodes.is_lossy and chance() < rates["loss"] else self._hold(message)
+            elif hold and chance() < hold:
+                self._hold(message)
+            else:
+                timers = len(nodes.list_timers(to))
+                self._deliver(message, keep=nodes.is_duplicating and chance() < COPIES)
+                self._react(to, timers)
+
+    def _react(self, node: int, timers: int) -> bool:
+        """Aim faults at a node that had this many timers before its last step. Return True if it has sent anything."""
+        nodes, rates, chance, count = self._nodes, self._rates, self._random.random, len(self._due)
+        self._due += nodes.take_sent()
+        sent = len(self._due) - count
+        is_news = sent > 1 or timers != len(nodes.list_timers(node))
+        if sent and chance() < rates["cut"]:
+            self._partition()
+        if sent and chance() < rates["crash"]:
+            nodes.crash(node, self._random)
+            if not nodes.is_up(node) and chance() < QUICK_RESTARTS:
+                nodes.restart(node)
+                self._due += nodes.take_sent()
+                is_news = True
+        rate = rates["release" if is_news else "late"]
+        while rate and chance() < rate and nodes.is_up(node):
+            if not (old := [index for index, each in enumerate(self._held) if each.to == node]):
+                break
+            message = self._held.pop(old[-1 - int(chance() * chance() * len(old))])  # mostly a recent one
+            self._deliver(message, keep=False)
+            answers = [*nodes.take_sent()]
+            if (
+                rates["bridge"]
+                and [each.to for each in answers] == [message.sender]
+                and nodes.is_up(message.sender)
+            ):
+                self._deliver(answers[0], keep=False)
+                answers = [*nodes.take_sent()]
+            self._due += answers
+        return sent > 0

@@ -1,0 +1,383 @@
+"""A model of node classes as the scheduler's nodes, at tens of thousands of steps a second.
+
+`cluster.ClusterNodes` calls the model's actions, and builds a whole state in each step. Here a step runs one handler on
+one node, and a whole state exists only while a property reads it. Invariants are evaluated between turns, if a field
+that they mention has changed. A finding is only a list of steps, which `ClusterNodes` must repeat before it counts.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from random import Random
+from typing import Any, NoReturn
+
+from checker.engine.network.fields import find_reads
+from checker.engine.simulation.cluster import (
+    COPY,
+    CRASH,
+    DELIVER,
+    FIRE,
+    LOSE,
+    MAX_IN_FLIGHT,
+    REQUEST,
+    RESTART,
+    ClusterNodes,
+    Flooded,
+    Instance,
+    Taken,
+    Violated,
+    list_in_flight,
+)
+from checker.engine.simulation.scheduler import Message
+from checker.frontend.frozen_cluster import has_standard_environment
+from checker.lang.cluster import Cluster
+from checker.lang.errors import SpecError
+from checker.lang.node_runner import Step
+from checker.lang.protocol import Reply, Send, SetTimer
+from checker.lang.values import Bag
+from checker.lang.world import Packet, World
+from checker.lang.wrappers import as_written
+
+EAGER_RUNS = 0.25
+"""The share of the runs that evaluate the invariants after each step. The next step may repair a violation."""
+
+HAUNTED_RUNS, MAX_OFFERS, MIN_AGE = 0.3, 6, 12
+"""The share of the runs in which a node is offered old messages after each change of its state, how many it is
+offered, and how many later messages make one old. A correct node ignores nearly all, so the run goes on undisturbed.
+"""
+
+_NETWORK = frozenset({"in_flight", "links"})
+_BOOKKEEPING = _NETWORK | {"timers", "down", "crashes", "requests"}
+
+
+class Suspected(Exception):
+    """The last step of a run seems to have violated a property, or has raised an exception."""
+
+
+def can_run_in_place(instance: Instance) -> bool:
+    """True for node classes in the standard environment, to which the model may have added actions."""
+    return instance.runners is not None and has_standard_environment(instance.declaration.model)
+
+
+class Watch:
+    """What the runs of an instance must evaluate, and which attributes that code may read."""
+
+    def __init__(self, instance: Instance) -> None:
+        declaration, cls = instance.declaration, type(instance.declaration.model)
+        invariants = [as_written(x.function) for x in instance.properties if x.kind != "step"]
+        self.step_properties = [as_written(x.function) for x in instance.properties if x.kind == "step"]
+        self.boundary = [as_written(x.function) for x in declaration.boundary]
+        self.remembers, self.times = (
+            cls.remember is not Cluster.remember,
+            cls.may_fire is not Cluster.may_fire,
+        )
+        self.invariants = [(holds, frozenset(find_reads(declaration, holds))) for holds in invariants]
+        others = find_reads(declaration, *self.step_properties, *self.boundary, cls.may_fire)
+        self.reads = frozenset(others).union(*(reads for _, reads in self.invariants))
+
+
+class InPlaceNodes:
+    """Implements `Nodes` for one run from an initial state. Its steps raise Suspected and Flooded."""
+
+    def __init__(self, instance: Instance, watch: Watch, first: Taken, random: Random) -> None:
+        assert instance.runners is not None
+        self._instance, self._watch, self._first, self._random = instance, watch, first, random
+        model, world = instance.model, first.world
+        self._model, self._names, self._commands = model, list(world.nodes), instance.list_commands()
+        self.size, self.is_ordered = len(self._names), model.fifo
+        self.is_lossy, self.is_duplicating = LOSE in instance.known, COPY in instance.known
+        self._positions = {name: index for index, name in enumerate(self._names)}
+        self._slots = world.nodes.update(self._positions)
+        self._runners = [instance.runners.find(name, type(state)) for name, state in world.nodes.pairs()]
+        self._watched = [[name for name in vars(x) if name in watch.reads] for x in world.nodes.values()]
+        self._bookkeeping, self._sees_network = _BOOKKEEPING & watch.reads, bool(_NETWORK & watch.reads)
+        self._is_eager, self._changed = random.random() < EAGER_RUNS, set(watch.reads)
+        self._is_haunted = random.random() < HAUNTED_RUNS and not self.is_ordered
+        self._steps: list[tuple[Any, ...]] = []
+        self._sent: list[Message] = []
+        self._pending: dict[int, Message] = {}  # by serial number, like the next
+        self._delivered: set[int] = set()
+        self._inboxes: list[list[Message]] = [[] for _ in self._names]  # all that was ever sent
+        self.calls = self._serial = 0
+        self._adopt(world)
+
+    def list_steps(self) -> list[Taken]:
+        """Return the steps so far, without their states. The model keeps only one copy of a duplicated message."""
+        steps, later, is_bag = list[Taken](), set[Any](), self.is_duplicating and not self.is_ordered
+        for action, *arguments in reversed(self._steps):
+            if isinstance(arguments[0] if arguments else None, Message):
+                arguments = [packet := self._as_packet(arguments[0])]
+                action = (COPY if packet in later else DELIVER) if is_bag else action
+                later.add(packet)
+            steps.append(Taken(action, tuple(arguments), None))
+        return [self._first, *reversed(steps)]
+
+    def check(self, *, is_last: bool = False) -> None:
+        """Evaluate the invariants that mention something which has changed, and at the end of the run all of them."""
+        if self._changed or is_last:
+            changed, self._changed = self._changed, set()
+            due = [
+                holds for holds, reads in self._watch.invariants if is_last or not changed.isdisjoint(reads)
+            ]
+            if due and not self._hold(due, self._build_world()):
+                raise Suspected
+
+    # -- the scheduler's interface --
+
+    def take_sent(self) -> Iterable[Message]:
+        """See `Nodes`."""
+        if not self._sent:
+            return ()
+        if len(self._pending) > MAX_IN_FLIGHT:
+            raise Flooded
+        sent, self._sent = self._sent, []
+        return sent
+
+    def is_up(self, node: int) -> bool:
+        """See `Nodes`."""
+        return node not in self._down
+
+    def list_timers(self, node: int) -> Sequence[str]:
+        """See `Nodes`."""
+        return self._timers[node]
+
+    def fire(self, node: int, timer: str) -> None:
+        """See `Nodes`."""
+        self.check()
+        timers, step = self._timers[node], (FIRE, self._names[node], timer)
+        if timer in timers:
+            self._take(node, step, self._time_out, node, timer)
+
+    def _time_out(self, state: Any, node: int, timer: str) -> Step | None:
+        if self._watch.times and not self._model.may_fire(self._build_world(), self._names[node], timer):
+            return None
+        return self._runners[node].timeout(state, timer)
+
+    def request(self, node: int, random: Random) -> bool:
+        """See `Nodes`."""
+        self.check()
+        commands = self._commands
+        if self._requests < self._model.requests and node not in self._down:
+            for _ in range(min(3, (len(commands) + 2) // 3)):  # a node may refuse some and accept others
+                command = commands[int(random.random() * len(commands))]
+                if self._take(
+                    node, (REQUEST, self._names[node], command), self._runners[node].request, command
+                ):
+                    return True
+        return False
+
+    def deliver(self, message: Message, *, keep: bool) -> None:
+        """See `Nodes`."""
+        serial, sender, to, _, content = message
+        if serial in self._pending and to not in self._down:
+            step = COPY if keep else DELIVER, message
+            if not keep:
+                del self._pending[serial]
+            self._delivered.add(serial)
+            self._take(to, step, self._runners[to].receive, self._names[sender], content)
+
+    def lose(self, message: Message) -> None:
+        """See `Nodes`."""
+        self._pending.pop(message.serial, None)
+
+    def crash(self, node: int, random: Random) -> None:
+        """See `Nodes`."""
+        if self._crashes < self._model.crashes and node not in self._down:
+            self.check()
+            name = self._names[node]
+            self._take(node, (CRASH, name), lambda state: (self._model.recover(name, state), []))
+
+    def restart(self, node: int) -> None:
+        """See `Nodes`."""
+        if node in self._down and self._model.restarts:
+            self._take(node, (RESTART, self._names[node]), self._runners[node].start)
+
+    def take_other_step(self, random: Random) -> None:
+        """See `Nodes`. Only the model can take such a step, on a whole state."""
+        if not self._instance.others:
+            return
+        self.check()
+        before = self._first._replace(world=self._build_world(has_network=True))
+        whole = ClusterNodes(self._instance, [before], self._model.requests)
+        try:
+            whole.take_other_step(random)
+        except Violated as violation:
+            self._steps.append((violation.trace[-1].action, *violation.trace[-1].arguments))
+            raise Suspected from None
+        for step in whole.trace[1:]:
+            self._steps.append((step.action, *step.arguments))
+            self._adopt(step.world)  # the model has checked it
+
+    # -- steps --
+
+    def _take(
+        self, node: int, step: tuple[Any, ...], handler: Callable[..., Step | None], *event: Any
+    ) -> bool:
+        """Run a handler, and take its step unless that is refused or leaves the boundary."""
+        self.calls += 1
+        if not self.calls & 255:
+            self._instance.poll()
+        old = self._states[node]
+        try:
+            if (result := handler(old, *event)) is None:
+                return False
+            state, effects = result
+            history = self._history
+            if self._watch.remembers and step[0] is not CRASH:
+                history = self._model.remember(history, self._names[node], old, state)
+        except SpecError:
+            raise
+        except Exception:
+            return False if self._instance.drops_errors else self._suspect(step)
+        fields, earlier = state.__dict__, old.__dict__
+        is_changed, is_remembered = fields != earlier, history != self._history
+        if is_changed or effects or is_remembered or self.is_ordered or step[0] not in (DELIVER, COPY):
+            seen = (
+                [name for name in self._watched[node] if fields[name] != earlier[name]] if is_changed else []
+            )
+            if is_remembered:
+                seen.append("history")
+            if not self._commit(node, step, state, effects, history, seen):
+                return False
+            if is_changed and self._is_haunted and node not in self._down:
+                self._haunt(node)
+        return True
+
+    def _commit(
+        self, node: int, step: tuple[Any, ...], state: Any, effects: list[Any], history: Any, seen: list[str]
+    ) -> bool:
+        """Take a step. `seen` has the fields that it changes and that a property mentions."""
+        watch, action, timers, sends = self._watch, step[0], self._timers[node], []
+        before = self._build_world() if watch.boundary or watch.step_properties else None
+        if action is FIRE:
+            timers = tuple([each for each in timers if each != step[2]])
+        elif action is REQUEST:
+            self._requests += 1
+        elif action is CRASH:
+            timers, self._down, self._crashes = (), self._down | {node}, self._crashes + 1
+        elif action is RESTART:
+            self._down -= {node}
+        for effect in effects:
+            if type(effect) is Send:
+                sends.append(effect)
+            elif type(effect) is Reply:
+                self._replies |= {effect.value}
+                seen.append("replies")
+            elif (effect.timer in timers) != (type(effect) is SetTimer):
+                timers = tuple(sorted({*timers} ^ {effect.timer}))
+        self._states[node], self._timers[node], self._history = state, timers, history
+        seen += self._bookkeeping
+        if before is not None and seen:
+            after = self._build_world()
+            if not self._hold(watch.step_properties, before, after):
+                self._suspect(step)
+            if not self._hold(watch.boundary, after):
+                self._restore(before)
+                return False
+        self._steps.append(step)
+        for send in sends:
+            self._post(node, send.to, send.message)
+        if seen:
+            self._changed.update(seen)
+            if self._is_eager:
+                self.check()
+        return True
+
+    def _post(self, sender: int, to: Any, content: Any) -> None:
+        self._serial = serial = self._serial + 1
+        if (receiver := self._positions.get(to)) is None:
+            raise Suspected
+        message = self._pending[serial] = tuple.__new__(
+            Message, (serial, sender, receiver, type(content), content)
+        )
+        self._sent.append(message)
+        self._inboxes[receiver].append(message)
+
+    def _haunt(self, node: int) -> None:
+        """Offer a node some old messages, and deliver one that changes it. A lost message may just have been slow."""
+        inbox, chance, state = self._inboxes[node], self._random.random, self._states[node]
+        for _ in range(min(MAX_OFFERS, len(inbox) // 2)):
+            serial, sender, _, _, content = message = inbox[int(chance() * len(inbox))]
+            if self._serial - serial < MIN_AGE or (serial in self._delivered and not self.is_duplicating):
+                continue
+            self.calls += 1
+            try:
+                if self._runners[node].receive(state, self._names[sender], content)[0].__dict__ == vars(
+                    state
+                ):
+                    continue
+            except Exception:  # noqa: S110 - the delivery raises it again
+                pass
+            self._pending[serial], self._is_haunted = message, False
+            self.deliver(message, keep=False)
+            self._is_haunted = True
+            return
+
+    def _suspect(self, step: tuple[Any, ...]) -> NoReturn:
+        self._steps.append(step)
+        raise Suspected
+
+    def _hold(self, properties: Sequence[Callable[..., bool]], *worlds: Any) -> bool:
+        try:
+            return all([holds(self._model, *worlds) for holds in properties])  # noqa: C419 - it is faster
+        except SpecError:
+            raise
+        except Exception:
+            if self._instance.drops_errors:
+                return True
+            raise Suspected from None
+
+    # -- whole states --
+
+    def _as_packet(self, message: Message) -> Any:
+        return Packet(self._names[message.sender], self._names[message.to], message.content)
+
+    def _build_world(self, *, has_network: bool = False) -> Any:
+        in_flight, links = _NO_MESSAGES, self._first.world.links
+        if has_network or self._sees_network:
+            packets = [self._as_packet(each) for each in self._pending.values()]
+            if self.is_ordered:
+                links = links.update(
+                    {link: tuple(x.message for x in packets if (x.sender, x.to) == link) for link in links}
+                )
+            else:
+                in_flight = Bag(packets)
+        return World(
+            self._slots.map(self._states.__getitem__),
+            in_flight,
+            links,
+            self._slots.map(lambda node: frozenset(self._timers[node])),
+            frozenset([self._names[node] for node in self._down]),
+            self._crashes,
+            self._requests,
+            self._replies,
+            self._history,
+        )
+
+    def _restore(self, world: Any) -> None:
+        """Take over a whole state, apart from its network."""
+        self._states: list[Any] = [state for _, state in world.nodes.pairs()]
+        self._timers: list[tuple[str, ...]] = [tuple(sorted(timers)) for _, timers in world.timers.pairs()]
+        self._down: frozenset[int] = frozenset(map(self._positions.__getitem__, world.down))
+        self._crashes: int = world.crashes
+        self._requests: int = world.requests
+        self._replies: frozenset[Any] = world.replies
+        self._history: Any = world.history
+
+    def _adopt(self, world: Any) -> None:
+        self._restore(world)
+        unmatched = Counter(packets := list_in_flight(world))
+        for message in reversed([*self._pending.values()]):
+            if unmatched[packet := self._as_packet(message)]:
+                unmatched[packet] -= 1
+            else:
+                del self._pending[message.serial]
+                self._delivered.add(message.serial)
+        for packet in packets:
+            if unmatched[packet]:
+                unmatched[packet] -= 1
+                self._post(self._positions[packet.sender], packet.to, packet.message)
+
+
+_NO_MESSAGES: Bag[Any] = Bag()

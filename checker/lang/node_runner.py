@@ -1,0 +1,219 @@
+"""Runs the methods of a node class on the node's own fields, at a tenth of the cost of the generated handlers.
+
+A generated handler builds a running object, deep-copies the fields into it, and builds a state from it again. Here
+one object serves all steps of a node, and takes over the fields of each state. Only containers are copied, one field
+at a time, so entries are shared, the earlier state stays as it was, and no two fields alias.
+
+`tests/lang/test_node_runner.py` compares the states and effects with those of the generated handlers.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import cache
+from operator import methodcaller
+from typing import Any, get_args, get_origin
+
+from checker.lang.hints import field_hints, memoize, strip_annotated
+from checker.lang.node_class import EventKind, NodeId, handled_types, handlers_of, replies_of, timers_of
+from checker.lang.node_handlers import Part, fixed_fields, list_running_classes, parts_of
+from checker.lang.node_steps import Converter, copy_value, find_converter, may_convert
+from checker.lang.plain import is_mutable_hint
+from checker.lang.protocol import CancelTimer, Reply, Send, SetTimer
+from checker.lang.thawed import seal
+
+Step = tuple[Any, list[Any]]
+"""The next state of a node, and its effects."""
+
+Calls = Sequence[tuple[Callable[..., None], bool]]
+"""The methods that handle an event, each with whether it takes the sender."""
+
+
+class Runners:
+    """The handlers of a model of node classes, with the signatures of `NodeProtocol`.
+
+    If it `converts`, results have their declared classes: a set where a handler has stored a frozenset, for example.
+    """
+
+    def __init__(self, model: Any, *, converts: bool = True) -> None:
+        running = list_running_classes(type(model))
+        parts = {part.state: (part, cls) for part, cls in zip(parts_of(type(model)), running, strict=True)}
+        self.find: Callable[[Any, Any], Runner] = cache(
+            lambda me, state_class: Runner(model, me, *parts[state_class], converts=converts)
+        )
+
+    def start(self, me: Any, node: Any) -> Step:
+        """See `NodeProtocol`."""
+        return self.find(me, type(node)).start(node)
+
+    def receive(self, me: Any, node: Any, sender: Any, message: Any) -> Step:
+        """See `NodeProtocol`."""
+        return self.find(me, type(node)).receive(node, sender, message)
+
+    def timeout(self, me: Any, node: Any, timer: str) -> Step:
+        """See `NodeProtocol`."""
+        return self.find(me, type(node)).timeout(node, timer)
+
+    def request(self, me: Any, node: Any, command: Any) -> Step | None:
+        """See `NodeProtocol`."""
+        return self.find(me, type(node)).request(node, command)
+
+
+class _WithoutFields:
+    """A subclass that adds no field need not become a dataclass again, which takes milliseconds."""
+
+    def __init_subclass__(cls) -> None:
+        pass
+
+
+class Runner:
+    """The handlers of one node in one role. An exception leaves the given state unchanged."""
+
+    def __init__(self, model: Any, me: Any, part: Part, running: type[Any], *, converts: bool) -> None:
+        self._code, self._every, self._fixed = part.code, model.every, tuple(fixed_fields(part.code))
+        self._copiers, converters = _plan_fields(part.code)
+        self._converters = converters if converts else ()
+        self._immutable = _list_immutable(tuple(each.code for each in parts_of(type(model))))
+        nodes = model.every(NodeId)
+        namespace = {
+            "__module__": running.__module__,
+            "__qualname__": running.__qualname__,
+            **{name: getattr(model, name) for name in part.code.__quorate_constants__},
+            "me": me,
+            "nodes": nodes,
+            "peers": nodes - {me},
+            **self._define_effects(model, running, converts),
+        }
+        self._node: Any = object.__new__(type(running.__name__, (_WithoutFields, running), namespace))
+        self._receivers: dict[type[Any], Calls] = {}
+        self._servers: dict[type[Any], Calls] = {}
+        self._timers = {name: [(getattr(self._node, name), False)] for name in timers_of(part.code)}
+
+    def _define_effects(self, model: Any, running: Any, converts: bool) -> dict[str, Any]:
+        """Return methods that skip the checks and copies where those cannot matter, and else call the usual ones."""
+        immutable, every = self._immutable, self._every
+        sendable = immutable.intersection(*(handled_types(x.code, "message") for x in parts_of(type(model))))
+        replies = immutable.intersection(replies_of(self._code))
+        setting = {name: SetTimer(name) for name in timers_of(self._code)}
+        cancelling = {name: CancelTimer(name) for name in setting}
+
+        def convert(value: Any) -> Any:
+            is_ready = type(value) in immutable or not converts
+            return value if is_ready else seal(find_converter(type(value))(value, every))
+
+        def send(node: Any, to: Any, message: Any) -> None:
+            if type(message) not in sendable or to is None:
+                running.send(node, to, message)
+                message = convert(node._effects.pop().message)
+            node._effects.append(Send(to, message))
+
+        def multicast(node: Any, group: Any, message: Any) -> None:
+            receivers = frozenset(group)
+            if type(message) not in sendable:
+                node._require_handler(receivers, message)
+                message = convert(copy_value(message))
+            node._effects += [Send(to, message) for to in receivers]
+
+        def reply(node: Any, value: Any) -> None:
+            if type(value) not in replies:
+                node._require_reply(value)
+                value = convert(copy_value(value))
+            node._effects.append(Reply(value))
+
+        def set_timer(node: Any, name: str) -> None:
+            node._effects.append(setting[name]) if name in setting else running.set_timer(node, name)
+
+        def cancel_timer(node: Any, name: str) -> None:
+            node._effects.append(cancelling[name]) if name in setting else running.cancel_timer(node, name)
+
+        return {method.__name__: method for method in (send, multicast, reply, set_timer, cancel_timer)}
+
+    def start(self, state: Any) -> Step:
+        """Boot, or restart after a crash."""
+        return self._run(state, [(self._node.start, False)])
+
+    def timeout(self, state: Any, timer: str) -> Step:
+        """Handle a timer."""
+        return self._run(state, self._timers.get(timer, ()))
+
+    def receive(self, state: Any, sender: Any, message: Any) -> Step:
+        """Handle a message."""
+        cls = type(message)
+        if cls not in self._receivers:
+            self._receivers[cls] = self._list_calls("message", cls)
+        return self._run(
+            state, self._receivers[cls], message if cls in self._immutable else seal(message), sender
+        )
+
+    def request(self, state: Any, command: Any) -> Step | None:
+        """Handle a request. Return None if the node refuses it."""
+        cls = type(command)
+        if cls not in self._servers:
+            self._servers[cls] = self._list_calls("request", cls)
+        step = self._run(state, self._servers[cls], command if cls in self._immutable else seal(command))
+        return step if step[1] or step[0].__dict__ != state.__dict__ else None
+
+    def _list_calls(self, kind: EventKind, cls: type[Any]) -> Calls:
+        bases = (each for each in handled_types(self._code, kind) if issubclass(cls, each))
+        nearest = max(bases, key=lambda each: len(each.__mro__), default=object)
+        return [
+            (getattr(self._node, handler.name), handler.takes_sender)
+            for handler in handlers_of(self._code)
+            if handler.kind == kind and issubclass(nearest, handler.types)
+        ]
+
+    def _run(self, state: Any, calls: Calls, event: Any = None, sender: Any = None) -> Step:
+        node, stored = self._node, state.__dict__
+        fields = node.__dict__ = stored.copy()
+        for name, copy in self._copiers:
+            fields[name] = copy(fields[name])
+        fields["_effects"] = []
+        for method, takes_sender in calls:
+            if takes_sender:
+                method(event, sender)
+            elif event is None:
+                method()
+            else:
+                method(event)
+        effects = fields.pop("_effects")
+        if len(fields) != len(stored):  # a cached property, for example, is no part of the state
+            fields = {name: getattr(node, name) for name in stored}
+        for name in self._fixed:
+            fields[name] = stored[name]
+        for name, ready, convert in self._converters:
+            if type(fields[name]) is not ready:
+                fields[name] = convert(fields[name], self._every)
+        after = object.__new__(type(state))
+        after.__dict__ = fields
+        return after, effects
+
+
+@memoize
+def _plan_fields(
+    code: type[Any],
+) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, Any, Converter]]]:
+    """Return how to copy each mutable field, and how to convert each field unless it has a certain class."""
+    copiers, converters = [], []
+    for name, hint in field_hints(code).items():
+        bare = strip_annotated(hint)
+        parts = get_args(bare)
+        is_flat = get_origin(bare) in (list, set, dict) and all(map(_is_immutable, parts))
+        if is_mutable_hint(hint):
+            copiers.append((name, methodcaller("copy") if is_flat else copy_value))
+        if may_convert(hint) and name not in fixed_fields(code):
+            converters.append((name, get_origin(bare) if is_flat else None, find_converter(hint)))
+    return copiers, converters
+
+
+@memoize
+def _list_immutable(codes: tuple[type[Any], ...]) -> frozenset[type[Any]]:
+    """Return the classes of the messages, requests and replies that need neither a copy nor a conversion."""
+    groups = (
+        (*handled_types(code, "message"), *handled_types(code, "request"), *replies_of(code))
+        for code in codes
+    )
+    return frozenset(cls for group in groups for cls in group if _is_immutable(cls))
+
+
+def _is_immutable(hint: Any) -> bool:
+    return not (is_mutable_hint(hint) or may_convert(hint))
