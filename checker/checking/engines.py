@@ -24,7 +24,7 @@ from checker.engine.search.bounds import holds_out_of_bounds
 from checker.engine.search.search import ExhaustiveSearch
 from checker.engine.search.system import NO_MEMORY, OutOfBudget, State
 from checker.lang.errors import CallError, SpecError
-from checker.lang.guesses import Outgrown
+from checker.lang.guesses import Outgrown, cap_level
 from checker.lang.values import order
 from checker.result.diagnostics import Diagnostic, NoteCode, StopReason, stop_reason_of
 from checker.result.exploration import Move, Violation
@@ -102,7 +102,7 @@ def explore(task: Task) -> Explored:
             return _search_natively(task)
         if not (options.skips_trial or task.trial.is_lost):
             so_far, task.trial.is_lost = _trial(task, so_far)
-            if not task.trial.is_lost:
+            if not task.trial.is_lost or (task.trial.is_alone and not cap_level.get()):
                 return so_far
         return _search_natively_if_possible(task)
     except SpecError as error:

@@ -70,15 +70,23 @@ UNGUARDED = Diagnostic(
 )
 
 
-def run_check(model: Model[Any] | Declaration, options: CheckOptions, *, compare: bool = True) -> Result:
+def run_check(
+    model: Model[Any] | Declaration,
+    options: CheckOptions,
+    *,
+    compare: bool = True,
+    trial: Trial | None = None,
+    meter: Meter | None = None,
+) -> Result:
     """Explore every reachable state of a model or declaration, and decide its properties.
 
-    A follow-up that only looks for a counterexample need not `compare` the model with the real code again.
+    A follow-up that only looks for a counterexample need not `compare` the model with the real code again. One that
+    continues an earlier search shares its `trial` and its `meter`.
     Raises SpecError for an error in the spec and CallError for invalid arguments.
     """
-    start_meter = cache(options.start_meter)  # all attempts share one budget
+    start_meter = cache(lambda: meter or options.start_meter())  # all attempts share one budget
     start_meter()  # which includes the probe
-    attempts, obstacles, trial = count(), list[Problem](), Trial()
+    attempts, obstacles, trial = count(), list[Problem](), trial or Trial()
     prefers_tables = options.engine == "auto"
     needs_native = options.engine == "native" or options.is_large
 
@@ -174,7 +182,9 @@ def _check(
     orders = () if declaration.tabulation else list_order_warnings(declaration)
     warnings = (*lints, *orders)
     chosen = select_checkable(declaration, options)
-    meter = start_meter()
+    meter = (
+        start_meter() if trial.budget is None or cap_level.get() else start_meter().with_budget(trial.budget)
+    )
     refined = refining(declaration.without_lemmas(but=chosen.properties), chosen.refinements, meter.poll)
     declaration = refined.declaration
     abstract_fairness = fairness_of(refined.mappings) if options.temporal and not options.compact_bits else ()

@@ -11,7 +11,7 @@ from typing import Any
 from attrs import Factory, define, evolve, frozen
 
 from checker.engine.reference.system import ReferenceSystem
-from checker.engine.search.budget import Meter
+from checker.engine.search.budget import Budget, Meter
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import Checks
 from checker.engine.search.system import Predicate
@@ -24,9 +24,15 @@ from checker.result.exploration import ActionCount, Exploration
 
 @define
 class Trial:
-    """Whether a model has proved too large for CPython. Wider types do not change that, so a restart skips the trial."""
+    """Whether a model has proved too large for CPython. Wider types do not change that, so a restart skips the trial.
+
+    If it `is_alone`, the search ends where it would be compiled. `budget` replaces that of the options. Neither applies
+    to the searches with higher caps that may follow.
+    """
 
     is_lost: bool = False
+    is_alone: bool = False
+    budget: Budget | None = None
 
 
 @frozen

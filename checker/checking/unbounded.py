@@ -13,13 +13,13 @@ from attrs import evolve, frozen
 
 from checker.checking.caveats import lint_warnings, warn_of_unreached
 from checker.checking.exactness import check_exactness
-from checker.checking.larger_instances import raise_bounds
 from checker.checking.one_check import list_order_warnings, run_check, select_checkable
+from checker.checking.plan.larger_instances import raise_bounds
+from checker.checking.plan.wide_walks import Subject
 from checker.checking.selection import Selection, list_guards
 from checker.checking.shortening import Shortener
 from checker.checking.task import Explored, Task, symmetry_of, unexplored
 from checker.checking.verdicts import build_result, find_weakest
-from checker.checking.wide_walks import Subject
 from checker.checking.widening import PYTHON_STATES, search_with_widening
 from checker.engine.declare import declare, redeclare
 from checker.engine.network.conditions import Unsupported, require_conditions

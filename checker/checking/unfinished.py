@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from copy import deepcopy
 from math import inf, isinf
 from typing import Any
 
@@ -10,6 +11,8 @@ from attrs import evolve
 from checker.engine.declare import declare
 from checker.frontend.declared import Declaration
 from checker.frontend.magnitude import magnitude
+from checker.frontend.reader import declare_written
+from checker.lang.cluster import Cluster
 from checker.lang.hints import sort_sizes
 from checker.result.exploration import Exploration
 from checker.result.unfinished import Cheaper, Unfinished
@@ -44,17 +47,23 @@ def cheaper_constants(declaration: Declaration) -> tuple[Cheaper, ...]:
     for constant in declaration.constants:
         if isinstance(constant.value, bool) or not isinstance(constant.value, int):
             continue
-        reduced = _magnitude_with(declaration.model, constant.name, constant.value - 1)
+        if constant.name == "nodes" and constant.value <= 2 and isinstance(declaration.model, Cluster):
+            continue  # one node is no cluster
+        reduced = _magnitude_with(declaration, constant.name, constant.value - 1)
         if reduced is not None:
             fewer = 0.0 if isinf(original) else max(0.0, original - reduced)
             suggestions.append(Cheaper(constant.name, constant.value - 1, fewer))
     return tuple(sorted(suggestions, key=lambda suggestion: (suggestion.value <= 0, -suggestion.fewer)))
 
 
-def _magnitude_with(model: Any, constant: str, value: int) -> float | None:
+def _magnitude_with(original: Declaration, constant: str, value: int) -> float | None:
     """Return the order of magnitude of the state space with one constant changed; None if that is invalid."""
+    model: Any = original.model
     try:
-        declaration = declare(evolve(model, **{constant: value}))
+        model = evolve(model, **{constant: value})
+        if isinstance(model, Cluster) and original.adapter is not None:  # a new probe would take a second
+            return magnitude(declare_written(model, deepcopy(original.adapter.table)).state)
+        declaration = declare(model)
         return inf if declaration.tabulation else magnitude(declaration.state)
     except Exception:  # a model may reject a constant with any exception
         return None

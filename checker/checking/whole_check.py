@@ -10,11 +10,11 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.caveats import flag_unexpected_pass
-from checker.checking.larger_bounds import with_larger_bounds
-from checker.checking.larger_instances import require_valid_claims
 from checker.checking.one_check import run_check
+from checker.checking.plan.larger_bounds import check_by_plan
+from checker.checking.plan.larger_instances import list_free, require_valid_claims
 from checker.engine.search.options import CheckOptions
-from checker.engine.search.stopwatch import timed
+from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.declared import Declaration
 from checker.lang.cluster import Cluster
 from checker.lang.goals import Goal, list_applicable_goals, list_goals
@@ -32,6 +32,8 @@ def check_with_recheck(
     """Check a model. `checker.api.check` documents the arguments and the errors."""
     if isinstance(model, Model):
         require_valid_claims(model)
+        if (roomier := make_room_to_start(model)) is not model:
+            model, larger_bounds = roomier, list_free(model, larger_bounds)
     goals, options = _select_goals(model, options)
     if goals and options.properties is not None:
         larger_bounds = larger_bounds or True  # only the recheck can check a goal that was asked for
@@ -84,6 +86,4 @@ def _check_bounded(
         from checker.engine.tables.engine import build_engine_ahead
 
         build_engine_ahead()
-    result = run_check(model, options)
-    with timed("recheck"):
-        return with_larger_bounds(model, result, options, larger_bounds, goals, before_recheck)
+    return check_by_plan(model, options, larger_bounds, goals, before_recheck)

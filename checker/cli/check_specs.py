@@ -10,18 +10,19 @@ from __future__ import annotations
 
 import sys
 import time
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import nullcontext
-from functools import partial
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager, nullcontext
 from typing import TYPE_CHECKING, Any
 
 import click
 from attrs import evolve
 
 from checker import api
+from checker.checking.plan.background import owns_process
+from checker.checking.plan.recheck import on_passes
 from checker.cli.output import Destination
 from checker.cli.project import locate_constant_errors
-from checker.cli.streams import announcing_obstacles, wants_colour, width_of
+from checker.cli.streams import announcing_obstacles, process, wants_colour, width_of
 from checker.cli.verdict_cache import VerdictCache
 from checker.cli.watch import Watch, watching
 from checker.engine.search.stopwatch import stopwatch
@@ -38,6 +39,7 @@ from checker.library.separation import separate_modules
 if TYPE_CHECKING:
     from checker.engine.search.budget import Progress
     from checker.report.checks import Outcome
+    from checker.result.larger import WithLarger
     from checker.result.result import Result
 
 Request = tuple[str, Mapping[str, Any]]
@@ -163,7 +165,12 @@ def _load_and_check(
     if cache is not None and (cached := cache.find()) is not None:
         return cached, False
     started = time.monotonic()
-    with watching() as watch, announcing_obstacles(), stopwatch() as seconds:
+    with (
+        watching() as watch,
+        announcing_obstacles(),
+        _following_plan(watch) as show_first,
+        stopwatch() as seconds,
+    ):
         result = api.check_model(
             model,
             properties=list(options["properties"]) or None,
@@ -191,7 +198,7 @@ def _load_and_check(
             ray=RayOptions(options["ray"], options["ray_workers"]) if options["ray"] else None,
             unbounded_network=options["unbounded_network"],
             any_crashes=options["any_crashes"],
-            before_recheck=partial(_show_main_result, watch.pin) if watch.is_terminal else None,
+            before_recheck=show_first,
         )
         if result.violated and not watch.pressed and result.engine != "tables":
             result = _search_past_violation(model, result, options, watch, time.monotonic() - started)
@@ -202,11 +209,42 @@ def _load_and_check(
     return evolve(result, phases=phases), watch.pressed
 
 
-def _show_main_result(pin: Callable[[str], None], result: Result) -> None:
-    from checker.report.text import render_brief
+@contextmanager
+def _following_plan(watch: Watch[Progress]) -> Iterator[Callable[[Result], None] | None]:
+    """Show each pass when it is known, and yield the function that shows the first one.
 
-    report = render_brief(result, width=width_of(sys.stderr))
-    pin(f"The main search has passed. Ctrl-C skips the recheck and keeps this result.\n\n{report}")
+    A terminal gets the report so far. So that logs stay short, they get one line for each search.
+    """
+    lines: dict[str, None] = {}
+
+    def show(text: str) -> None:
+        is_new, lines[text] = text not in lines, None
+        if watch.is_terminal:
+            watch.pin("".join(lines))
+        elif is_new:
+            watch.pin(text.rstrip())
+
+    def show_first(result: Result) -> None:
+        from checker.report.text import render_brief
+
+        advice = ". Ctrl-C skips the recheck and keeps this result.\n\n"
+        report = advice + render_brief(result, width=width_of(sys.stderr)) if watch.is_terminal else ""
+        show(f"The main search has passed{report}")
+
+    def show_further(attempt: WithLarger) -> None:
+        from checker.report.larger import describe_pass
+
+        show(f"{describe_pass(attempt)}\n")
+
+    is_shown = watch.is_terminal or bool(
+        process
+    )  # inside another program, stderr may share the report's stream
+    tokens = on_passes.set(show_further if is_shown else None), owns_process.set(bool(process))
+    try:
+        yield show_first if is_shown else None
+    finally:
+        on_passes.reset(tokens[0])
+        owns_process.reset(tokens[1])
 
 
 def _search_past_violation(

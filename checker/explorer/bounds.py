@@ -14,8 +14,8 @@ from copy import copy
 from itertools import cycle
 from typing import Annotated, Any, cast
 
-from checker.checking.larger_instances import IN_FLIGHT
-from checker.checking.lifted_bounds import Use, clamp, classify_constants, lift
+from checker.checking.plan.larger_instances import IN_FLIGHT
+from checker.checking.plan.lifted_bounds import Use, clamp, classify_constants, lift
 from checker.frontend.adapter import HANDLERS
 from checker.frontend.bytecode import names_in
 from checker.frontend.classes import methods_in

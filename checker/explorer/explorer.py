@@ -12,7 +12,7 @@ from typing import Any
 
 from attrs import define, evolve, field
 
-from checker.checking.lifted_bounds import Use, classify_constants
+from checker.checking.plan.lifted_bounds import Use, classify_constants
 from checker.engine.declare import declare
 from checker.engine.search.budget import ProgressSink
 from checker.explorer.background_search import BackgroundSearch

@@ -228,7 +228,7 @@ class BuiltSets:
         for function in (each for each in objects if type(each) is FunctionType):
             code, file = function.__code__, function.__code__.co_filename
             tree = source.module_tree(file) if is_spec_file(file) or source.is_generated(file) else None
-            hooked = tree and _compile_with_hooks(tree, file, extension).get(code)
+            hooked = None if tree is None else _compile_with_hooks(tree, file, extension).get(code)
             if hooked is None:
                 self.is_complete &= not is_user_function(function)
             elif hooked != code:

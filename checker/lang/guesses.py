@@ -312,6 +312,22 @@ def guesses_for(cls: type[Any], constants: Mapping[str, Any]) -> Guesses:
     return tables[cap_level.get()]
 
 
+class Snapshot:
+    """The tables of a model class at one moment."""
+
+    def __init__(self, cls: type[Any]) -> None:
+        self._cls, self._tables = cls, deepcopy(_tables.get(cls, {}))
+
+    @contextmanager
+    def restored(self) -> Iterator[None]:
+        """Use these tables inside the `with` block, and then the current ones again."""
+        current, _tables[self._cls] = _tables.get(self._cls, {}), self._tables
+        try:
+            yield
+        finally:
+            _tables[self._cls] = current
+
+
 class Outgrown(BaseException):
     """A value did not fit a guessed type, and the guess has been widened.
 

@@ -84,7 +84,7 @@ def is_generated_cluster(cls: type[Any]) -> bool:
 
 def list_running_classes(cls: type[Any]) -> Sequence[type[Any]]:
     """Return the class in which each part of a model runs. Empty unless the model's steps are just those methods."""
-    generated = next(filter(is_generated_cluster, cls.__mro__), None)
+    generated: Any = next(filter(is_generated_cluster, cls.__mro__), None)
     if generated is None or any(part.may_be_mixed for part in parts_of(cls)):
         return ()
     scope = getattr(generated.start, "__globals__", {})

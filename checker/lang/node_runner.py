@@ -32,7 +32,8 @@ Calls = Sequence[tuple[Callable[..., None], bool]]
 class Runners:
     """The handlers of a model of node classes, with the signatures of `NodeProtocol`.
 
-    If it `converts`, results have their declared classes: a set where a handler has stored a frozenset, for example.
+    If it `converts`, a handler gets its fields in their declared classes: a set where it has stored a frozenset, for
+    example. Otherwise they keep their classes, as those of a thawed state must.
     """
 
     def __init__(self, model: Any, *, converts: bool = True) -> None:
@@ -71,11 +72,11 @@ class Runner:
 
     def __init__(self, model: Any, me: Any, part: Part, running: type[Any], *, converts: bool) -> None:
         self._code, self._every, self._fixed = part.code, model.every, tuple(fixed_fields(part.code))
-        self._copiers, converters = _plan_fields(part.code)
-        self._converters = converters if converts else ()
+        self._copiers, self._converters = _plan_fields(part.code, converts)
         self._immutable = _list_immutable(tuple(each.code for each in parts_of(type(model))))
         nodes = model.every(NodeId)
         namespace = {
+            "__slots__": ("_effects",),
             "__module__": running.__module__,
             "__qualname__": running.__qualname__,
             **{name: getattr(model, name) for name in part.code.__quorate_constants__},
@@ -167,7 +168,8 @@ class Runner:
         fields = node.__dict__ = stored.copy()
         for name, copy in self._copiers:
             fields[name] = copy(fields[name])
-        fields["_effects"] = []
+        effects: list[Any] = []
+        node._effects = effects
         for method, takes_sender in calls:
             if takes_sender:
                 method(event, sender)
@@ -175,14 +177,12 @@ class Runner:
                 method()
             else:
                 method(event)
-        effects = fields.pop("_effects")
         if len(fields) != len(stored):  # a cached property, for example, is no part of the state
             fields = {name: getattr(node, name) for name in stored}
         for name in self._fixed:
             fields[name] = stored[name]
-        for name, ready, convert in self._converters:
-            if type(fields[name]) is not ready:
-                fields[name] = convert(fields[name], self._every)
+        for name, convert in self._converters:
+            fields[name] = convert(fields[name], self._every)
         after = object.__new__(type(state))
         after.__dict__ = fields
         return after, effects
@@ -190,18 +190,17 @@ class Runner:
 
 @memoize
 def _plan_fields(
-    code: type[Any],
-) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, Any, Converter]]]:
-    """Return how to copy each mutable field, and how to convert each field unless it has a certain class."""
+    code: type[Any], converts: bool
+) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, Converter]]]:
+    """Return how to copy each mutable field before a step, and how to convert each nested one after it."""
     copiers, converters = [], []
     for name, hint in field_hints(code).items():
-        bare = strip_annotated(hint)
-        parts = get_args(bare)
-        is_flat = get_origin(bare) in (list, set, dict) and all(map(_is_immutable, parts))
-        if is_mutable_hint(hint):
-            copiers.append((name, methodcaller("copy") if is_flat else copy_value))
-        if may_convert(hint) and name not in fixed_fields(code):
-            converters.append((name, get_origin(bare) if is_flat else None, find_converter(hint)))
+        cls, parts = get_origin(bare := strip_annotated(hint)), get_args(bare)
+        if cls in (list, set, dict) and all(map(_is_immutable, parts)):
+            copiers.append((name, cls if converts else methodcaller("copy")))
+        elif not _is_immutable(hint) and name not in fixed_fields(code):
+            copiers.append((name, copy_value))
+            converters += [(name, find_converter(hint))] * (converts and may_convert(hint))
     return copiers, converters
 
 

@@ -24,6 +24,7 @@ from typing import Any, cast
 import attrs
 
 from checker.engine.declare import declare
+from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.constants import constant_types, describe
 from checker.frontend.display.show import show
 from checker.lang import source
@@ -90,7 +91,8 @@ def format_changed_constants(model: Model[Any], assignments: Sequence[str]) -> d
 def instantiate(cls: type[Model[Any]], assignments: Sequence[str] = ()) -> Model[Any]:
     """Create a model from `NAME=VALUE` assignments, with defaults for the other constants."""
     try:
-        return _instantiate(cls, assignments)
+        model = _instantiate(cls, assignments)
+        return model if "max_in_flight" in map(name_in, assignments) else make_room_to_start(model)
     except SpecError as error:  # declaring the model finds the same mistake, and all others
         errors = Errors([error])
         with errors.collect(), suppress(TypeError, CallError):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from checker.checking.larger_instances import bounds_among, covers, list_declared, list_sizes
+from checker.checking.plan.larger_instances import bounds_among, covers, list_declared, list_sizes
 from checker.lang.model import Model
 from checker.result.diagnostics import Diagnostic, WarningCode
 from checker.result.result import Evidence, Result

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from checker.checking.larger_instances import list_search_bounds
+from checker.checking.plan.larger_instances import list_search_bounds
 from checker.compiler.opaque_strings import find_inspection
 from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place

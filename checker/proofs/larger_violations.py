@@ -13,8 +13,9 @@ from typing import Any
 
 from attrs import evolve
 
-from checker.checking.larger_instances import list_sizes, valid_instance
-from checker.checking.simulation import Simulation, can_simulate
+from checker.checking.plan.budgets import PROOF_PYTHON_STATES, PROOF_STATES
+from checker.checking.plan.larger_instances import list_sizes, valid_instance
+from checker.checking.plan.simulation import Simulation, can_simulate
 from checker.compiler.compile_model import compile_model
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
@@ -35,9 +36,6 @@ from checker.result.result import Result
 SIZES, MAX_SIZE = (5, 6), 12
 """The sizes that are always tried, and the largest that a number in the program can call for."""
 
-MAX_STATES, PYTHON_STATES = 100_000, 2_000
-"""The budget for searching one instance, if it can be compiled and if not."""
-
 
 def find_larger_violation(
     declaration: Declaration, names: Sequence[str], options: CheckOptions, session: Session, steps: int = 0
@@ -46,7 +44,7 @@ def find_larger_violation(
 
     Errors in the spec are left to the proof.
     """
-    budget = Budget(max_states=MAX_STATES, python_states=PYTHON_STATES)
+    budget = Budget(max_states=PROOF_STATES, python_states=PROOF_PYTHON_STATES)
     options, too_large = evolve(options, budget=budget, keep_going=False, temporal=False), set[str]()
     for size, instance in _list_instances(declaration) if names else ():
         if session.out_of_budget():

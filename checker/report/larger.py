@@ -40,7 +40,8 @@ def list_instances(result: Result) -> list[Row]:
     base = {name: show(value) for name, value in result.constants if name in varied - faults.keys()} | faults
     outcome = "not finished" if result.stopped else "holds" if result.holds else "no violation"
     rows = [Row(base | _format_faults(cluster), outcome + _format_exceptions(cluster))]
-    if cluster and cluster.bounded:  # a bounded search took the exceptions
+    is_cut = any(not (each.constants or each.unbounded or each.sample) for each in attempts)
+    if cluster and cluster.bounded and not is_cut:  # a bounded search took the exceptions
         rows.append(Row(base, outcome))
     simulated = [attempt for attempt in attempts if attempt.sample and attempt.sample.nodes]
     for attempt in (attempt for attempt in attempts if attempt not in simulated):
@@ -68,7 +69,9 @@ def _format_outcome(attempt: WithLarger) -> str:
     else:
         text = "cannot be checked" if attempt.outcome == "refused" else attempt.outcome
         text += _format_exceptions(attempt.cluster)
-        text += f" for {', '.join(attempt.only)}" * bool(attempt.only and attempt.outcome == "not finished")
+        text += f" for {', '.join(attempt.only)}" * bool(
+            attempt.only and (attempt.outcome == "not finished" or attempt.is_smaller)
+        )
     text += f" (except {', '.join(attempt.both)})" * bool(attempt.both)
     return text + f", reaches {', '.join(attempt.reached)}" * bool(attempt.reached)
 
@@ -97,6 +100,12 @@ def table_lines(rows: Sequence[Row], width: int) -> list[Line]:
     return lines
 
 
+def describe_pass(attempt: WithLarger) -> str:
+    """Announce a search that has passed while others still run."""
+    constants = f" with {_format_constants(attempt.constants)}" if attempt.constants else ""
+    return f"The search{' on an unbounded network' if attempt.unbounded else ''}{constants} has passed"
+
+
 def _format_row(row: Row) -> str:
     return f"{_format_constants(row.values.items()) or 'these constants'}: {row.outcome}"
 
@@ -115,7 +124,11 @@ def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     if result.violated and result.larger_bounds:
         last = result.larger_bounds[-1]
         constants = _format_constants(last.constants)
-        searched = f"with the larger bounds {constants}" if constants else "on an unbounded network"
+        searched = (
+            f"with the {'smaller' if last.is_smaller else 'larger'} bounds {constants}"
+            if constants
+            else "on an unbounded network"
+        )
         return [
             ("found", "by simulation" + f" with {constants}" * bool(constants) if last.sample else searched)
         ]
@@ -154,8 +167,16 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
             command = shlex.join(["quorate", "explore", arguments[0], "--load-trace", "t.json"])
             return [("See it", f"add --save-trace t.json, then {command}")]
         return [("See it", format_command("explore", last, "--property", prop.title))]
-    for attempt in () if result.violated else result.larger_bounds:
-        if attempt.outcome == "not finished" and attempt.sample is None:
+    for attempt in reversed(result.larger_bounds) if result.stopped else ():
+        if attempt.is_smaller or (attempt.unbounded and attempt.cluster and not attempt.constants):
+            options = ["--unbounded-network"] * attempt.unbounded
+            return [("This finishes", format_command("check", [attempt], *options))]
+    for attempt in () if result.violated or result.stopped else result.larger_bounds:
+        if (
+            attempt.outcome == "not finished"
+            and attempt.sample is None
+            and (attempt.constants or attempt.unbounded)
+        ):
             options = ["--unbounded-network"] * attempt.unbounded
             return [("To finish", format_command("check", [attempt], *options))]
     return []

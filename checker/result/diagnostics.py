@@ -58,6 +58,7 @@ class WarningCode(Enum):
     NOT_REPLAYED = "not-replayed"
     MODEL_LIMIT = "model-limit"
     BOUNDED_NETWORK = "network-not-unbounded"
+    SMALLER_INSTANCE = "smaller-instance"
     EMPTY_NETWORK_FIELD = "empty-network-field"
     CLAIM_NOT_PROVED = "claim-not-proved"
     SAMPLED = "outcomes-sampled"
@@ -79,6 +80,7 @@ LIMIT_CODES = frozenset(
         WarningCode.MODEL_LIMIT,
         WarningCode.ORDER_DEPENDENT_CHOICE,
         WarningCode.BOUNDED_NETWORK,
+        WarningCode.SMALLER_INSTANCE,
         WarningCode.EMPTY_NETWORK_FIELD,
         WarningCode.CLAIM_NOT_PROVED,
         WarningCode.SAMPLED,

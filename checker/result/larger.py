@@ -43,6 +43,7 @@ class WithLarger:
     what a finished search of a cluster covered, and `conditions` are the constants without which that size is
     not covered. If a search on an unbounded network had decided some properties, `only` names the rest.
     When two versions are compared, the outcome leaves out the properties that fail in `both`, or that the old one lacks.
+    An instance that `is_smaller` stands in for the model's own, whose bounded search is out of reach.
     """
 
     constants: tuple[tuple[str, Any], ...]
@@ -56,3 +57,4 @@ class WithLarger:
     conditions: Larger = ()
     only: tuple[str, ...] = ()
     both: tuple[str, ...] = ()
+    is_smaller: bool = False

@@ -8,17 +8,17 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.api import check_model as check
-from checker.checking.larger_bounds import WALK_MARGIN
-from checker.checking.larger_instances import bounds_among
+from checker.checking.plan.larger_bounds import WALK_MARGIN
+from checker.checking.plan.larger_instances import bounds_among
+from checker.checking.plan.wide_walks import DEPTHS, WALK_STEPS
 from checker.checking.random_behaviours import RandomBehaviours
-from checker.checking.wide_walks import DEPTHS, MIN_STEPS
 from checker.engine.search.options import CheckOptions, Walks
 from checker.lang.model import constants_of
 from checker.library.discovery import find
 from tests.benchmarks.measure import WrongResult
 from tests.benchmarks.table import head, row
 
-BUDGET = MIN_STEPS["native"]
+BUDGET = WALK_STEPS["native"]
 
 
 @frozen

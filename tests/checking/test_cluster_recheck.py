@@ -25,8 +25,8 @@ from quorate import (
     tolerates,
 )
 
-from checker.checking import larger_bounds, network_recheck, wide_walks
-from checker.checking.larger_instances import list_declared
+from checker.checking.plan import cluster_stages, larger_bounds, network_recheck, wide_walks
+from checker.checking.plan.larger_instances import list_declared
 from checker.cli.verdict_cache import is_reproducible
 from checker.report import as_json
 from checker.report.evidence import list_wordings
@@ -54,13 +54,13 @@ OWN = "nodes=2 crashes=0 max_in_flight=1: holds"
 def walk_without_compiling(monkeypatch: pytest.MonkeyPatch) -> None:
     original = wide_walks._with_walks
     monkeypatch.setattr(wide_walks, "_with_walks", lambda options, _, size: original(options, "python", size))
-    monkeypatch.setitem(wide_walks.MIN_STEPS, "python", 400)
+    monkeypatch.setitem(wide_walks.WALK_STEPS, "python", 400)
 
 
 @pytest.fixture
 def no_simulation(monkeypatch: pytest.MonkeyPatch) -> None:
     """For the later stages, which the simulator would forestall."""
-    monkeypatch.setattr(larger_bounds, "can_simulate", lambda _: False)
+    monkeypatch.setattr(cluster_stages, "can_simulate", lambda _: False)
 
 
 def recheck(model: Any, **options: Any) -> Result:

@@ -8,7 +8,8 @@ import pytest
 
 from checker.api import check_model as check
 from checker.api import simulate_model as simulate
-from checker.checking import larger_bounds, native_search
+from checker.checking import native_search
+from checker.checking.plan import larger_bounds
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.cli.verdict_cache import is_reproducible
 from checker.engine.search.budget import INTERRUPTED, OutOfBudget
@@ -469,7 +470,7 @@ def test_the_number_of_workers_does_not_change_what_walks_find():
 
 
 def test_a_bug_of_raft_that_needs_more_messages_in_flight_is_found(monkeypatch):
-    monkeypatch.setattr(larger_bounds._Plan, "_simulate", lambda _: None)
+    monkeypatch.setattr(larger_bounds.ClusterStages, "simulate", lambda _: None)
     result = check(find("raft-heartbeat-truncates")(max_in_flight=1), larger_bounds=["max_in_flight"])
     assert result.exit_code == 1
     assert dict(result.constants)["max_in_flight"] > 1

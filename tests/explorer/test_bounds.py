@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from checker.checking.lifted_bounds import clamp
+from checker.checking.plan.lifted_bounds import clamp
 from checker.explorer.links import decode_link
 from checker.lang.errors import CallError
 from checker.library.discovery import find

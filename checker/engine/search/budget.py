@@ -129,11 +129,15 @@ class Meter:
         """The time since the search began."""
         return time.monotonic() - self._began
 
-    def with_state_limit(self, max_states: int) -> Meter:
-        """Return a meter with the same start time and another limit on states."""
+    def with_budget(self, budget: Budget) -> Meter:
+        """Return a meter with the same start time and other limits on states."""
         meter = copy(self)
-        meter.budget = evolve(self.budget, max_states=max_states, whole_levels=False)
+        meter.budget = budget
         return meter
+
+    def with_state_limit(self, max_states: int) -> Meter:
+        """Return such a meter that stops at once after `max_states`."""
+        return self.with_budget(evolve(self.budget, max_states=max_states, whole_levels=False))
 
     def for_trial(self, max_states: int, processor_s: float) -> Meter:
         """Return a meter for a trial search, limited to `max_states` states and `processor_s` seconds of CPU time.

@@ -13,14 +13,14 @@ from random import Random
 from checker.engine.simulation.scheduler import Courier, Nodes, Style
 
 MIXES: Style = {
-    "move": (0.1, 0.2, 0.4),  # before a turn, another node becomes the driver, which takes the turns
-    "regroup": (0.05, 0.15, 0.4),  # before a turn, the partition changes; it also does with the driver
+    "move": (0.1, 0.2, 0.3),  # before a turn, another node becomes the driver, which takes the turns
+    "regroup": (0.05, 0.1, 0.25),  # before a turn, the partition changes; it also does with the driver
     "whole": (0, 0.1, 0.3),  # the driver's side has all nodes, and not a bare majority
-    "request": (0.2, 0.35, 0.6),  # the turn is a request, if the node accepts it
+    "request": (0.15, 0.3, 0.5),  # the turn is a request, if the node accepts it
     "loss": (0, 0.5, 1),  # a message across the partition is lost, and not held back
     "shuffle": (0, 1),  # any message arrives next, and not the oldest
     "bridge": (0, 1),  # the answer to an old message arrives at once, even across the partition
-    "insist": (0, 1, 1),  # a timeout that has sent nothing is followed by the node's next one
+    "burst": (0, 0.4, 0.65),  # the node takes a further timeout or request before anything arrives
     "other": (0.05, 0.3, 0.6),  # before a turn, the system takes a step of its own choice
 }
 """The probabilities from which every run draws its own."""
@@ -29,7 +29,6 @@ FAULTS: Style = {
     "alone": (0.1, 0.25),  # the driver's side is a minority
     "cut": (0.05, 0.2),  # the partition changes right after a step that has sent something
     "noise": (0.1, 0.4),  # any node takes the turn
-    "burst": (0.4, 0.65),  # the node takes a further timeout or request before anything arrives
     "hold": (0.05, 0.2),  # a message is held back although its link is up
     "release": (0.4, 0.8),  # held messages reach a node that has multicast, changed its timers or restarted
     "late": (0.03, 0.2),  # the same after any other step
@@ -41,7 +40,7 @@ FAULTS: Style = {
 SHARES = (0.2, 0.35, 0.5)
 """Each fault is on with one of these probabilities."""
 
-TURNS = (20, 40, 70, 100)
+TURNS = (30, 60, 100, 150)
 
 COPIES, QUICK_RESTARTS, RESTARTS = 0.3, 0.8, 0.3
 """The probabilities that a duplicate is held back, and that a node restarts at once, or else before a turn."""
@@ -55,6 +54,10 @@ class CalmRun(Courier):
         share = random.choice(SHARES)
         self._rates = {name: random.choice(rates) for name, rates in MIXES.items()}
         self._rates |= {name: random.choice(x) * (random.random() < share) for name, x in FAULTS.items()}
+        is_aimed = any(self._rates[name] for name in ("cut", "crash", "release", "late"))
+        self._is_plain = not (
+            is_aimed or nodes.is_ordered or nodes.is_duplicating
+        )  # a delivery needs no reaction
         self._driver, self._side = random.randrange(nodes.size), set[int]()
 
     def play(self) -> None:
@@ -93,7 +96,7 @@ class CalmRun(Courier):
             self._due[:0], self._held = self._held, []
 
     def _prod(self, node: int) -> None:
-        """Give a node a request, or else a timeout."""
+        """Give a node a request, or else timeouts until one sends something."""
         nodes, chance = self._nodes, self._random.random
         timers = nodes.list_timers(node)
         is_request = not timers or chance() < self._rates["request"]
@@ -103,7 +106,7 @@ class CalmRun(Courier):
         first = int(chance() * len(timers))
         for timer in (*timers[first:], *timers[:first]):
             nodes.fire(node, timer)
-            if self._react(node, len(timers)) or chance() >= self._rates["insist"]:
+            if self._react(node, len(timers)):
                 break
 
     def _settle(self) -> None:
@@ -119,6 +122,9 @@ class CalmRun(Courier):
                 self._lose(message) if nodes.is_lossy and chance() < rates["loss"] else self._hold(message)
             elif hold and chance() < hold:
                 self._hold(message)
+            elif self._is_plain:
+                nodes.deliver(message, keep=False)
+                due += nodes.take_sent()
             else:
                 timers = len(nodes.list_timers(to))
                 self._deliver(message, keep=nodes.is_duplicating and chance() < COPIES)

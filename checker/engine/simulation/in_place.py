@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from functools import lru_cache, partial
 from random import Random
 from typing import Any, NoReturn
 
@@ -33,6 +34,7 @@ from checker.engine.simulation.scheduler import Message
 from checker.frontend.frozen_cluster import has_standard_environment
 from checker.lang.cluster import Cluster
 from checker.lang.errors import SpecError
+from checker.lang.node_handlers import list_running_classes
 from checker.lang.node_runner import Step
 from checker.lang.protocol import Reply, Send, SetTimer
 from checker.lang.values import Bag
@@ -42,10 +44,8 @@ from checker.lang.wrappers import as_written
 EAGER_RUNS = 0.25
 """The share of the runs that evaluate the invariants after each step. The next step may repair a violation."""
 
-HAUNTED_RUNS, MAX_OFFERS, MIN_AGE = 0.3, 6, 12
-"""The share of the runs in which a node is offered old messages after each change of its state, how many it is
-offered, and how many later messages make one old. A correct node ignores nearly all, so the run goes on undisturbed.
-"""
+MAX_OFFERS, MIN_AGE = 6, 12
+"""How many old messages a node is offered at once, and how many later messages make one old."""
 
 _NETWORK = frozenset({"in_flight", "links"})
 _BOOKKEEPING = _NETWORK | {"timers", "down", "crashes", "requests"}
@@ -55,19 +55,21 @@ class Suspected(Exception):
     """The last step of a run seems to have violated a property, or has raised an exception."""
 
 
-def can_run_in_place(instance: Instance) -> bool:
+def can_run_in_place(model: object) -> bool:
     """True for node classes in the standard environment, to which the model may have added actions."""
-    return instance.runners is not None and has_standard_environment(instance.declaration.model)
+    return has_standard_environment(model) and bool(list_running_classes(type(model)))
 
 
 class Watch:
     """What the runs of an instance must evaluate, and which attributes that code may read."""
 
     def __init__(self, instance: Instance) -> None:
-        declaration, cls = instance.declaration, type(instance.declaration.model)
+        declaration = instance.declaration
+        cls: Any = type(declaration.model)
         invariants = [as_written(x.function) for x in instance.properties if x.kind != "step"]
         self.step_properties = [as_written(x.function) for x in instance.properties if x.kind == "step"]
         self.boundary = [as_written(x.function) for x in declaration.boundary]
+        self.sees_steps = bool(self.step_properties or self.boundary)
         self.remembers, self.times = (
             cls.remember is not Cluster.remember,
             cls.may_fire is not Cluster.may_fire,
@@ -78,9 +80,23 @@ class Watch:
 
 
 class InPlaceNodes:
-    """Implements `Nodes` for one run from an initial state. Its steps raise Suspected and Flooded."""
+    """Implements `Nodes` for one run from an initial state. Its steps raise Suspected and Flooded.
 
-    def __init__(self, instance: Instance, watch: Watch, first: Taken, random: Random) -> None:
+    If it `is_haunted`, a node is offered old messages after each change of its state. A correct node ignores nearly all
+    of them, so the run goes on undisturbed, while a bug that needs one certain message many terms later gets it.
+    """
+
+    _states: list[Any]
+    _timers: list[tuple[str, ...]]
+    _down: frozenset[int]
+    _crashes: int
+    _requests: int
+    _replies: frozenset[Any]
+    _history: Any
+
+    def __init__(
+        self, instance: Instance, watch: Watch, first: Taken, random: Random, *, is_haunted: bool
+    ) -> None:
         assert instance.runners is not None
         self._instance, self._watch, self._first, self._random = instance, watch, first, random
         model, world = instance.model, first.world
@@ -93,7 +109,7 @@ class InPlaceNodes:
         self._watched = [[name for name in vars(x) if name in watch.reads] for x in world.nodes.values()]
         self._bookkeeping, self._sees_network = _BOOKKEEPING & watch.reads, bool(_NETWORK & watch.reads)
         self._is_eager, self._changed = random.random() < EAGER_RUNS, set(watch.reads)
-        self._is_haunted = random.random() < HAUNTED_RUNS and not self.is_ordered
+        self._is_haunted = is_haunted and not self.is_ordered
         self._steps: list[tuple[Any, ...]] = []
         self._sent: list[Message] = []
         self._pending: dict[int, Message] = {}  # by serial number, like the next
@@ -144,15 +160,15 @@ class InPlaceNodes:
 
     def fire(self, node: int, timer: str) -> None:
         """See `Nodes`."""
-        self.check()
-        timers, step = self._timers[node], (FIRE, self._names[node], timer)
-        if timer in timers:
-            self._take(node, step, self._time_out, node, timer)
+        if self._changed:
+            self.check()
+        if timer in self._timers[node]:
+            handler = partial(self._time_out, node) if self._watch.times else self._runners[node].timeout
+            self._take(node, (FIRE, self._names[node], timer), handler, timer)
 
-    def _time_out(self, state: Any, node: int, timer: str) -> Step | None:
-        if self._watch.times and not self._model.may_fire(self._build_world(), self._names[node], timer):
-            return None
-        return self._runners[node].timeout(state, timer)
+    def _time_out(self, node: int, state: Any, timer: str) -> Step | None:
+        may_fire = self._model.may_fire(self._build_world(), self._names[node], timer)
+        return self._runners[node].timeout(state, timer) if may_fire else None
 
     def request(self, node: int, random: Random) -> bool:
         """See `Nodes`."""
@@ -198,7 +214,7 @@ class InPlaceNodes:
         if not self._instance.others:
             return
         self.check()
-        before = self._first._replace(world=self._build_world(has_network=True))
+        before = self._first._replace(world=self._build_world(is_whole=True))
         whole = ClusterNodes(self._instance, [before], self._model.requests)
         try:
             whole.take_other_step(random)
@@ -231,7 +247,10 @@ class InPlaceNodes:
         except Exception:
             return False if self._instance.drops_errors else self._suspect(step)
         fields, earlier = state.__dict__, old.__dict__
-        is_changed, is_remembered = fields != earlier, history != self._history
+        is_changed, is_remembered = (
+            fields != earlier,
+            history is not self._history and history != self._history,
+        )
         if is_changed or effects or is_remembered or self.is_ordered or step[0] not in (DELIVER, COPY):
             seen = (
                 [name for name in self._watched[node] if fields[name] != earlier[name]] if is_changed else []
@@ -249,9 +268,9 @@ class InPlaceNodes:
     ) -> bool:
         """Take a step. `seen` has the fields that it changes and that a property mentions."""
         watch, action, timers, sends = self._watch, step[0], self._timers[node], []
-        before = self._build_world() if watch.boundary or watch.step_properties else None
+        before = self._build_world() if watch.sees_steps else None
         if action is FIRE:
-            timers = tuple([each for each in timers if each != step[2]])
+            timers = _toggle(timers, step[2])
         elif action is REQUEST:
             self._requests += 1
         elif action is CRASH:
@@ -259,13 +278,13 @@ class InPlaceNodes:
         elif action is RESTART:
             self._down -= {node}
         for effect in effects:
-            if type(effect) is Send:
+            if (cls := type(effect)) is Send:
                 sends.append(effect)
-            elif type(effect) is Reply:
+            elif cls is Reply:
                 self._replies |= {effect.value}
                 seen.append("replies")
-            elif (effect.timer in timers) != (type(effect) is SetTimer):
-                timers = tuple(sorted({*timers} ^ {effect.timer}))
+            elif (effect.timer in timers) != (cls is SetTimer):
+                timers = _toggle(timers, effect.timer)
         self._states[node], self._timers[node], self._history = state, timers, history
         seen += self._bookkeeping
         if before is not None and seen:
@@ -333,9 +352,11 @@ class InPlaceNodes:
     def _as_packet(self, message: Message) -> Any:
         return Packet(self._names[message.sender], self._names[message.to], message.content)
 
-    def _build_world(self, *, has_network: bool = False) -> Any:
-        in_flight, links = _NO_MESSAGES, self._first.world.links
-        if has_network or self._sees_network:
+    def _build_world(self, *, is_whole: bool = False) -> Any:
+        """Unless it `is_whole`, the network and the timers are the initial ones if nothing reads them."""
+        first = self._first.world
+        in_flight, links, timers = first.in_flight, first.links, first.timers
+        if is_whole or self._sees_network:
             packets = [self._as_packet(each) for each in self._pending.values()]
             if self.is_ordered:
                 links = links.update(
@@ -343,27 +364,25 @@ class InPlaceNodes:
                 )
             else:
                 in_flight = Bag(packets)
-        return World(
+        if is_whole or self._bookkeeping or self._watch.boundary:
+            timers = self._slots.map(lambda node: frozenset(self._timers[node]))
+        nodes, down = (
             self._slots.map(self._states.__getitem__),
-            in_flight,
-            links,
-            self._slots.map(lambda node: frozenset(self._timers[node])),
-            frozenset([self._names[node] for node in self._down]),
-            self._crashes,
-            self._requests,
-            self._replies,
-            self._history,
+            frozenset(map(self._names.__getitem__, self._down)),
+        )
+        return World(
+            nodes, in_flight, links, timers, down, self._crashes, self._requests, self._replies, self._history
         )
 
     def _restore(self, world: Any) -> None:
         """Take over a whole state, apart from its network."""
-        self._states: list[Any] = [state for _, state in world.nodes.pairs()]
-        self._timers: list[tuple[str, ...]] = [tuple(sorted(timers)) for _, timers in world.timers.pairs()]
-        self._down: frozenset[int] = frozenset(map(self._positions.__getitem__, world.down))
-        self._crashes: int = world.crashes
-        self._requests: int = world.requests
-        self._replies: frozenset[Any] = world.replies
-        self._history: Any = world.history
+        self._states = [state for _, state in world.nodes.pairs()]
+        self._timers = [tuple(sorted(timers)) for _, timers in world.timers.pairs()]
+        self._down = frozenset(map(self._positions.__getitem__, world.down))
+        self._crashes = world.crashes
+        self._requests = world.requests
+        self._replies = world.replies
+        self._history = world.history
 
     def _adopt(self, world: Any) -> None:
         self._restore(world)
@@ -380,4 +399,6 @@ class InPlaceNodes:
                 self._post(self._positions[packet.sender], packet.to, packet.message)
 
 
-_NO_MESSAGES: Bag[Any] = Bag()
+@lru_cache(maxsize=1024)
+def _toggle(timers: tuple[str, ...], timer: str) -> tuple[str, ...]:
+    return tuple(sorted({*timers} ^ {timer}))

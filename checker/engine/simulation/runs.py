@@ -19,9 +19,9 @@ from typing import NamedTuple
 
 from checker.engine.simulation.calm import CalmRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
-from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch, can_run_in_place
+from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
-from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, TURNS, Run, Style
+from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Run, Style
 from checker.engine.simulation.shortening import drop_duplicates, repeat
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
@@ -35,8 +35,14 @@ SPEED_UP = 10
 WHOLE_SHARES = {True: 0.5, False: 0.1}
 """The steps on whole states that accompany each step of that budget, with goals or lemmas and without."""
 
-CALM_RUNS = 0.55
-"""The share of the runs in place that `calm` schedules."""
+FEW_NODES, MANY_NODES = (
+    (None, None, None, None, RATES, DUEL, RELAY),
+    (None, RATES, RELAY, DUEL, DUEL, DUEL, DUEL),
+)
+"""The styles of the runs in place, with up to three nodes and with more. None stands for a calm run."""
+
+HAUNTED_RUNS = 0.3
+"""The share of those that offer old messages and allow duplicates. With many nodes, all duels do."""
 
 MAX_SETBACKS = 4
 """Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
@@ -65,7 +71,7 @@ class Runs:
         in_place: bool,
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
-        self._watch = Watch(instance) if in_place and can_run_in_place(instance) else None
+        self._watch = Watch(instance) if in_place else None
         self.count = self._whole_count = self._whole_steps = self._in_place_steps = 0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
@@ -109,16 +115,20 @@ class Runs:
             self._whole_steps += self._last
 
     def _take_in_place(self, watch: Watch, random: Random) -> Violated | None:
-        instance = self._duplicating if self._duplicates < MAX_SETBACKS and self.count % 2 else self.instance
-        steps, start = instance.steps, instance.start(random)
-        nodes = InPlaceNodes(instance, watch, start[0], random) if start else None
+        if not (start := self.instance.start(random)):
+            self._in_place_steps += TURNS[-1]
+            return None
+        has_many = len(start[0].world.nodes) > 3
+        style = random.choice(MANY_NODES if has_many else FEW_NODES)
+        is_haunted = random.random() < HAUNTED_RUNS or (has_many and style is DUEL)
+        instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
+        steps, nodes = instance.steps, InPlaceNodes(instance, watch, start[0], random, is_haunted=is_haunted)
         try:
-            if nodes is not None:
-                _play_in_place(instance, nodes, random)
+            _play_in_place(instance, nodes, style, random)
         except Violated as violation:
             return self._follow_up(instance, violation, random)
         finally:
-            self._in_place_steps += max(TURNS[1], nodes.calls if nodes else 0) + instance.steps - steps
+            self._in_place_steps += max(TURNS[1], nodes.calls) + instance.steps - steps
         return None
 
     def _follow_up(self, instance: Instance, violation: Violated, random: Random) -> Violated | None:
@@ -195,11 +205,11 @@ class Runs:
         return Violated(violation.name, trace) if trace else None
 
 
-def _play_in_place(instance: Instance, nodes: InPlaceNodes, random: Random) -> None:
+def _play_in_place(instance: Instance, nodes: InPlaceNodes, style: Style | None, random: Random) -> None:
     """Raise Violated if the run has a finding that the model's own actions repeat."""
     try:
         with suppress(Flooded):
-            CalmRun(nodes, random).play() if random.random() < CALM_RUNS else Run(nodes, random).play()
+            CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(TURNS[1:])
         nodes.check(is_last=True)
     except Suspected:
         repeat(instance, (), nodes.list_steps())

@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 import attrs
 
-from checker.checking.larger_instances import bounds_among, covers
+from checker.checking.plan.larger_instances import bounds_among, covers
 from checker.frontend.constants import names_of_constants
 from checker.frontend.lowering.assembly import FAULTS
 from checker.frontend.marks import marked_methods

@@ -21,7 +21,7 @@ from typing import Any
 
 from attrs import field, frozen
 
-from checker.checking.simulation import can_simulate
+from checker.checking.plan.simulation import can_simulate
 from checker.engine.declare import declare, declare_tabulated
 from checker.engine.reference.system import ReferenceSystem
 from checker.engine.reference.watchdog import Watchdog

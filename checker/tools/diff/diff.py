@@ -18,7 +18,7 @@ from typing import Any
 
 import attrs
 
-from checker.checking.larger_instances import (
+from checker.checking.plan.larger_instances import (
     IN_FLIGHT,
     declared_models,
     larger_models,

@@ -13,10 +13,10 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.engines import is_native_obstacle
-from checker.checking.larger_instances import bounds_among, list_sizes
-from checker.checking.recheck import explain_error
+from checker.checking.plan.larger_instances import bounds_among, list_sizes
+from checker.checking.plan.recheck import explain_error
+from checker.checking.plan.simulation import can_simulate
 from checker.checking.selection import names_of
-from checker.checking.simulation import can_simulate
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.assembly import FAULTS

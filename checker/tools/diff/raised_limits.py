@@ -6,7 +6,7 @@ import ast
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from checker.checking.larger_instances import list_sizes
+from checker.checking.plan.larger_instances import list_sizes
 from checker.frontend.marks import marked_methods
 from checker.frontend.relaxed import relaxed_constants
 from checker.lang import source

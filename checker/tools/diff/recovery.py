@@ -16,8 +16,8 @@ from typing import Any, Never
 
 from attrs import evolve
 
-from checker.checking.larger_instances import list_sizes, raise_bounds
-from checker.checking.simulation import can_simulate
+from checker.checking.plan.larger_instances import list_sizes, raise_bounds
+from checker.checking.plan.simulation import can_simulate
 from checker.engine.search.system import OutOfBudget
 from checker.frontend.declared import Declaration
 from checker.lang.cluster import Cluster

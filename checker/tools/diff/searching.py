@@ -11,11 +11,12 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES
-from checker.checking.larger_instances import list_sizes
+from checker.checking.plan.budgets import COMPARED_STEPS
+from checker.checking.plan.larger_instances import list_sizes
+from checker.checking.plan.simulation import Simulation, can_simulate
+from checker.checking.plan.wide_walks import walk_widely
 from checker.checking.selection import names_of
-from checker.checking.simulation import Simulation, can_simulate
 from checker.checking.whole_check import check_with_recheck
-from checker.checking.wide_walks import walk_widely
 from checker.engine.declare import declare, declare_tabulated
 from checker.engine.reference.watchdog import Watchdog, with_watchdog
 from checker.engine.search.budget import Budget, ProgressSink, label_progress
@@ -36,9 +37,6 @@ UNBOUNDED: Final = "unbounded network"
 
 Scope = int | Result | Literal["unbounded network"]
 """How far to check: up to a state limit, on as many random walks as suit the size of a search, or on an unbounded network."""
-
-SIMULATED_STEPS = 10_000
-"""The budget of the simulator for one instance."""
 
 RUN = "the processes were run as they are"
 
@@ -263,7 +261,7 @@ class Searching:
         self, model: Model[Any] | Declaration, names: Sequence[str], *, symmetry: bool = True
     ) -> Result | None:
         """Check the safety properties among `names` on an unbounded network; None if that is not possible."""
-        from checker.checking.network_recheck import try_unbounded
+        from checker.checking.plan.network_recheck import try_unbounded
 
         return None if self.is_over() else try_unbounded(model, self._build_options(names, symmetry=symmetry))
 
@@ -295,7 +293,7 @@ class Searching:
             result = self.walk(model, [name for name in names if name in known], like)
         else:
             with suppress(OutOfBudget):
-                result = self.simulation(model, names, goals, list_sizes(model)).run(SIMULATED_STEPS)
+                result = self.simulation(model, names, goals, list_sizes(model)).run(COMPARED_STEPS)
         return result if result is not None and result.refuted else None
 
     @with_watchdog

@@ -17,7 +17,7 @@ from typing import Any
 from attrs import define, field, frozen
 
 from checker.api import check_model
-from checker.checking.larger_instances import declared_models, larger_models
+from checker.checking.plan.larger_instances import declared_models, larger_models
 from checker.compiler.compile_model import compile_model
 from checker.engine.declare import declare
 from checker.engine.temporal.check import liveness_of

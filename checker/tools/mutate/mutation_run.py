@@ -13,8 +13,8 @@ from typing import Any, TypeVar
 
 from attrs import evolve, field, frozen
 
+from checker.checking.plan.simulation import can_simulate
 from checker.checking.selection import select
-from checker.checking.simulation import can_simulate
 from checker.compiler.ir.program import RUNNING_MUTANT
 from checker.engine.declare import declare
 from checker.engine.reference.projection import Graph

@@ -15,7 +15,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.checking.simulation import Simulation
+from checker.checking.plan.budgets import MUTANT_STEPS
+from checker.checking.plan.simulation import Simulation
 from checker.checking.whole_check import check_with_recheck
 from checker.compiler.compile_model import compile_model
 from checker.compiler.ir.passes.pipeline import optimise
@@ -41,9 +42,6 @@ SPARE_STATES = 1_000
 
 SMALL_STATES = 2_000
 """Up to this many states, an uncompiled mutant runs on the Python engine, because compiling would take longer."""
-
-SIMULATED_STEPS = 20_000
-"""The simulator's budget for each mutant of a cluster that survives its search."""
 
 KILLING_ERRORS = ("action/raises", "property/raises", "refinement/raises")
 """The errors that kill a mutant whose coroutines are run. Any other may only be a limit of that engine."""
@@ -247,7 +245,7 @@ def simulate(
     goals = {name: goal for name, goal in goals.items() if not names or name in names}
     simulation = Simulation(model, invariants, goals, options, constants_of(model))
     with suppress(OutOfBudget):
-        return watchdog.run(lambda: simulation.run(SIMULATED_STEPS))
+        return watchdog.run(lambda: simulation.run(MUTANT_STEPS))
     return None
 
 

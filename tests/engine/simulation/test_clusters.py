@@ -12,8 +12,8 @@ from click.testing import CliRunner
 from quorate import Between, Cluster, Goal, NodeId, Size, evolve, frozen
 
 from checker.api import check
-from checker.checking.larger_instances import bounds_among
-from checker.checking.simulation import Simulation
+from checker.checking.plan.larger_instances import bounds_among
+from checker.checking.plan.simulation import Simulation
 from checker.cli.app import group
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget

@@ -10,7 +10,7 @@ from quorate import Between, Model, Shared, Size, Sort, action, always, frozen
 
 from checker.api import check_model as check
 from checker.api import prove_model as prove
-from checker.checking.larger_instances import raise_bounds
+from checker.checking.plan.larger_instances import raise_bounds
 from checker.engine.declare import declare
 from checker.engine.search.options import CheckOptions
 from checker.lang.errors import SpecError

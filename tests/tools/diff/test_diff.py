@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from checker.checking import larger_bounds, native_search
+from checker.checking import native_search
+from checker.checking.plan import larger_bounds
 from checker.cli.app import group
 from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport

@@ -1,9 +1,10 @@
-"""What the checks after a pass share: their attempts, their deadline, fair shares of a budget, and how they become a result."""
+"""What the stages of the plan share: their attempts, their deadline, fair shares of a budget, and how they become a result."""
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextvars import ContextVar
 from typing import Any
 
 from attrs import Factory, define, evolve
@@ -15,6 +16,9 @@ from checker.lang.model import Model
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
 from checker.result.larger import Larger, WithLarger
 from checker.result.result import Counts, Evidence, PropertyResult, Result, Verdict
+
+on_passes: ContextVar[Callable[[WithLarger], None] | None] = ContextVar("on_passes", default=None)
+"""Gets each instance as soon as it is known to pass."""
 
 
 @define
@@ -32,44 +36,24 @@ class Allowance:
 
 
 @define
-class Recheck:
-    """The checks of `model` that follow its passing result, `first`. Only they can check its `goals`."""
+class Check:
+    """What every stage knows: the model, the options, the `goals` that only the simulator checks, and when it `began`."""
 
     model: Model[Any]
-    first: Result
     options: CheckOptions
     goals: Mapping[str, Goal]
-    sampled: list[PropertyResult] = Factory(list)
-    tried: list[WithLarger] = Factory(list)
-    notes: list[Diagnostic] = Factory(list)
-    warnings: list[Diagnostic] = Factory(list)
-    began: float = Factory(time.monotonic)
+    began: float
 
-    @property
-    def counts(self) -> Counts:
-        """The size of the first search."""
-        assert self.first.states is not None
-        return self.first.states
-
-    @property
-    def properties(self) -> list[PropertyResult]:
-        """The properties to recheck. A `sometimes` that has its witness needs no other."""
-        return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
-
-    @property
-    def _caveats(self) -> Result:
-        """The first result, without the warning that it has checked no property if a goal is one."""
-        notes, warnings = (
-            [each for each in texts if not (self.goals and each.code is WarningCode.NO_PROPERTIES)]
-            for texts in (self.first.notes, self.first.warnings)
-        )
-        return evolve(self.first, notes=notes, warnings=warnings)
+    def announce(self, attempt: WithLarger) -> None:
+        """Tell the listener in `on_passes` of a search that has finished."""
+        if attempt.outcome == "holds" and (listener := on_passes.get()) is not None:
+            listener(attempt)
 
     def options_for(
         self, names: Sequence[str], larger: Larger, max_states: int | None = None, label: str = ""
     ) -> CheckOptions:
         """Return the options of one attempt, which has the time that is left of the whole check."""
-        seconds = self._seconds_left()
+        seconds = self.seconds_left()
         budget = evolve(
             self.options.budget,
             max_states=max_states,
@@ -90,8 +74,44 @@ class Recheck:
 
     def must_stop(self) -> bool:
         """True if the user interrupted the check, or its time is spent."""
-        seconds, stopped = self._seconds_left(), self.options.stopped
+        seconds, stopped = self.seconds_left(), self.options.stopped
         return (stopped is not None and stopped()) or (seconds is not None and seconds <= 0)
+
+    def seconds_left(self) -> float | None:
+        """Return what is left of the time limit, if there is one."""
+        timeout = self.options.budget.timeout_s
+        return None if timeout is None else timeout - (time.monotonic() - self.began)
+
+
+@define
+class Recheck(Check):
+    """The outcomes of the stages that follow the `first` search."""
+
+    first: Result
+    sampled: list[PropertyResult] = Factory(list)
+    tried: list[WithLarger] = Factory(list)
+    notes: list[Diagnostic] = Factory(list)
+    warnings: list[Diagnostic] = Factory(list)
+
+    @property
+    def counts(self) -> Counts:
+        """The size of the first search."""
+        assert self.first.states is not None
+        return self.first.states
+
+    @property
+    def properties(self) -> list[PropertyResult]:
+        """The properties to recheck. A `sometimes` that has its witness needs no other."""
+        return [prop for prop in self.first.properties if prop.kind != "sometimes" or not prop.holds]
+
+    @property
+    def _caveats(self) -> Result:
+        """The first result, without the warning that it has checked no property if a goal is one."""
+        notes, warnings = (
+            [each for each in texts if not (self.goals and each.code is WarningCode.NO_PROPERTIES)]
+            for texts in (self.first.notes, self.first.warnings)
+        )
+        return evolve(self.first, notes=notes, warnings=warnings)
 
     def report_pass(self) -> Result:
         """Return the first result with the attempts added."""
@@ -128,10 +148,6 @@ class Recheck:
             warnings=self._caveats.warnings,
             larger_bounds=(*self.tried, attempt),
         )
-
-    def _seconds_left(self) -> float | None:
-        timeout = self.options.budget.timeout_s
-        return None if timeout is None else timeout - self.first.seconds - (time.monotonic() - self.began)
 
 
 def list_reached(result: Result) -> tuple[str, ...]:

@@ -16,7 +16,8 @@ from typing import Any
 from attrs import evolve, frozen
 
 from checker.checking.engines import explore, is_native_obstacle
-from checker.checking.larger_instances import raise_bounds
+from checker.checking.plan.budgets import MIN_WALK_STEPS, WALK_STEPS, WALK_STEPS_PER_STATE
+from checker.checking.plan.larger_instances import raise_bounds
 from checker.checking.random_behaviours import RandomBehaviours
 from checker.checking.selection import select
 from checker.checking.shortening import Moves, Shortener
@@ -36,12 +37,6 @@ from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.exploration import ActionCount, Exploration, Violation
 from checker.result.larger import Larger, Sample, WithLarger
 from checker.result.result import Counts, Result
-
-MIN_STEPS = {"native": 400_000, "python": 4_000}
-"""The step budget on each engine. It is raised to the number of states of the original search."""
-
-STEPS_PER_STATE, SMALL_MODEL_STEPS = 400, 50_000
-"""A small model gets only this many steps for each state of its search, and at least the second number."""
 
 DEPTHS = range(40, 1001)
 """Limits of a walk's length, which is otherwise twice the depth of the original search."""
@@ -75,9 +70,9 @@ def walk_widely(
 
 def _with_walks(options: CheckOptions, engine: Engine, searched: Counts) -> CheckOptions:
     depth = min(max(2 * searched.depth, DEPTHS[0]), DEPTHS[-1], options.budget.max_depth or DEPTHS[-1])
-    proportional = max(STEPS_PER_STATE * searched.distinct, SMALL_MODEL_STEPS) if searched.distinct else inf
+    proportional = max(WALK_STEPS_PER_STATE * searched.distinct, MIN_WALK_STEPS) if searched.distinct else inf
     walks = Walks(
-        int(max(min(MIN_STEPS[engine], proportional), searched.distinct)) // depth, depth, swarm=True
+        int(max(min(WALK_STEPS[engine], proportional), searched.distinct)) // depth, depth, swarm=True
     )
     return evolve(options, engine=engine, walks=walks, compact_bits=None, keep_going=False)
 

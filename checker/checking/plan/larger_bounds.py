@@ -1,23 +1,25 @@
-"""The plan of the recheck: which larger instances of a passing model are tried, in which order, and with what budget.
+"""The order of the stages of a default check, cheapest evidence first.
 
-A bound that is too small hides bugs, and a search cannot detect that. So these checks follow a pass, cheapest first:
-
-1. For a cluster, the simulator, and then searches on an unbounded network: of the model, of the instances that
-   `@tolerates` declares, and with each bound raised by one.
-2. Exhaustive searches, for the properties that those leave open. The declared instances come first. Then each bound
-   is raised by one, then all of them together, then all by more, in proportion to the first search.
-   An instance is skipped if it is unlikely to finish within the budget, because a breadth-first search of a
-   large instance stays shallow.
-3. Unless all of those finish, random walks with every bound two above the largest instance that did, for what the
+1. The first search, for as long as it is cheaper in Python than a compilation.
+2. For node classes, a brief simulation.
+3. The rest of the first search. That of a cluster has a budget, so that no stage waits for one that may never end.
+4. For a cluster, the simulator, and then searches on an unbounded network: of the model, of the instances that
+   `@tolerates` declares, with three nodes, and with each bound raised by one. They run on other cores from step 2 on.
+   Then an unfinished first search goes on if its end is within reach. Otherwise a smaller instance ends the plan.
+5. Exhaustive searches, for the properties that those leave open. A bound that is too small hides bugs, and a search
+   cannot detect that. The declared instances come first. Then each bound is raised by one, then all of them together,
+   then all by more, in proportion to the first search. An instance is skipped if it is unlikely to finish within the
+   budget, because a breadth-first search of a large instance stays shallow.
+6. Unless all of those finish, random walks with every bound two above the largest instance that did, for what the
    simulator does not check.
 
-Budgets count states and steps, not seconds, so the outcome is the same on every machine.
+The first violation in this order is the result, whichever core finds it first.
 """
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Collection, Mapping
-from contextlib import suppress
 from itertools import filterfalse
 from math import inf, log, pow, prod
 from typing import Any
@@ -26,7 +28,21 @@ import attrs
 from attrs import define, evolve
 
 from checker.checking.engines import MAX_TRIAL_STATES, TRIAL_STATES, is_native_obstacle
-from checker.checking.larger_instances import (
+from checker.checking.one_check import run_check
+from checker.checking.plan.background import Background
+from checker.checking.plan.budgets import (
+    COMPILATION_STATES,
+    MIN_PYTHON_STATES,
+    MIN_STATES,
+    MULTIPLE,
+    PROPORTION,
+    PROPORTIONAL_STATES,
+    ROUNDS,
+    WALK_MARGIN,
+)
+from checker.checking.plan.cluster_stages import ClusterStages, simulate_briefly
+from checker.checking.plan.first_search import FirstSearch
+from checker.checking.plan.larger_instances import (
     IN_FLIGHT,
     all_raised,
     bounds_among,
@@ -35,51 +51,30 @@ from checker.checking.larger_instances import (
     list_conditions,
     list_declared,
     list_free,
-    raise_bounds,
     valid_instance,
     without_in_flight,
 )
-from checker.checking.lifted_bounds import clamp, guess_bounds
-from checker.checking.one_check import run_check
-from checker.checking.recheck import (
+from checker.checking.plan.recheck import (
     Allowance,
+    Check,
     Recheck,
     explain_error,
     format_constants,
     list_reached,
 )
-from checker.checking.simulated_bounds import LIMITS
-from checker.checking.simulation import SIMULATED, STEPS, Simulation, can_simulate
-from checker.checking.wide_walks import walk_widely
+from checker.checking.plan.simulation import SIMULATED
+from checker.checking.plan.smaller_instances import check_smaller
+from checker.checking.plan.wide_walks import walk_widely
 from checker.engine.search.options import CheckOptions
+from checker.engine.search.stopwatch import timed
 from checker.engine.search.system import OutOfBudget
+from checker.engine.simulation.in_place import can_run_in_place
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.goals import Goal
 from checker.lang.model import Model
-from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.result.diagnostics import Diagnostic, StopReason, WarningCode
 from checker.result.larger import Larger, Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result
-
-MULTIPLE = 4
-"""The state budget of all exhaustive searches, as a multiple of the original search's state count."""
-
-MIN_STATES = 200_000
-"""Minimum state budget of the exhaustive searches."""
-
-STEPS_PER_STATE, MIN_STEPS = 20, 10_000
-"""The simulator's budget for a small model."""
-
-MIN_PYTHON_STATES = 2_000
-"""Minimum state budget of an instance that cannot be compiled."""
-
-PROPORTION = 100
-"""The multiple of the first search that an instance may have if it is slow, or its bounds are raised by more than one."""
-
-PROPORTIONAL_STATES = 20_000
-"""Such an instance may always have this many states if it is compiled, and else never more."""
-
-COMPILATION_STATES = 40_000
-"""The least that an instance costs in the budget if it is large enough to be compiled."""
 
 MAX_GROWTH = 10
 """The largest factor by which raising one bound is assumed to grow the state space, until it has been measured."""
@@ -87,47 +82,49 @@ MAX_GROWTH = 10
 FIFO_GROWTH = 2
 """The same for the capacity of FIFO links, whose messages cannot be reordered."""
 
+TOO_LARGE = (StopReason.STATE_LIMIT, StopReason.MEMORY_LIMIT, StopReason.OUT_OF_MEMORY)
+
 MISTAKES = ("action/order-dependent", "type/ambiguous-union")
 """The errors that a raised bound can only reveal. Any other may mean that the spec was not written for that bound."""
 
-ROUNDS = 4
-"""Maximum amount by which an exhaustive search raises a bound."""
 
-WALK_MARGIN = 2
-"""How much wider the bounds of the walks are than those of the largest exhaustive search."""
-
-
-def with_larger_bounds(
+def check_by_plan(
     model: Model[Any],
-    first: Result,
     options: CheckOptions,
     free: bool | Collection[str],
     goals: Mapping[str, Goal],
     announce: Callable[[Result], None] | None = None,
 ) -> Result:
-    """Recheck a passing model with larger bounds.
+    """Check a model, and then with other constants.
 
-    Returns the first result with a violation. If there is none, returns the original result, `first`, with a
+    Returns the first result with a violation. If there is none, returns the result for the model's own constants, with a
     list of the attempts. `free` names the constants that may be raised; True means all that have their
     default values. Constants that the model rejects are reported in the result and do not raise.
-    `announce` gets `first` if there is anything to recheck.
+    `announce` gets the result of the first search if that has passed, and there is anything to recheck.
     Raises SpecError if the spec fails with its own or declared constants.
     """
-    if first.states is None or first.stopped or not all(map(_passes, first.properties)):
-        return first
-    recheck = Recheck(model, first, options, goals)
-    bounds, declared = bounds_among(model, list_free(model, free)), list_declared(model, free)
-    if not (goals or ((bounds or declared) and recheck.properties)):
-        return first
-    if announce is not None:
-        announce(first)
-    search = _Plan(recheck, free, bounds, declared)
-    try:
-        return search.result()
-    except OutOfBudget:  # the watchdog has ended the work between two searches
-        if not recheck.must_stop():
-            raise
-        return search.report_pass() if search.violation is None else search.violation
+    check, search = Check(model, options, goals, time.monotonic()), FirstSearch(model, options)
+    with Background(check) as background:
+        is_brief = search.is_budgeted and can_run_in_place(model)
+        if is_brief:
+            background.start(simulate_briefly, free)
+        first, needs_compiler = search.try_in_python() if search.is_budgeted else (search.run(), False)
+        plan = _Plan.of(check, first, search, background, free, announce) if needs_compiler else None
+        if plan is not None:
+            plan.cluster.start_early()
+            if is_brief and (violation := background.take(simulate_briefly, free)) is not None:
+                return plan.recheck.report_violation(violation, violation.larger_bounds[-1])
+            first = plan.recheck.first = search.run()
+        background.cancel(simulate_briefly)
+        is_cut = search.may_be_replaced and first.stop_reason in TOO_LARGE and not first.violated
+        if first.states is None or not (is_cut or _has_passed(first)):
+            return first
+        with timed("recheck"):
+            return (plan or _Plan.of(check, first, search, background, free, announce)).result()
+
+
+def _has_passed(result: Result) -> bool:
+    return not result.stopped and all(map(_passes, result.properties))
 
 
 def _passes(prop: PropertyResult) -> bool:
@@ -140,25 +137,85 @@ class _Plan:
     """Runs the stages. Each returns a result only if that has a violation."""
 
     recheck: Recheck
-    free: bool | Collection[str]
+    search: FirstSearch
+    cluster: ClusterStages
     bounds: dict[str, int]
     declared: list[Larger]
+    announce: Callable[[Result], None] | None
     sizes: dict[Larger, int] = attrs.Factory(dict)
     """The number of states of each instance that finished."""
     states: Allowance = attrs.Factory(lambda: Allowance(0))
-    simulation: Simulation | None = None
     violation: Result | None = None
     """A violation for which smaller bounds are being tried. An interrupt must not lose it."""
 
+    @staticmethod
+    def of(
+        check: Check,
+        first: Result,
+        search: FirstSearch,
+        background: Background,
+        free: bool | Collection[str],
+        announce: Callable[[Result], None] | None,
+    ) -> _Plan:
+        model, recheck = check.model, Recheck(check.model, check.options, check.goals, check.began, first)
+        bounds, declared = bounds_among(model, list_free(model, free)), list_declared(model, free)
+        cluster = ClusterStages(recheck, background, free, bounds, declared)
+        return _Plan(recheck, search, cluster, bounds, declared, announce)
+
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
-        self.states.left = max(MULTIPLE * self.recheck.counts.distinct, MIN_STATES)
-        searches = self._search_network, self._search_declared, self._search_first_round, self._search_further
-        for stage in (self._simulate, *((*searches, self._walk_all) if self.recheck.properties else ())):
+        recheck = self.recheck
+        if not (
+            recheck.first.stopped or recheck.goals or ((self.bounds or self.declared) and recheck.properties)
+        ):
+            return recheck.first
+        try:
+            return self._run_stages()
+        except OutOfBudget:  # the watchdog has ended the work between two searches
+            if not recheck.must_stop():
+                raise
+            return self.report_pass() if self.violation is None else self.violation
+
+    def _run_stages(self) -> Result:
+        recheck, cluster = self.recheck, self.cluster
+        is_cut = bool(recheck.first.stopped)
+        self._announce_first()
+        if (violation := self._run(cluster.simulate, cluster.search_networks)) is not None:
+            return violation
+        if is_cut and not recheck.must_stop():
+            recheck.first = self.search.go_on(recheck.first)
+            if recheck.first.violated or not (recheck.first.stopped or _has_passed(recheck.first)):
+                return recheck.first
+            self._announce_first()
+        if recheck.first.stopped:
+            is_replaced = self.search.is_budgeted and recheck.first.stop_reason in TOO_LARGE
+            violation = self._run(self._decide_safety, self._check_smaller) if is_replaced else None
+            return self.report_pass() if violation is None else violation
+        self.states.left = max(MULTIPLE * recheck.counts.distinct, MIN_STATES)
+        stages = self._search_declared, self._search_first_round, self._search_further, self._walk_all
+        if recheck.properties and (violation := self._run(*stages)) is not None:
+            return violation
+        cluster.try_guessed_bounds()
+        return self.report_pass()
+
+    def _run(self, *stages: Callable[[], Result | None]) -> Result | None:
+        for stage in stages:
             if not self.recheck.must_stop() and (violation := stage()) is not None:
                 return violation
-        self._try_guessed_bounds()
-        return self.report_pass()
+        return None
+
+    def _announce_first(self) -> None:
+        if self.announce is not None and not self.recheck.first.stopped:
+            self.announce(self.recheck.first)
+
+    def _decide_safety(self) -> Result | None:
+        """Give the unbounded search all the effort that it may have, if it has stopped for lack of that."""
+        own = [each for each in self.recheck.tried if each.unbounded and not each.constants]
+        is_cut = any(each.outcome == "not finished" for each in own)
+        return self.cluster.search_networks(is_deciding=True) if is_cut else None
+
+    def _check_smaller(self) -> Result | None:
+        return check_smaller(self.recheck, self.cluster.unbounded)
 
     def report_pass(self) -> Result:
         """Return the original result with the attempts so far."""
@@ -182,64 +239,9 @@ class _Plan:
         samples = (
             attempt.constants for attempt in self.recheck.tried if attempt.sample and attempt.sample.steps
         )
-        return self._is_simulated(larger) or any(self._includes(constants, larger) for constants in samples)
-
-    def _is_simulated(self, larger: Larger) -> bool:
-        return self.simulation is not None and self.simulation.has_covered(larger)
-
-    def _simulate(self) -> Result | None:
-        recheck = self.recheck
-        names = [prop.name for prop in recheck.properties if prop.kind in SIMULATED]
-        if not (recheck.goals or (names and can_simulate(recheck.model))):
-            return None
-        options = evolve(
-            recheck.options_for(names, (), label="simulation"), properties=recheck.options.properties
+        return self.cluster.has_simulated(larger) or any(
+            self._includes(constants, larger) for constants in samples
         )
-        self.simulation = simulation = Simulation(recheck.model, names, recheck.goals, options, self.free)
-        steps = min(STEPS, max(MIN_STEPS, STEPS_PER_STATE * recheck.counts.distinct))
-        if (result := simulation.run(steps)) is not None:
-            return recheck.report_violation(result, result.larger_bounds[-1])
-        recheck.tried += simulation.list_attempts()
-        recheck.sampled += simulation.list_goal_results()
-        for diagnostic in simulation.list_diagnostics():
-            (recheck.notes if isinstance(diagnostic.code, NoteCode) else recheck.warnings).append(diagnostic)
-        return None
-
-    def _try_guessed_bounds(self) -> None:
-        """Simulate with larger values of the constants that are only named like bounds, and note what that finds."""
-        recheck, free = self.recheck, list_free(self.recheck.model, self.free)
-        names = [prop.name for prop in recheck.properties if prop.kind in SIMULATED]
-        guessed = guess_bounds(recheck.model, free) if self.simulation and names else []
-        values = {name: max(getattr(recheck.model, name), LIMITS[0][0]) for name in guessed}
-        model = raise_bounds(recheck.model, tuple(clamp(recheck.model, values).items())) if guessed else None
-        if model is None or recheck.must_stop():
-            return
-        options = recheck.options_for(names, (), label="simulation")
-        with suppress(SpecError, CallError):
-            if (result := Simulation(model, names, {}, options, free).run(MIN_STEPS)) is not None:
-                text = (
-                    f"with larger values of {', '.join(guessed)}, `{result.violated[0].name}` is violated. If such a "
-                    "constant only keeps the search finite, give it the type `SearchBound[int]`, and this will count."
-                )
-                recheck.notes.append(Diagnostic(NoteCode.BEYOND_CLAIMS, text))
-
-    def _search_network(self) -> Result | None:
-        recheck = self.recheck
-        if recheck.first.cluster is None or IN_FLIGHT not in self.bounds:
-            return None
-        from checker.checking.network_recheck import NetworkRecheck
-
-        claimed = list(dict.fromkeys(map(without_in_flight, ((), *self.declared))))
-        network = NetworkRecheck(recheck, has_claims=bool(self.declared))
-        if (violation := network.check_claimed(claimed)) is not None:
-            return violation
-        if self.simulation and (result := self.simulation.with_more_crashes) and network.survives_any_crashes:
-            return recheck.report_violation(result, result.larger_bounds[-1])
-        raised = first_round({name: value for name, value in self.bounds.items() if name != IN_FLIGHT})
-        last = claimed[-1]
-        if last and self._is_finished(last) and self.bounds.keys().isdisjoint(dict(last)):
-            raised += [(*last, *larger) for larger in raised]
-        return network.check_raised([larger for larger in raised if larger not in claimed])
 
     def _is_finished(self, larger: Larger) -> bool:
         """True if a search of an instance finished, on either network."""
@@ -379,6 +381,7 @@ class _Plan:
         self.recheck.tried.append(
             evolve(attempt, only=only, cluster=None if result.stopped else result.cluster)
         )
+        self.recheck.announce(self.recheck.tried[-1])
         return None
 
     def _walk_all(self) -> Result | None:
@@ -408,7 +411,10 @@ class _Plan:
 
     def _walk(self, start: Larger) -> Result | None:
         """Walk with wide bounds and the other constants of `start`. Return the result only if it has a violation."""
-        covered = ("temporal", *((*SIMULATED, "sometimes", "deadlock") if self._is_simulated(start) else ()))
+        covered = (
+            "temporal",
+            *((*SIMULATED, "sometimes", "deadlock") if self.cluster.has_simulated(start) else ()),
+        )
         names = [prop.name for prop in self.recheck.properties if prop.kind not in covered]
         larger = self._widest(start) if names and not self.recheck.must_stop() else None
         if larger is None:

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from itertools import product
 from typing import Any
 
 from attrs import evolve, frozen
 
-from checker.checking.larger_instances import covers, list_sorts
-from checker.checking.lifted_bounds import Use
+from checker.checking.plan.larger_instances import covers, list_sorts
 from checker.frontend.counting import computes_majority, list_thresholds
 from checker.frontend.relaxed import list_provided, relaxed_constants
 from checker.lang.arithmetic import evaluate_condition
@@ -38,7 +37,7 @@ class Setting:
 
 
 def list_settings(
-    model: Model[Any], declared: Sequence[Larger], uses: Mapping[str, Use], free: Collection[str]
+    model: Model[Any], declared: Sequence[Larger], uses: Collection[str], free: Collection[str]
 ) -> list[Setting]:
     """Return the settings, smallest first. One that has fewer faults than another of its size is left out."""
     own, size = constants_of(model), find_size_constant(model)

@@ -14,6 +14,7 @@ from typing import Any, cast
 import attrs
 
 from checker.engine.declare import declare
+from checker.engine.simulation.first_messages import make_room_to_start
 from checker.frontend.bounding import written_constants
 from checker.frontend.constants import constants_in, defaults_of
 from checker.frontend.reader import written_types
@@ -155,7 +156,7 @@ def valid_instance(model: Model[Any], larger: Larger) -> Model[Any] | None:
     raised = raise_bounds(model, larger)
     if raised is not None:
         with suppress(SpecError, CallError):
-            declare(raised)
+            declare(raised := make_room_to_start(raised))
             return raised
     return None
 

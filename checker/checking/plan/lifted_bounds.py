@@ -10,7 +10,7 @@ from contextlib import suppress
 from enum import Enum, auto
 from typing import Any
 
-from checker.checking.larger_instances import bounds_among, list_sorts, raise_bounds
+from checker.checking.plan.larger_instances import bounds_among, list_sorts, raise_bounds
 from checker.frontend.constants import constant_types
 from checker.frontend.reader import declare_written
 from checker.frontend.relaxed import list_provided, relaxed_constants

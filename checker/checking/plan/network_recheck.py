@@ -1,4 +1,4 @@
-"""Rechecks the safety of a passing cluster on an unbounded network, one instance at a time.
+"""Checks the safety of a cluster on an unbounded network, one instance at a time.
 
 Effort counts stored states and computed rows. An instance that does not finish may still show a violation.
 """
@@ -6,21 +6,22 @@ Effort counts stored states and computed rows. An instance that does not finish 
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 
-from attrs import define, evolve
+from attrs import Factory, define, evolve, frozen
 
-from checker.checking.larger_instances import valid_instance
-from checker.checking.recheck import (
+from checker.checking.plan.budgets import MAX_EFFORT
+from checker.checking.plan.larger_instances import valid_instance
+from checker.checking.plan.recheck import (
     Allowance,
-    Recheck,
+    Check,
     explain_error,
     format_constants,
     list_reached,
 )
+from checker.checking.plan.wide_walks import Subject
 from checker.checking.unbounded import check_unbounded
-from checker.checking.wide_walks import Subject
 from checker.engine.network.conditions import Unsupported
 from checker.engine.search.options import CheckOptions
 from checker.frontend.declared import STEPS, Declaration
@@ -28,15 +29,6 @@ from checker.lang.errors import CallError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import Larger, Outcome, WithLarger
 from checker.result.result import Result
-
-MAX_EFFORT = 150_000
-"""The effort that one search may have."""
-
-CLAIMED_EFFORT = 450_000
-"""The budget for a cluster's own and declared instances."""
-
-MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
-"""That for raised bounds is in proportion to the first search. The last is its limit if the spec declares instances."""
 
 
 def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
@@ -114,80 +106,109 @@ def _combine(uncounted: Result, counted: Result) -> Result:
     return evolve(counted, properties=(*uncounted.properties, *counted.properties))
 
 
-class NetworkRecheck:
-    """Adds attempts and notes to a recheck. The checks return a result only if it has a violation."""
+@frozen
+class Networks:
+    """The instances to search, and the effort for each group. A failure of the spec counts only in a `claimed` one.
 
-    def __init__(self, recheck: Recheck, *, has_claims: bool) -> None:
-        proportional = max(MIN_EFFORT, EFFORT_PER_STATE * recheck.counts.distinct)
-        self._efforts = Allowance(CLAIMED_EFFORT if has_claims else min(CLAIMED_EFFORT, 2 * proportional))
-        self._raised_effort = min(proportional, RAISED_EFFORT if has_claims else CLAIMED_EFFORT // 2)
-        self._recheck, self._searches, self._own_effort = recheck, _UnboundedSearches(self._efforts), 0
-        self._names = [prop.name for prop in recheck.properties if prop.kind not in ("temporal", "deadlock")]
+    The first claimed instance is the model's own. The one with `three` nodes comes next, if the others have fewer.
+    """
+
+    claimed: tuple[Larger, ...]
+    effort: int
+    three: tuple[Larger, ...] = ()
+    raised: tuple[Larger, ...] = ()
+    raised_effort: int = 0
+    is_deciding: bool = False
+    """True if one search may use all of the effort."""
+
+
+@define
+class NetworkOutcome:
+    """What the searches have covered. `own` is the result for the model's own instance, if that finished."""
+
+    tried: list[WithLarger] = Factory(list)
+    notes: list[Diagnostic] = Factory(list)
+    violation: Result | None = None
+    own: Result | None = None
+    survives_any_crashes: bool = False
+
+
+def search_networks(check: Check, kinds: Mapping[str, str], networks: Networks) -> NetworkOutcome:
+    """Search for the properties that `kinds` lists. Raises SpecError if the spec fails on a real trace."""
+    return _NetworkRecheck(check, kinds, networks).run()
+
+
+class _NetworkRecheck:
+    def __init__(self, check: Check, kinds: Mapping[str, str], networks: Networks) -> None:
+        self._context, self._kinds, self._networks, self._outcome = check, kinds, networks, NetworkOutcome()
+        self._efforts = Allowance(networks.effort)
+        self._searches = _UnboundedSearches(self._efforts)
+        self._names = [name for name, kind in kinds.items() if kind not in ("temporal", "deadlock")]
         self._reasons: set[Diagnostic] = set()
         if obstacle := self._find_obstacle():
             self._refuse((), obstacle)
 
-    def check_claimed(self, instances: Sequence[Larger]) -> Result | None:
-        """Search the model's own instance, which comes first, and share the rest of the budget among the others.
+    def run(self) -> NetworkOutcome:
+        networks, outcome = self._networks, self._outcome
+        own, *declared = networks.claimed
+        self._check(own, networks.effort)
+        own_effort = networks.effort - self._efforts.left
+        self._check_each([*declared, *networks.three])
+        outcome.survives_any_crashes = self.survives_any_crashes
+        last, raised = networks.claimed[-1], list(networks.raised)
+        is_finished = any(each.constants == last and each.outcome == "holds" for each in outcome.tried)
+        if last and is_finished and not any(name in dict(last) for larger in raised for name, _ in larger):
+            raised += [(*last, *larger) for larger in raised]
+        # No instance with raised bounds can do with much less effort than the model's own.
+        self._efforts.left = networks.raised_effort
+        affordable = networks.raised_effort // max(1, own_effort // 2)
+        self._check_each([larger for larger in raised if larger not in networks.claimed][:affordable])
+        return outcome
 
-        Raises SpecError if the spec fails on a real trace.
-        """
-        total = self._efforts.left
-        violation = self._check(instances[0], total, is_claimed=True)
-        self._own_effort = total - self._efforts.left
-        return self._check_each(instances[1:], is_claimed=True) if violation is None else violation
-
-    def check_raised(self, instances: Sequence[Larger]) -> Result | None:
-        """Search the first instances with raised bounds. None can do with much less effort than the model's own."""
-        self._efforts.left = self._raised_effort
-        affordable = self._raised_effort // max(1, self._own_effort // 2)
-        return self._check_each(instances[:affordable], is_claimed=False)
-
-    def _check_each(self, instances: Sequence[Larger], *, is_claimed: bool) -> Result | None:
+    def _check_each(self, instances: Sequence[Larger]) -> None:
         for larger, effort in self._efforts.divide(instances):
-            if (violation := self._check(larger, effort, is_claimed=is_claimed)) is not None:
-                return violation
-        return None
+            self._check(larger, effort)
 
     @property
     def survives_any_crashes(self) -> bool:
         """True if a search has passed with any number of crashes, and none has shown that the number matters."""
-        sizes = (attempt.cluster for attempt in self._recheck.tried if attempt.unbounded and attempt.cluster)
+        sizes = (attempt.cluster for attempt in self._outcome.tried if attempt.unbounded and attempt.cluster)
         return not self._searches.counts_crashes and any(size.crashes is None for size in sizes)
 
     def _find_obstacle(self) -> str | None:
         if sys.platform == "emscripten":
             return "a browser has no C compiler"
-        if self._recheck.options.engine == "python":
+        if self._context.options.engine == "python":
             return "--engine python excludes that search"
-        return "--max-depth excludes that search" if self._recheck.options.budget.max_depth else None
+        return "--max-depth excludes that search" if self._context.options.budget.max_depth else None
 
-    def _check(self, larger: Larger, effort: int, *, is_claimed: bool) -> Result | None:
-        recheck = self._recheck
-        if not self._names or effort <= 0 or recheck.must_stop():
-            return None
-        model = valid_instance(recheck.model, larger)
+    def _check(self, larger: Larger, effort: int) -> None:
+        check, outcome = self._context, self._outcome
+        if not self._names or effort <= 0 or outcome.violation is not None or check.must_stop():
+            return
+        model = valid_instance(check.model, larger)
         if model is None:
-            return None
+            return
         try:
+            options = check.options_for(self._names, larger)
             result = self._searches.check(
-                model, recheck.options_for(self._names, larger), min(effort, MAX_EFFORT)
+                model, options, effort if self._networks.is_deciding else min(effort, MAX_EFFORT)
             )
         except Unsupported as reason:
             self._refuse(larger, str(reason))
         except CallError as error:
             self._refuse(larger, error.problem.what)
-            recheck.tried.append(WithLarger(larger, "skipped", said=error.problem.what, unbounded=True))
+            outcome.tried.append(WithLarger(larger, "skipped", said=error.problem.what, unbounded=True))
         except SpecError as error:
-            if is_claimed:
+            if larger in self._networks.claimed:
                 error.add(explain_error(larger, "--unbounded-network"))
                 raise
-            recheck.tried.append(WithLarger(larger, "refused", said=error.problem.what, unbounded=True))
+            outcome.tried.append(WithLarger(larger, "refused", said=error.problem.what, unbounded=True))
         else:
             if result.refuted:
-                return self._report_violation(result)
-            self._record(larger, result)
-        return None
+                outcome.violation = result
+            else:
+                self._record(larger, result)
 
     def _refuse(self, larger: Larger, reason: str) -> None:
         self._add_note(larger, Diagnostic(NoteCode.BOUNDED_NETWORK, f"the network stays bounded: {reason}."))
@@ -198,7 +219,7 @@ class NetworkRecheck:
         if self._names and note not in self._reasons:
             self._reasons.add(note)
             prefix = f"with {format_constants(larger)}, " if larger else ""
-            self._recheck.notes.append(Diagnostic(note.code, prefix + note))
+            self._outcome.notes.append(Diagnostic(note.code, prefix + note))
 
     def _record(self, larger: Larger, result: Result) -> None:
         assert result.states is not None
@@ -214,18 +235,13 @@ class NetworkRecheck:
         if not result.properties:
             return
         decided = {prop.name for prop in result.properties}
-        bounded = tuple(prop.name for prop in self._recheck.properties if prop.name not in decided)
+        bounded = tuple(name for name in self._kinds if name not in decided)
         outcome: Outcome = "not finished" if result.stopped else "holds"
         attempt = WithLarger(
             larger, outcome, result.states.distinct, result.stopped or "", list_reached(result)
         )
         cluster = None if result.stopped else evolve(result.cluster, bounded=bounded)
-        self._recheck.tried.append(evolve(attempt, unbounded=True, cluster=cluster))
-
-    def _report_violation(self, result: Result) -> Result:
-        """Report the constants that the trace needs."""
-        assert result.states is not None
-        own = dict(self._recheck.first.constants)
-        larger = tuple((name, value) for name, value in result.constants if value != own[name])
-        attempt = WithLarger(larger, "violated", result.states.distinct, unbounded=True)
-        return self._recheck.report_violation(result, attempt)
+        self._outcome.tried.append(evolve(attempt, unbounded=True, cluster=cluster))
+        self._context.announce(self._outcome.tried[-1])
+        if cluster is not None and not larger:
+            self._outcome.own = evolve(result, cluster=cluster)

@@ -13,8 +13,8 @@ from typing import Any, NamedTuple
 from attrs import evolve, frozen
 
 from checker.checking.drawn_trace import trace_of
-from checker.checking.larger_instances import raise_bounds
-from checker.checking.recheck import explain_error
+from checker.checking.plan.larger_instances import raise_bounds
+from checker.checking.plan.recheck import explain_error
 from checker.checking.verdicts import build_result
 from checker.engine.declare import declare, lift_caps
 from checker.engine.reference.system import ReferenceSystem

@@ -16,16 +16,18 @@ from typing import Any
 
 from attrs import define, evolve
 
-from checker.checking.larger_instances import covers, list_declared, list_free, list_sorts, raise_bounds
-from checker.checking.lifted_bounds import Use, clamp, classify_constants, lift
-from checker.checking.recheck import format_constants
-from checker.checking.simulated_bounds import LIMITS, Bounds
-from checker.checking.simulated_instances import Setting, drop_bounds, find_size_constant, list_settings
-from checker.checking.simulated_traces import Reporter, Unconfirmed
+from checker.checking.plan.budgets import IN_PLACE_WEIGHTS, NUMBERS_WEIGHT, STEPS, SUSPICION, WEIGHTS
+from checker.checking.plan.larger_instances import list_declared, list_free, list_sorts, raise_bounds
+from checker.checking.plan.lifted_bounds import Use, clamp, classify_constants, lift
+from checker.checking.plan.recheck import format_constants
+from checker.checking.plan.simulated_bounds import LIMITS, Bounds
+from checker.checking.plan.simulated_instances import Setting, find_size_constant, list_settings
+from checker.checking.plan.simulated_traces import Reporter, Unconfirmed
 from checker.engine.search.budget import INTERRUPTED
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.system import OutOfBudget
 from checker.engine.simulation.cluster import MAX_IN_FLIGHT, MAX_VALUES, RAISES, Instance, Violated
+from checker.engine.simulation.in_place import can_run_in_place
 from checker.engine.simulation.runs import Runs, Stalled
 from checker.frontend.declared import Property
 from checker.frontend.reader import declare_written, has_processes
@@ -38,17 +40,11 @@ from checker.lang.hints import type_arguments
 from checker.lang.model import Model, TooManyValues, constants_of, listing_at_most
 from checker.lang.wrappers import as_written
 from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
-from checker.result.larger import Larger, Sample, WithLarger
+from checker.result.larger import Sample, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
-
-STEPS, SUSPICION = 40_000, 5
-"""The budget of the stage. It is multiplied once a lemma is broken or the spec raises, since a bug is then likely."""
 
 SIMULATED = ("always", "step", "lemma")
 """The kinds of property that it checks, apart from goals."""
-
-WEIGHTS, NUMBERS_WEIGHT = {3: 4, 5: 4}, 0.5
-"""How the budget is shared between the sizes, and each further range of numbers. Any other size has the weight 1."""
 
 MAX_CRASHES, MAX_REQUESTS, MAX_SAMPLE = 9, 9, 20
 
@@ -106,7 +102,7 @@ class Simulation:
 
     def run(self, steps: int = STEPS, *, ignores_errors: bool = False) -> Result | None:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
-        self._in_place = bool(self._names)  # goals need whole states
+        self._in_place = bool(self._names) and can_run_in_place(self._model)  # goals need whole states
         self._start()
         for each in self._subjects if ignores_errors else ():
             each.runs.ignore_errors()
@@ -198,10 +194,10 @@ class Simulation:
             attempts.append(WithLarger(each.setting.constants, "sampled", sample=sample))
         return attempts
 
-    def has_covered(self, larger: Larger) -> bool:
-        """True if there have been runs with the nodes and the faults of an instance."""
-        constants = drop_bounds(larger, self._bounds.uses)
-        return any(covers(self._model, attempt.constants, constants) for attempt in self.list_attempts())
+    @property
+    def lifted(self) -> frozenset[str]:
+        """The constants that the runs raise on their own."""
+        return frozenset(self._bounds.uses)
 
     def list_goal_results(self) -> list[PropertyResult]:
         """Return the result of each goal, if none is violated."""
@@ -221,10 +217,11 @@ class Simulation:
     def _start(self) -> None:
         """Prepare the runs of each setting that the model accepts."""
         sizes = Counter(setting.nodes for setting in self._settings if not setting.numbers)
+        weights = IN_PLACE_WEIGHTS if self._in_place else WEIGHTS
         self._subjects = [
             _Subject(
                 setting,
-                NUMBERS_WEIGHT if setting.numbers else WEIGHTS.get(setting.nodes, 1) / sizes[setting.nodes],
+                NUMBERS_WEIGHT if setting.numbers else weights.get(setting.nodes, 1) / sizes[setting.nodes],
                 *prepared,
             )
             for setting in self._settings

@@ -13,9 +13,9 @@ from typing import Any
 
 from attrs import define, evolve
 
-from checker.checking.larger_instances import raise_bounds
-from checker.checking.lifted_bounds import Use
-from checker.checking.simulated_traces import exceeds_types
+from checker.checking.plan.larger_instances import raise_bounds
+from checker.checking.plan.lifted_bounds import Use
+from checker.checking.plan.simulated_traces import exceeds_types
 from checker.engine.simulation.cluster import Instance, Violated
 from checker.engine.simulation.runs import Stalled
 from checker.engine.simulation.shortening import repeat, reproduce

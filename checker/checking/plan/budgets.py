@@ -1,0 +1,85 @@
+"""The budgets of the plan. They count states and steps, never seconds, so a verdict is the same on every machine."""
+
+# -- the bounded search of a cluster with its own constants --
+
+FIRST_STATES = 300_000
+"""It stops after the level that reaches this many states, so that no other stage waits for it. That takes seconds."""
+
+REACHABLE_STATES = 30_000_000
+"""It goes on if its levels suggest that it ends within this many states, which take a few minutes."""
+
+PYTHON_SLOWDOWN = 100
+"""Both are divided by this for a spec that cannot be compiled."""
+
+# -- the simulator. Node classes take ten steps for each of these. --
+
+STEPS = 40_000
+"""The budget of the stage. Most deep bugs of consensus protocols appear within half of it."""
+
+SUSPICION = 5
+"""It is multiplied by this once a lemma is broken or the spec raises, since a violation is then likely."""
+
+STEPS_PER_STATE, MIN_STEPS = 20, 10_000
+"""A small model gets this many steps for each state of its search, and at least the second number."""
+
+BRIEF_STEPS = 3_000
+"""The budget of the runs that come before anything is compiled. They take about as long as the search in Python."""
+
+COMPARED_STEPS, MUTANT_STEPS = 10_000, 20_000
+"""The budgets for one instance in `diff`, and for one mutant in `mutate`."""
+
+WEIGHTS, NUMBERS_WEIGHT = {3: 4, 5: 4}, 0.5
+"""How the steps are shared between the sizes, and each further range of numbers. Any other size has the weight 1."""
+
+IN_PLACE_WEIGHTS = {3: 16, 5: 9}
+"""The same for node classes. They get so many steps that a small share serves the other sizes."""
+
+# -- the unbounded network. Effort counts stored states and computed rows. --
+
+MAX_EFFORT = 150_000
+"""The effort of one search."""
+
+CLAIMED_EFFORT = 450_000
+"""The effort for a cluster's own instance, those that it declares, and the one with three nodes."""
+
+DECIDING_EFFORT = 1_200_000
+"""The effort for its own instance once the bounded search is out of reach, so that nothing else can give a pass."""
+
+MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
+"""That for raised bounds is in proportion to the first search. The last is its limit if any instance has three nodes,
+or the spec declares some.
+"""
+
+# -- exhaustive searches of larger instances --
+
+MULTIPLE, MIN_STATES = 4, 200_000
+"""Together they may have this multiple of the first search's states, and at least the second number."""
+
+MIN_PYTHON_STATES = 2_000
+"""An instance that cannot be compiled gets at least this many."""
+
+PROPORTION = 100
+"""The multiple of the first search that an instance may have if it is slow, or its bounds are raised by more than one."""
+
+PROPORTIONAL_STATES = 20_000
+"""Such an instance may always have this many states if it is compiled, and else never more."""
+
+COMPILATION_STATES = 40_000
+"""The least that an instance costs if it is large enough to be compiled."""
+
+ROUNDS = 4
+"""Maximum amount by which a search raises a bound."""
+
+PROOF_STATES, PROOF_PYTHON_STATES = 100_000, 2_000
+"""The states of each larger instance in which a failed proof looks for a violation, if it can be compiled and if not."""
+
+# -- random walks --
+
+WALK_MARGIN = 2
+"""How much wider their bounds are than those of the largest exhaustive search."""
+
+WALK_STEPS = {"native": 400_000, "python": 4_000}
+"""Their budget on each engine. It is raised to the number of states of the first search."""
+
+WALK_STEPS_PER_STATE, MIN_WALK_STEPS = 400, 50_000
+"""A small model gets only this many steps for each state of its search, and at least the second number."""

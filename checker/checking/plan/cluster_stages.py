@@ -1,0 +1,196 @@
+"""The stages that only a cluster has: the simulator and the unbounded network. They may start before they are needed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Sequence
+from contextlib import suppress
+from typing import Any
+
+from attrs import define, evolve, frozen
+
+from checker.checking.one_check import select_checkable
+from checker.checking.plan import budgets
+from checker.checking.plan.background import Background
+from checker.checking.plan.larger_instances import (
+    IN_FLIGHT,
+    covers,
+    first_round,
+    list_free,
+    raise_bounds,
+    without_in_flight,
+)
+from checker.checking.plan.lifted_bounds import clamp, guess_bounds
+from checker.checking.plan.recheck import Check, Recheck
+from checker.checking.plan.simulated_bounds import LIMITS
+from checker.checking.plan.simulated_instances import drop_bounds, find_size_constant, list_settings
+from checker.checking.plan.simulation import SIMULATED, Simulation, can_simulate
+from checker.frontend.reader import declare_written
+from checker.lang.errors import CallError, SpecError
+from checker.result.diagnostics import Diagnostic, NoteCode
+from checker.result.larger import Larger, WithLarger
+from checker.result.result import PropertyResult, Result
+
+Free = bool | Collection[str]
+
+
+@frozen
+class Simulated:
+    """The outcome of the simulator, which has `lifted` some constants. See `Simulation` for the other fields."""
+
+    violation: Result | None
+    with_more_crashes: Result | None
+    attempts: Sequence[WithLarger]
+    goals: Sequence[PropertyResult]
+    diagnostics: Sequence[Diagnostic]
+    lifted: frozenset[str]
+
+
+def simulate_briefly(check: Check, free: Free) -> Result | None:
+    """Return a counterexample that the first few runs find. All else that they meet is left to the later stages."""
+    with suppress(SpecError, CallError):
+        selected = select_checkable(declare_written(check.model), check.options).properties
+        if names := [prop.name for prop in selected if prop.kind in SIMULATED]:
+            simulation = Simulation(
+                check.model, names, {}, check.options_for(names, (), label="simulation"), free
+            )
+            return simulation.run(budgets.BRIEF_STEPS, ignores_errors=True)
+    return None
+
+
+def _simulate(check: Check, names: Sequence[str], free: Free, steps: int) -> Simulated:
+    options = evolve(check.options_for(names, (), label="simulation"), properties=check.options.properties)
+    simulation = Simulation(check.model, names, check.goals, options, free)
+    return Simulated(
+        simulation.run(steps),
+        simulation.with_more_crashes,
+        simulation.list_attempts(),
+        simulation.list_goal_results(),
+        simulation.list_diagnostics(),
+        simulation.lifted,
+    )
+
+
+@define
+class ClusterStages:
+    """Adds the outcomes of the stages to a recheck. Each returns a result only if that has a violation."""
+
+    recheck: Recheck
+    background: Background
+    free: Free
+    bounds: dict[str, int]
+    declared: Sequence[Larger]
+    simulated: Simulated | None = None
+    unbounded: Result | None = None
+    """The result for the model's own instance on an unbounded network, if that search finished."""
+
+    def start_early(self) -> None:
+        """Start both stages, as they will be if the first search is large and reaches every `sometimes`."""
+        properties = [prop for prop in self.recheck.first.properties if prop.kind != "sometimes"]
+        if simulation := self._plan_simulation(budgets.FIRST_STATES):
+            self.background.start(_simulate, *simulation)
+        if networks := self._plan_networks(properties, budgets.FIRST_STATES):
+            self.background.start(*networks)
+
+    def simulate(self) -> Result | None:
+        """Take long runs beyond the bounds."""
+        recheck = self.recheck
+        if not (arguments := self._plan_simulation(recheck.counts.distinct)):
+            return None
+        self.simulated = simulated = self.background.take(_simulate, *arguments)
+        if (result := simulated.violation) is not None:
+            return recheck.report_violation(result, result.larger_bounds[-1])
+        recheck.tried += simulated.attempts
+        recheck.sampled += simulated.goals
+        for diagnostic in simulated.diagnostics:
+            (recheck.notes if isinstance(diagnostic.code, NoteCode) else recheck.warnings).append(diagnostic)
+        return None
+
+    def _list_simulated(self) -> list[str]:
+        return [prop.name for prop in self.recheck.properties if prop.kind in SIMULATED]
+
+    def _plan_simulation(self, states: int) -> tuple[object, ...]:
+        names = self._list_simulated()
+        steps = min(budgets.STEPS, max(budgets.MIN_STEPS, budgets.STEPS_PER_STATE * states))
+        return (
+            (names, self.free, steps)
+            if self.recheck.goals or (names and can_simulate(self.recheck.model))
+            else ()
+        )
+
+    def has_simulated(self, larger: Larger) -> bool:
+        """True if there have been runs with the nodes and the faults of an instance."""
+        return self.simulated is not None and any(
+            covers(self.recheck.model, attempt.constants, drop_bounds(larger, self.simulated.lifted))
+            for attempt in self.simulated.attempts
+        )
+
+    def try_guessed_bounds(self) -> None:
+        """Simulate with larger values of the constants that are only named like bounds, and note what that finds."""
+        recheck, free = self.recheck, list_free(self.recheck.model, self.free)
+        names = self._list_simulated()
+        guessed = guess_bounds(recheck.model, free) if self.simulated and names else []
+        values = {name: max(getattr(recheck.model, name), LIMITS[0][0]) for name in guessed}
+        model = raise_bounds(recheck.model, tuple(clamp(recheck.model, values).items())) if guessed else None
+        if model is None or recheck.must_stop():
+            return
+        options = recheck.options_for(names, (), label="simulation")
+        with suppress(SpecError, CallError):
+            if (result := Simulation(model, names, {}, options, free).run(budgets.MIN_STEPS)) is not None:
+                text = (
+                    f"with larger values of {', '.join(guessed)}, `{result.violated[0].name}` is violated. If such a "
+                    "constant only keeps the search finite, give it the type `SearchBound[int]`, and this will count."
+                )
+                recheck.notes.append(Diagnostic(NoteCode.BEYOND_CLAIMS, text))
+
+    def search_networks(self, *, is_deciding: bool = False) -> Result | None:
+        """Search on an unbounded network. If it `is_deciding`, repeat only the model's own instance, with more effort."""
+        recheck = self.recheck
+        if not (
+            call := self._plan_networks(recheck.properties, recheck.counts.distinct, is_deciding=is_deciding)
+        ):
+            return None
+        outcome = self.background.take(*call)
+        kept = [each for each in recheck.tried if each.constants or not each.unbounded]
+        recheck.tried, self.unbounded = [*kept, *outcome.tried], outcome.own
+        recheck.notes += outcome.notes
+        if (result := outcome.violation) is not None:
+            own = dict(recheck.first.constants)
+            larger = tuple((name, value) for name, value in result.constants if value != own[name])
+            attempt = WithLarger(larger, "violated", result.states.distinct, unbounded=True)
+            return recheck.report_violation(result, attempt)
+        if (
+            outcome.survives_any_crashes
+            and self.simulated
+            and (result := self.simulated.with_more_crashes) is not None
+        ):
+            return recheck.report_violation(result, result.larger_bounds[-1])
+        return None
+
+    def _plan_networks(
+        self, properties: Sequence[PropertyResult], states: int, *, is_deciding: bool = False
+    ) -> tuple[Any, ...]:
+        if self.recheck.first.cluster is None or IN_FLIGHT not in self.bounds or not properties:
+            return ()
+        from checker.checking.plan.network_recheck import Networks, search_networks
+
+        proportional = max(budgets.MIN_EFFORT, budgets.EFFORT_PER_STATE * states)
+        most, three = budgets.CLAIMED_EFFORT, self._find_three_nodes()
+        has_more_nodes = self.declared or three or self.recheck.first.cluster.nodes > 2
+        networks = Networks(
+            claimed=tuple(dict.fromkeys(map(without_in_flight, ((), *self.declared)))),
+            effort=most if self.declared else min(most, 2 * proportional),
+            three=three,
+            raised=tuple(first_round({name: n for name, n in self.bounds.items() if name != IN_FLIGHT})),
+            raised_effort=min(proportional, budgets.RAISED_EFFORT if has_more_nodes else most // 2),
+        )
+        if is_deciding:
+            networks = Networks(((),), budgets.DECIDING_EFFORT, is_deciding=True)
+        return search_networks, {prop.name: prop.kind for prop in properties}, networks
+
+    def _find_three_nodes(self) -> tuple[Larger, ...]:
+        """Two nodes have no quorums that differ. So three come before larger bounds, if the spec is meant for them."""
+        model = self.recheck.model
+        settings = list_settings(model, self.declared, self.bounds, list_free(model, self.free))
+        is_declared = any(find_size_constant(model) in dict(each) for each in self.declared)
+        three = [each for each in settings if each.nodes == 3 and each.is_meant and not each.numbers]
+        return tuple(each.constants for each in three[-1:] if each.constants and not is_declared)

@@ -1,0 +1,100 @@
+"""The bounded search of a model with its own constants. By default, that of a cluster has a budget, so that it ends.
+
+A search of three nodes may have a million states or ten billion, and only its first levels can tell. So it stops early,
+and starts again with a larger budget if the sizes of those levels suggest that it will end. An estimate that is wrong
+costs time or coverage, which the report shows. It never turns an unfinished search into a pass.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from math import exp, inf, log
+from typing import Any
+
+from attrs import evolve
+
+from checker.checking.one_check import run_check
+from checker.checking.plan.budgets import FIRST_STATES, PYTHON_SLOWDOWN, REACHABLE_STATES
+from checker.checking.task import Trial
+from checker.engine.search.budget import Budget
+from checker.engine.search.options import CheckOptions
+from checker.frontend.reader import has_processes
+from checker.lang.cluster import Cluster
+from checker.lang.model import Model
+from checker.result.diagnostics import StopReason
+from checker.result.result import Result
+
+MARGIN = 4
+"""A search that starts again gets this multiple of its estimated size."""
+
+WINDOW = 3
+"""The number of levels over which growth is averaged."""
+
+
+class FirstSearch:
+    """Runs the search in stages, which share one clock. It `is_budgeted` unless the user has said how to search."""
+
+    def __init__(self, model: Model[Any], options: CheckOptions) -> None:
+        self._model, self._options, self._meter = model, options, options.start_meter()
+        self._trial, budget = Trial(), options.budget
+        is_requested = not (budget.whole_levels or options.keep_going or options.unbounded_network)
+        self.may_be_replaced = is_requested and isinstance(model, Cluster) and not has_processes(model)
+        """True if other stages should still run after a search that is too large."""
+        self.is_budgeted = self.may_be_replaced and (
+            (budget.max_states, budget.max_depth, options.compact_bits) == (None, None, None)
+            and (options.engine, options.search) == ("auto", "bfs")
+        )
+
+    def try_in_python(self) -> tuple[Result, bool]:
+        """Search only as far as is cheaper than compiling. Also return whether the search needs to be compiled."""
+        self._trial.is_alone, self._trial.budget = True, limit_states(self._options.budget, FIRST_STATES)
+        result = run_check(
+            self._model, evolve(self._options, advice=False), trial=self._trial, meter=self._meter
+        )
+        is_cut = result.stop_reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
+        return result, self._trial.is_lost and is_cut
+
+    def run(self, states: float = FIRST_STATES) -> Result:
+        """Search, with a budget of `states` if it has any."""
+        self._trial.is_alone = False
+        self._trial.budget = limit_states(self._options.budget, states) if self.is_budgeted else None
+        return run_check(self._model, self._options, trial=self._trial, meter=self._meter)
+
+    def go_on(self, result: Result) -> Result:
+        """Repeat a search that its budget has stopped with larger ones, for as long as its end seems within reach."""
+        while self.is_budgeted and result.stop_reason is StopReason.STATE_LIMIT and result.unfinished:
+            assert result.states is not None
+            cost = PYTHON_SLOWDOWN if result.engine == "python" else 1
+            estimate = cost * max(estimate_states(result.unfinished.levels), result.states.distinct + 1)
+            if estimate > REACHABLE_STATES:
+                break
+            result = self.run(min(MARGIN * estimate, REACHABLE_STATES))
+        return result
+
+
+def limit_states(budget: Budget, states: float) -> Budget:
+    """Return a budget of states whose outcome does not depend on the number of threads."""
+    return evolve(
+        budget, max_states=int(states), whole_levels=True, python_states=int(states // PYTHON_SLOWDOWN)
+    )
+
+
+def estimate_states(levels: Sequence[int]) -> float:
+    """Estimate the size of a state space from its first levels, by assuming that their growth keeps slowing as it has.
+
+    The sizes of the levels of a protocol form a bell, whose logarithm is close to a parabola.
+    """
+    window = min(WINDOW, (len(levels) - 1) // 2)
+    if window < 1 or not all(levels):
+        return inf
+    first, middle, last = (log(levels[-1 - n * window]) for n in (2, 1, 0))
+    slowing = max((2 * middle - first - last) / window**2, 0)
+    growth = (last - middle) / window - slowing * (window - 1) / 2
+    # Growth that has not begun to slow will do so within as many levels again.
+    slowing = max(slowing, abs(growth) / (2 * len(levels)), 1 / len(levels) ** 2)
+    total = float(sum(levels))
+    while last > 0 and total < REACHABLE_STATES**2:
+        growth -= slowing
+        last += growth
+        total += exp(last)
+    return total

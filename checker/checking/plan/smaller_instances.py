@@ -1,0 +1,124 @@
+"""Stands in for a bounded search that is out of reach, with the largest smaller instance that finishes.
+
+If an unbounded network has decided every safety property, the check passes, with a warning that names the instance in
+which deadlock and liveness were checked. Otherwise it stays inconclusive, and that instance is its advice.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+from attrs import evolve
+
+from checker.checking.one_check import run_check
+from checker.checking.plan.budgets import FIRST_STATES
+from checker.checking.plan.first_search import limit_states
+from checker.checking.plan.larger_instances import IN_FLIGHT, bounds_among, valid_instance
+from checker.checking.plan.recheck import Recheck, format_constants
+from checker.checking.plan.simulated_instances import find_size_constant
+from checker.checking.verdicts import find_weakest
+from checker.frontend.declared import STEPS
+from checker.lang.errors import CallError, SpecError
+from checker.lang.model import constants_of
+from checker.result.diagnostics import Diagnostic, NoteCode, WarningCode
+from checker.result.larger import Larger, WithLarger
+from checker.result.result import Result
+
+MIN_IN_FLIGHT = 2
+"""The capacity to which a lossy network is lowered. Any other network must hold all that a step sends."""
+
+
+def check_smaller(recheck: Recheck, unbounded: Result | None) -> Result | None:
+    """Check what the `unbounded` result leaves open, and amend the first result. Return a violation, if any."""
+    first, decided = (
+        recheck.first,
+        {prop.name for prop in unbounded.properties} if unbounded is not None else set(),
+    )
+    left = [prop for prop in recheck.properties if prop.name not in decided]
+    names = [prop.name for prop in left if prop.kind != "sometimes"]
+    smaller = None
+    for constants in _list_smaller(recheck.model) if names else ():
+        if recheck.must_stop() or (result := _search(recheck, constants, names)) is None:
+            continue
+        attempt = WithLarger(constants, "holds", only=tuple(names), cluster=result.cluster, is_smaller=True)
+        if result.refuted and find_size_constant(recheck.model) not in dict(constants):
+            return recheck.report_violation(result, evolve(attempt, outcome="violated"))
+        if result.refuted:  # with fewer nodes, it is another system
+            text = f"with {format_constants(constants)}, `{result.refuted[0]}` is violated."
+            recheck.notes.append(Diagnostic(NoteCode.BEYOND_CLAIMS, text))
+        elif result.holds and result.states is not None:
+            smaller = evolve(attempt, states=result.states.distinct)
+            break
+    is_safe = all(prop.kind in ("deadlock", "temporal") or prop.name + STEPS in decided for prop in left)
+    if unbounded is not None and is_safe:
+        cut = WithLarger((), "not finished", recheck.counts.distinct, first.stopped or "", only=tuple(names))
+        recheck.tried += [cut] * bool(names)
+        recheck.first = _add_witnesses(unbounded, first)
+        recheck.warnings += [_warn(names, smaller)] * bool(names)
+    elif smaller is not None and first.unfinished is not None:
+        recheck.first = evolve(first, unfinished=evolve(first.unfinished, cheaper=()))
+    recheck.tried += [] if smaller is None else [smaller]
+    return None
+
+
+def _list_smaller(model: Any) -> Iterator[Larger]:
+    """Yield ever smaller instances. Nodes go last, since two of them hide most of what can go wrong."""
+    own, size = constants_of(model), find_size_constant(model)
+    bounds = {
+        name: max(1, value - 1) for name, value in bounds_among(model, own).items() if name != IN_FLIGHT
+    }
+    steps = [
+        {"requests": 1, "crashes": 0, **({IN_FLIGHT: MIN_IN_FLIGHT} if model.lossy else {})},
+        bounds,
+        *({size: nodes} for nodes in (3, 2) if size),
+    ]
+    constants: dict[str, int] = {}
+    for step in steps:
+        if lower := {name: n for name, n in step.items() if n < constants.get(name, own[name])}:
+            constants |= lower
+            yield tuple(constants.items())
+
+
+def _search(recheck: Recheck, constants: Larger, names: Sequence[str]) -> Result | None:
+    if (model := valid_instance(recheck.model, constants)) is None:
+        return None
+    options = recheck.options_for(
+        names, constants, label=f"smaller instance with {format_constants(constants)}"
+    )
+    budget = limit_states(options.budget, FIRST_STATES)
+    try:
+        return run_check(model, evolve(options, budget=budget, skips_trial=True, cut_loops=True))
+    except (SpecError, CallError):  # the spec need not have been written for these constants
+        return None
+
+
+def _add_witnesses(unbounded: Result, first: Result) -> Result:
+    """Complete the result of the unbounded search, which has left out the `sometimes` that were reached before."""
+    verdicts = {prop.name.removesuffix(STEPS): prop for prop in unbounded.properties}
+    properties = tuple(
+        verdicts.get(prop.name, prop)
+        for prop in first.properties
+        if prop.name in verdicts or prop.kind == "sometimes"
+    )
+    searched = [prop for prop in properties if prop.name in verdicts or prop.kind != "sometimes"]
+    notes = [note for note in unbounded.notes if note.code is not NoteCode.SOMETIMES_SKIPPED]
+    warnings = [each for each in first.warnings if each not in unbounded.warnings]
+    return evolve(
+        unbounded,
+        verdict=find_weakest(searched, unbounded.verdict),
+        properties=properties,
+        notes=(*notes, *warnings),
+        warnings=(*unbounded.warnings, *warnings),
+        places=tuple(dict.fromkeys((*unbounded.places, *first.places))),
+    )
+
+
+def _warn(names: Sequence[str], smaller: WithLarger | None) -> Diagnostic:
+    listed, verb = ", ".join(f"`{name}`" for name in names), "were" if names[1:] else "was"
+    scope = f"checked only with {format_constants(smaller.constants)}" if smaller else "not checked"
+    text = (
+        f"{listed} {verb} {scope}. That needs the bounded search, which is out of reach with the model's own constants. "
+        "--no-larger-bounds runs it without a limit."
+    )
+    return Diagnostic(WarningCode.SMALLER_INSTANCE, text)
