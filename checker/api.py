@@ -110,7 +110,8 @@ def check(
     A violation found this way becomes the result, with the constants that expose it. `Result.larger_bounds`
     lists the attempts. They include the instances that `@tolerates` declares and, for a `Cluster` whose
     `max_in_flight` may be raised, searches on an unbounded network. `before_recheck` is called with the passing
-    result before they start.
+    result before they start. Without other limits, the first search of a cluster then has a budget; if that is too
+    small, the result is that of the unbounded network, with a warning, or else unknown.
 
     `disk` is a folder in which to store states, so that the search can outgrow memory. If a budget stops such
     a search, resume it with `disk=DiskOptions(folder, resume=True)`. `ray` is the address of a Ray cluster to

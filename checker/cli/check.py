@@ -120,8 +120,8 @@ class _CheckCommand(options.GroupedCommand):
 @click.option(
     "--larger-bounds/--no-larger-bounds",
     default=True,
-    help="After a pass, check the spec again with larger bounds, the constants of its @tolerates and, for a "
-    "cluster, an unbounded network. Constants that -c sets stay the same. [default: yes]",
+    help="Also check the spec with larger bounds, the constants of its @tolerates and, for a cluster, the "
+    "simulator and an unbounded network. Constants that -c sets are not raised. [default: yes]",
 )
 @click.option(
     "--unbounded-network",

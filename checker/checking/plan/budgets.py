@@ -5,11 +5,11 @@
 FIRST_STATES = 300_000
 """It stops after the level that reaches this many states, so that no other stage waits for it. That takes seconds."""
 
-REACHABLE_STATES = 30_000_000
+REACHABLE_STATES = 20_000_000
 """It goes on if its levels suggest that it ends within this many states, which take a few minutes."""
 
-PYTHON_SLOWDOWN = 100
-"""Both are divided by this for a spec that cannot be compiled."""
+PYTHON_COST, ESCAPE_COST = 50, 2_000
+"""What a state costs if the spec cannot be compiled, and a step that generated code leaves to CPython."""
 
 # -- the simulator. Node classes take ten steps for each of these. --
 

@@ -14,7 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.one_check import run_check
-from checker.checking.plan.budgets import FIRST_STATES, PYTHON_SLOWDOWN, REACHABLE_STATES
+from checker.checking.plan.budgets import ESCAPE_COST, FIRST_STATES, PYTHON_COST, REACHABLE_STATES
 from checker.checking.task import Trial
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
@@ -24,8 +24,8 @@ from checker.lang.model import Model
 from checker.result.diagnostics import StopReason
 from checker.result.result import Result
 
-MARGIN = 4
-"""A search that starts again gets this multiple of its estimated size."""
+MARGIN, MAX_LEAP = 4, 16
+"""A search that starts again gets this multiple of its estimated cost, but at most the second multiple of its budget."""
 
 WINDOW = 3
 """The number of levels over which growth is averaged."""
@@ -62,20 +62,28 @@ class FirstSearch:
 
     def go_on(self, result: Result) -> Result:
         """Repeat a search that its budget has stopped with larger ones, for as long as its end seems within reach."""
+        states: float = FIRST_STATES
         while self.is_budgeted and result.stop_reason is StopReason.STATE_LIMIT and result.unfinished:
-            assert result.states is not None
-            cost = PYTHON_SLOWDOWN if result.engine == "python" else 1
-            estimate = cost * max(estimate_states(result.unfinished.levels), result.states.distinct + 1)
+            levels = result.unfinished.levels
+            # If CPython has used up the budget, later states will cost at least what those of the last level did.
+            cost = states / levels[-1] if levels and sum(levels) < states else 1
+            estimate = max(cost * estimate_states(levels), states + 1)
             if estimate > REACHABLE_STATES:
                 break
-            result = self.run(min(MARGIN * estimate, REACHABLE_STATES))
+            states = min(MARGIN * estimate, MAX_LEAP * states, REACHABLE_STATES)
+            result = self.run(states)
         return result
 
 
 def limit_states(budget: Budget, states: float) -> Budget:
     """Return a budget of states whose outcome does not depend on the number of threads."""
+    most = int(states)
     return evolve(
-        budget, max_states=int(states), whole_levels=True, python_states=int(states // PYTHON_SLOWDOWN)
+        budget,
+        max_states=most,
+        whole_levels=True,
+        python_states=most // PYTHON_COST,
+        max_escapes=most // ESCAPE_COST,
     )
 
 

@@ -25,7 +25,7 @@ from checker.engine.search.options import CheckOptions
 from checker.engine.search.search import Checks
 from checker.engine.search.system import OutOfBudget, Predicate, Symmetry, faults_of
 from checker.lang.errors import InternalError, SpecError
-from checker.result.diagnostics import Diagnostic
+from checker.result.diagnostics import Diagnostic, StopReason
 from checker.result.exploration import Compaction, Exploration
 
 POLL_MS = 20
@@ -196,6 +196,9 @@ class NativeSearch:
 
     def _poll_budgets(self) -> Diagnostic | None:
         """Report progress and check the budgets when due. If one has run out, stop the search and return why."""
+        if (most := self.meter.budget.max_escapes) is not None and self.host.escaped.total() > most:
+            self.running.call("stop")
+            return Diagnostic(StopReason.STATE_LIMIT, f"the budget of {most} steps in CPython ran out")
         if not self.meter.due():
             return None
         progress = self.running.progress()

@@ -32,7 +32,8 @@ A spec must meet these conditions, or it keeps the ordinary search:
   votes may; bound its type. Checked: on the reachable states.
 - `may_fire` reads only `w.nodes[node]`. Checked: each call records its reads.
 - Handlers and `remember` are pure and symmetric. Without symmetry, the search starts again. Checked: before a pass,
-  every call is repeated under every permutation, and the values outside the state must be unchanged.
+  every call that may have told identities apart is repeated under every permutation, and the values outside the state
+  must be unchanged. Only for node classes can `frontend/identity_order` show that a call has not.
 - Properties are symmetric. Checked: as usual, and on up to 10,000 permuted sets. The report says whether those were
   all; `--no-symmetry` needs no such condition.
 
@@ -40,6 +41,7 @@ Code that reads `self.crashes` gets the constant, even with any number of crashe
 1, so such code is first checked with 0. Replies to clients are lost only if the spec is `lossy`.
 
 conditions                       what the spec must satisfy
+direct_calls                     a fast path to the handlers of node classes
 handlers, transitions            the rows of the tables, from the spec's handlers
 shared, history                  the state outside the nodes, and what a step does to it
 initial, fields                  the first messages; code that reads the network

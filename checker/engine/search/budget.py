@@ -27,7 +27,7 @@ class Budget:
     result then does not depend on the order within a level, which varies with the engine and the number of
     workers. Only Quorate's own follow-up searches set it, so `max_states` is then just a ceiling, and a search with
     wider caps keeps to its own lower budget. `python_states` is a further limit for the reference engine, which is
-    a thousand times slower.
+    a thousand times slower, and `max_escapes` one for the steps that generated code leaves to it.
     """
 
     max_states: int | None = None
@@ -36,6 +36,7 @@ class Budget:
     memory_gib: float | None = None
     whole_levels: bool = False
     python_states: int | None = None
+    max_escapes: int | None = None
 
 
 @frozen
