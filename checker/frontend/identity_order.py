@@ -66,7 +66,8 @@ def _is_opaque(cls: type[Any]) -> bool:
     is_inspected = issubclass(cls, set | frozenset) or any(
         name in vars(base) for base in cls.__mro__ for name in ("__getitem__", "__call__")
     )
-    return cls in (str, bytes, range) or not is_inspected
+    is_placeholder = "__class__" in vars(cls) and not is_user_class(cls)  # for a value that code may not read
+    return cls in (str, bytes, range) or is_placeholder or not is_inspected
 
 
 def _insert_hooks(tree: ast.Module) -> None:

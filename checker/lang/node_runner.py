@@ -32,8 +32,8 @@ Calls = Sequence[tuple[Callable[..., None], bool]]
 class Runners:
     """The handlers of a model of node classes, with the signatures of `NodeProtocol`.
 
-    If it `converts`, a handler gets its fields in their declared classes: a set where it has stored a frozenset, for
-    example. Otherwise they keep their classes, as those of a thawed state must.
+    If it `converts`, fields get their declared classes: a set where a handler has stored a frozenset, for example.
+    Otherwise they keep their classes, as those of a thawed state must.
     """
 
     def __init__(self, model: Any, *, converts: bool = True) -> None:
@@ -181,8 +181,9 @@ class Runner:
             fields = {name: getattr(node, name) for name in stored}
         for name in self._fixed:
             fields[name] = stored[name]
-        for name, convert in self._converters:
-            fields[name] = convert(fields[name], self._every)
+        for name, ready, convert in self._converters:
+            if type(fields[name]) is not ready:
+                fields[name] = convert(fields[name], self._every)
         after = object.__new__(type(state))
         after.__dict__ = fields
         return after, effects
@@ -191,16 +192,17 @@ class Runner:
 @memoize
 def _plan_fields(
     code: type[Any], converts: bool
-) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, Converter]]]:
-    """Return how to copy each mutable field before a step, and how to convert each nested one after it."""
-    copiers, converters = [], []
+) -> tuple[Sequence[tuple[str, Callable[[Any], Any]]], Sequence[tuple[str, Any, Converter]]]:
+    """Return how to copy each mutable field before a step, and how to convert it afterwards, unless it has some class."""
+    copiers, converters = [], list[tuple[str, Any, Converter]]()
     for name, hint in field_hints(code).items():
         cls, parts = get_origin(bare := strip_annotated(hint)), get_args(bare)
         if cls in (list, set, dict) and all(map(_is_immutable, parts)):
             copiers.append((name, cls if converts else methodcaller("copy")))
+            converters += [(name, set, find_converter(hint))] * (converts and cls is set)
         elif not _is_immutable(hint) and name not in fixed_fields(code):
             copiers.append((name, copy_value))
-            converters += [(name, find_converter(hint))] * (converts and may_convert(hint))
+            converters += [(name, None, find_converter(hint))] * (converts and may_convert(hint))
     return copiers, converters
 
 

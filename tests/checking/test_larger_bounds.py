@@ -493,7 +493,8 @@ def test_a_walk_that_leaves_the_boundary_is_reported(engine):
 def test_a_recheck_without_time_declares_no_instance(monkeypatch):
     first, declared = check(Counters()), []
     monkeypatch.setattr(larger_bounds, "valid_instance", lambda model, larger: declared.append(larger))
-    result = larger_bounds.with_larger_bounds(Counters(), first, CheckOptions(stopped=lambda: True), True, {})
+    monkeypatch.setattr(larger_bounds.FirstSearch, "run", lambda _: first)
+    result = larger_bounds.check_by_plan(Counters(), CheckOptions(stopped=lambda: True), True, {})
     assert result.holds
     assert declared == []
 

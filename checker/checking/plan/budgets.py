@@ -16,8 +16,8 @@ PYTHON_COST, ESCAPE_COST = 50, 2_000
 STEPS = 40_000
 """The budget of the stage. Most deep bugs of consensus protocols appear within half of it."""
 
-SUSPICION = 5
-"""It is multiplied by this once a lemma is broken or the spec raises, since a violation is then likely."""
+SUSPICION, IN_PLACE_SUSPICION = 5, 2
+"""It is multiplied once a lemma is broken or the spec raises, since a violation is then likely; less for node classes."""
 
 STEPS_PER_STATE, MIN_STEPS = 20, 10_000
 """A small model gets this many steps for each state of its search, and at least the second number."""

@@ -14,7 +14,7 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.one_check import run_check
-from checker.checking.plan.budgets import ESCAPE_COST, FIRST_STATES, PYTHON_COST, REACHABLE_STATES
+from checker.checking.plan import budgets
 from checker.checking.task import Trial
 from checker.engine.search.budget import Budget
 from checker.engine.search.options import CheckOptions
@@ -47,43 +47,42 @@ class FirstSearch:
 
     def try_in_python(self) -> tuple[Result, bool]:
         """Search only as far as is cheaper than compiling. Also return whether the search needs to be compiled."""
-        self._trial.is_alone, self._trial.budget = True, limit_states(self._options.budget, FIRST_STATES)
+        self._trial.is_alone, self._trial.budget = True, limit_states(self._options.budget)
         result = run_check(
             self._model, evolve(self._options, advice=False), trial=self._trial, meter=self._meter
         )
-        is_cut = result.stop_reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
-        return result, self._trial.is_lost and is_cut
+        return result, result.stop_reason in (StopReason.STATE_LIMIT, StopReason.PHASE_TIME_LIMIT)
 
-    def run(self, states: float = FIRST_STATES) -> Result:
-        """Search, with a budget of `states` if it has any."""
+    def run(self, states: float | None = None) -> Result:
+        """Search. If there is a budget, it is `states`, or by default the first one."""
         self._trial.is_alone = False
         self._trial.budget = limit_states(self._options.budget, states) if self.is_budgeted else None
         return run_check(self._model, self._options, trial=self._trial, meter=self._meter)
 
     def go_on(self, result: Result) -> Result:
         """Repeat a search that its budget has stopped with larger ones, for as long as its end seems within reach."""
-        states: float = FIRST_STATES
+        states: float = budgets.FIRST_STATES
         while self.is_budgeted and result.stop_reason is StopReason.STATE_LIMIT and result.unfinished:
             levels = result.unfinished.levels
             # If CPython has used up the budget, later states will cost at least what those of the last level did.
             cost = states / levels[-1] if levels and sum(levels) < states else 1
             estimate = max(cost * estimate_states(levels), states + 1)
-            if estimate > REACHABLE_STATES:
+            if estimate > budgets.REACHABLE_STATES:
                 break
-            states = min(MARGIN * estimate, MAX_LEAP * states, REACHABLE_STATES)
+            states = min(MARGIN * estimate, MAX_LEAP * states, budgets.REACHABLE_STATES)
             result = self.run(states)
         return result
 
 
-def limit_states(budget: Budget, states: float) -> Budget:
+def limit_states(budget: Budget, states: float | None = None) -> Budget:
     """Return a budget of states whose outcome does not depend on the number of threads."""
-    most = int(states)
+    most = int(states or budgets.FIRST_STATES)
     return evolve(
         budget,
         max_states=most,
         whole_levels=True,
-        python_states=most // PYTHON_COST,
-        max_escapes=most // ESCAPE_COST,
+        python_states=most // budgets.PYTHON_COST,
+        max_escapes=most // budgets.ESCAPE_COST,
     )
 
 
@@ -101,7 +100,7 @@ def estimate_states(levels: Sequence[int]) -> float:
     # Growth that has not begun to slow will do so within as many levels again.
     slowing = max(slowing, abs(growth) / (2 * len(levels)), 1 / len(levels) ** 2)
     total = float(sum(levels))
-    while last > 0 and total < REACHABLE_STATES**2:
+    while last > 0 and total < budgets.REACHABLE_STATES**2:
         growth -= slowing
         last += growth
         total += exp(last)

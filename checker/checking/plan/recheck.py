@@ -20,6 +20,8 @@ from checker.result.result import Counts, Evidence, PropertyResult, Result, Verd
 on_passes: ContextVar[Callable[[WithLarger], None] | None] = ContextVar("on_passes", default=None)
 """Gets each instance as soon as it is known to pass."""
 
+_OF_COVERAGE = (WarningCode.ACTION_NOT_TAKEN, WarningCode.NO_STEPS, WarningCode.VACUOUS_PROPERTY)
+
 
 @define
 class Allowance:
@@ -135,8 +137,11 @@ class Recheck(Check):
     def report_violation(self, result: Result, attempt: WithLarger) -> Result:
         """Turn a violation under larger constants into the result of the whole check.
 
-        The warnings come from the first check, which covered every property.
+        The warnings come from the first check, which covered every property. If that was cut short, what it has not
+        reached means nothing.
         """
+        is_cut = bool(self.first.stopped)
+        warnings = [each for each in self._caveats.warnings if not (is_cut and each.code in _OF_COVERAGE)]
         notes = [
             note
             for note in result.notes
@@ -144,8 +149,8 @@ class Recheck(Check):
         ]
         return evolve(
             result,
-            notes=(*notes, *self._caveats.warnings),
-            warnings=self._caveats.warnings,
+            notes=(*notes, *warnings),
+            warnings=warnings,
             larger_bounds=(*self.tried, attempt),
         )
 

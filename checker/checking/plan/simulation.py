@@ -16,7 +16,14 @@ from typing import Any
 
 from attrs import define, evolve
 
-from checker.checking.plan.budgets import IN_PLACE_WEIGHTS, NUMBERS_WEIGHT, STEPS, SUSPICION, WEIGHTS
+from checker.checking.plan.budgets import (
+    IN_PLACE_SUSPICION,
+    IN_PLACE_WEIGHTS,
+    NUMBERS_WEIGHT,
+    STEPS,
+    SUSPICION,
+    WEIGHTS,
+)
 from checker.checking.plan.larger_instances import list_declared, list_free, list_sorts, raise_bounds
 from checker.checking.plan.lifted_bounds import Use, clamp, classify_constants, lift
 from checker.checking.plan.recheck import format_constants
@@ -106,13 +113,14 @@ class Simulation:
         self._start()
         for each in self._subjects if ignores_errors else ():
             each.runs.ignore_errors()
+        suspicion = IN_PLACE_SUSPICION if self._in_place else SUSPICION
         while active := [each for each in self._subjects if not each.is_done]:
             is_suspect = any(each.runs.broken or each.runs.error for each in active if each.setting.is_meant)
             spent = sum(each.runs.cost for each in active)  # the others get what a dropped setting has cost
             raising = next((each for each in active if each.runs.error), None)
             if self._meter.due() and self._meter.look(0, sum(each.runs.steps for each in active), 0, 0):
                 break
-            if spent < steps * (SUSPICION if is_suspect else 1):
+            if spent < steps * (suspicion if is_suspect else 1):
                 result = self._run_once(
                     min(active, key=lambda each: each.runs.cost / each.share), is_suspect=is_suspect
                 )

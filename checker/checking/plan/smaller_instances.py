@@ -12,7 +12,6 @@ from typing import Any
 from attrs import evolve
 
 from checker.checking.one_check import run_check
-from checker.checking.plan.budgets import FIRST_STATES
 from checker.checking.plan.first_search import limit_states
 from checker.checking.plan.larger_instances import IN_FLIGHT, bounds_among, valid_instance
 from checker.checking.plan.recheck import Recheck, format_constants
@@ -86,7 +85,7 @@ def _search(recheck: Recheck, constants: Larger, names: Sequence[str]) -> Result
     options = recheck.options_for(
         names, constants, label=f"smaller instance with {format_constants(constants)}"
     )
-    budget = limit_states(options.budget, FIRST_STATES)
+    budget = limit_states(options.budget)
     try:
         return run_check(model, evolve(options, budget=budget, skips_trial=True, cut_loops=True))
     except (SpecError, CallError):  # the spec need not have been written for these constants

@@ -8,6 +8,7 @@ timeouts and requests before anything arrives. The two schedulers find different
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from random import Random
 
 from checker.engine.simulation.scheduler import Courier, Nodes, Style
@@ -47,9 +48,9 @@ COPIES, QUICK_RESTARTS, RESTARTS = 0.3, 0.8, 0.3
 
 
 class CalmRun(Courier):
-    """One run from the current state of `nodes`."""
+    """One run from the current state of `nodes`. Its first `driver` is drawn, unless one is given."""
 
-    def __init__(self, nodes: Nodes, random: Random) -> None:
+    def __init__(self, nodes: Nodes, random: Random, driver: int | None = None) -> None:
         super().__init__(nodes, random)
         share = random.choice(SHARES)
         self._rates = {name: random.choice(rates) for name, rates in MIXES.items()}
@@ -58,14 +59,15 @@ class CalmRun(Courier):
         self._is_plain = not (
             is_aimed or nodes.is_ordered or nodes.is_duplicating
         )  # a delivery needs no reaction
-        self._driver, self._side = random.randrange(nodes.size), set[int]()
+        self._driver = random.randrange(nodes.size) if driver is None else driver
+        self._side: set[int] = set()
 
-    def play(self) -> None:
-        """Take the turns of the run."""
+    def play(self, turns: Sequence[int] = TURNS) -> None:
+        """Take one of these numbers of turns."""
         nodes, rates, chance = self._nodes, self._rates, self._random.random
         self._due += nodes.take_sent()
         self._partition()
-        for _ in range(self._random.choice(TURNS)):
+        for _ in range(self._random.choice(turns)):
             if chance() < rates["move"]:
                 self._driver = (self._driver + 1 + int(chance() * (nodes.size - 1))) % nodes.size
                 self._partition()

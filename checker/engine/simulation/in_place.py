@@ -80,7 +80,7 @@ class Watch:
 
 
 class InPlaceNodes:
-    """Implements `Nodes` for one run from an initial state. Its steps raise Suspected and Flooded.
+    """Implements `Nodes` for one run from the state of a `first` step. Its steps raise Suspected and Flooded.
 
     If it `is_haunted`, a node is offered old messages after each change of its state. A correct node ignores nearly all
     of them, so the run goes on undisturbed, while a bug that needs one certain message many terms later gets it.
@@ -115,11 +115,12 @@ class InPlaceNodes:
         self._pending: dict[int, Message] = {}  # by serial number, like the next
         self._delivered: set[int] = set()
         self._inboxes: list[list[Message]] = [[] for _ in self._names]  # all that was ever sent
-        self.calls = self._serial = 0
+        self._refused: dict[int, Message] = {}  # the last one whose step has raised, at each node
+        self.calls = self.offers = self._serial = 0
         self._adopt(world)
 
     def list_steps(self) -> list[Taken]:
-        """Return the steps so far, without their states. The model keeps only one copy of a duplicated message."""
+        """Return the steps after the first, without their states. The model keeps only one copy of a duplicated message."""
         steps, later, is_bag = list[Taken](), set[Any](), self.is_duplicating and not self.is_ordered
         for action, *arguments in reversed(self._steps):
             if isinstance(arguments[0] if arguments else None, Message):
@@ -127,7 +128,7 @@ class InPlaceNodes:
                 action = (COPY if packet in later else DELIVER) if is_bag else action
                 later.add(packet)
             steps.append(Taken(action, tuple(arguments), None))
-        return [self._first, *reversed(steps)]
+        return steps[::-1]
 
     def check(self, *, is_last: bool = False) -> None:
         """Evaluate the invariants that mention something which has changed, and at the end of the run all of them."""
@@ -191,7 +192,9 @@ class InPlaceNodes:
             if not keep:
                 del self._pending[serial]
             self._delivered.add(serial)
-            self._take(to, step, self._runners[to].receive, self._names[sender], content)
+            if not self._take(to, step, self._runners[to].receive, self._names[sender], content):
+                self._delivered.discard(serial)  # as far as the model knows
+                self._refused[to] = message
 
     def lose(self, message: Message) -> None:
         """See `Nodes`."""
@@ -316,11 +319,13 @@ class InPlaceNodes:
     def _haunt(self, node: int) -> None:
         """Offer a node some old messages, and deliver one that changes it. A lost message may just have been slow."""
         inbox, chance, state = self._inboxes[node], self._random.random, self._states[node]
-        for _ in range(min(MAX_OFFERS, len(inbox) // 2)):
-            serial, sender, _, _, content = message = inbox[int(chance() * len(inbox))]
-            if self._serial - serial < MIN_AGE or (serial in self._delivered and not self.is_duplicating):
+        drawn = [inbox[int(chance() * len(inbox))] for _ in range(min(MAX_OFFERS, len(inbox) // 2))]
+        offers = [each for each in drawn if self._serial - each.serial >= MIN_AGE]
+        for message in [self._refused.pop(node), *offers] if node in self._refused else offers:
+            serial, sender, _, _, content = message
+            if serial in self._delivered and not self.is_duplicating:
                 continue
-            self.calls += 1
+            self.offers += 1
             try:
                 if self._runners[node].receive(state, self._names[sender], content)[0].__dict__ == vars(
                     state

@@ -12,7 +12,7 @@ model's actions, and so does every finding from then on.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from random import Random
 from typing import NamedTuple
@@ -21,7 +21,7 @@ from checker.engine.simulation.calm import CalmRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
 from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
-from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Run, Style
+from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Nodes, Run, Style
 from checker.engine.simulation.shortening import drop_duplicates, repeat
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
@@ -29,8 +29,8 @@ from checker.lang.goals import Goal
 LEMMA_STATES, LEMMA_BRANCHES, ERROR_BRANCHES = 2, 3, 40
 """In how many states of a run lemmas are checked, and how many short runs start where one is false or a step raises."""
 
-SPEED_UP = 10
-"""A run in place costs one step of the budget for this many of its own."""
+SPEED_UP, OFFERS_PER_STEP = 10, 3
+"""A run in place costs one step of the budget for this many of its own. An ignored old message costs less than those."""
 
 WHOLE_SHARES = {True: 0.5, False: 0.1}
 """The steps on whole states that accompany each step of that budget, with goals or lemmas and without."""
@@ -94,7 +94,7 @@ class Runs:
         """Take the next run."""
         self.count += 1
         if self._watch and self._whole_steps > WHOLE_SHARES[bool(self._goals or self._lemmas)] * self.cost:
-            return self._take_in_place(self._watch, Random(f"{seed} in place {self.count}"))
+            return self._take_in_place(Random(f"{seed} in place {self.count}"))
         return self._take_whole(seed, is_suspect=is_suspect)
 
     def _take_whole(self, seed: str, *, is_suspect: bool) -> Violated | Stalled | None:
@@ -114,7 +114,7 @@ class Runs:
             self._last = max(TURNS[0], instance.steps - steps)
             self._whole_steps += self._last
 
-    def _take_in_place(self, watch: Watch, random: Random) -> Violated | None:
+    def _take_in_place(self, random: Random) -> Violated | None:
         if not (start := self.instance.start(random)):
             self._in_place_steps += TURNS[-1]
             return None
@@ -122,14 +122,41 @@ class Runs:
         style = random.choice(MANY_NODES if has_many else FEW_NODES)
         is_haunted = random.random() < HAUNTED_RUNS or (has_many and style is DUEL)
         instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
-        steps, nodes = instance.steps, InPlaceNodes(instance, watch, start[0], random, is_haunted=is_haunted)
+
+        def play(nodes: Nodes) -> None:
+            CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(TURNS[1:])
+
         try:
-            _play_in_place(instance, nodes, style, random)
+            self._play_in_place(instance, start, play, random, is_haunted=is_haunted)
         except Violated as violation:
             return self._follow_up(instance, violation, random)
-        finally:
-            self._in_place_steps += max(TURNS[1], nodes.calls) + instance.steps - steps
         return None
+
+    def _play_in_place(
+        self,
+        instance: Instance,
+        start: Trace,
+        play: Callable[[Nodes], None],
+        random: Random,
+        *,
+        is_haunted: bool,
+    ) -> None:
+        """Continue a trace. Raises Violated if the run has a finding that the model's own actions repeat."""
+        assert self._watch is not None
+        steps, nodes = (
+            instance.steps,
+            InPlaceNodes(instance, self._watch, start[-1], random, is_haunted=is_haunted),
+        )
+        try:
+            with suppress(Flooded):
+                play(nodes)
+            nodes.check(is_last=True)
+        except Suspected:
+            repeat(instance, start, nodes.list_steps())
+        finally:
+            self._in_place_steps += (
+                max(TURNS[1], nodes.calls + nodes.offers // OFFERS_PER_STEP) + instance.steps - steps
+            )
 
     def _follow_up(self, instance: Instance, violation: Violated, random: Random) -> Violated | None:
         """Return a violation if it is real. After an exception, look for one nearby."""
@@ -138,12 +165,27 @@ class Runs:
                 self.error = self.error or self._make_real(instance, violation, instance.properties)
                 self._errors += 1
                 instance.drops_errors = True
-                _branch(instance, violation.trace[:-1], ERROR_BRANCHES, random)
+                self._branch_before_error(instance, violation.trace, random)
                 instance.drops_errors = self._errors >= MAX_SETBACKS
                 return None
         except Violated as nearby:
             violation = nearby
         return self._make_real(instance, violation, instance.properties)
+
+    def _branch_before_error(self, instance: Instance, trace: Trace, random: Random) -> None:
+        """The node whose step has raised is in a state that nobody expected, so it drives the runs in place."""
+        if self._watch is None:
+            _branch(instance, trace[:-1], ERROR_BRANCHES, random)
+            return
+        names = [*trace[0].world.nodes]
+        subject = next((getattr(each, "to", each) for each in trace[-1].arguments), None)
+        driver = names.index(subject) if subject in names else None
+
+        def play(nodes: Nodes) -> None:
+            CalmRun(nodes, random, driver).play(TURNS[:2])
+
+        for _ in range(SPEED_UP * ERROR_BRANCHES):
+            self._play_in_place(instance, trace[:-1], play, random, is_haunted=True)
 
     def ignore_errors(self) -> None:
         """Skip a step that raises, as a running node does."""
@@ -203,16 +245,6 @@ class Runs:
         trace = drop_duplicates(duplicating, real, violation)
         self._duplicates += trace is None and not self.broken
         return Violated(violation.name, trace) if trace else None
-
-
-def _play_in_place(instance: Instance, nodes: InPlaceNodes, style: Style | None, random: Random) -> None:
-    """Raise Violated if the run has a finding that the model's own actions repeat."""
-    try:
-        with suppress(Flooded):
-            CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(TURNS[1:])
-        nodes.check(is_last=True)
-    except Suspected:
-        repeat(instance, (), nodes.list_steps())
 
 
 def _branch(instance: Instance, trace: Trace, count: int, random: Random) -> None:

@@ -1,0 +1,249 @@
+"""A default check of a cluster always ends, claims only what a stage has covered, and is the same on any number of cores."""
+
+import os
+from dataclasses import dataclass
+from math import inf
+
+import pytest
+from attrs import evolve
+from quorate import (
+    BaseNode,
+    NodeId,
+    SpecError,
+    System,
+    SystemState,
+    always,
+    check,
+    final,
+    frozen,
+    on_message,
+    on_request,
+    sometimes,
+)
+
+from checker.checking import engines
+from checker.checking.plan import background, budgets, cluster_stages, recheck
+from checker.checking.plan.first_search import estimate_states
+from checker.library.constants import instantiate
+from checker.report.larger import describe_coverage, suggest_command
+from checker.result.diagnostics import WarningCode
+
+
+@dataclass(frozen=True)
+class Stand: ...
+
+
+@dataclass(frozen=True)
+class Ask: ...
+
+
+@dataclass(frozen=True)
+class Grant: ...
+
+
+class Voter(BaseNode):
+    has_voted: bool = False
+    votes: set[NodeId] = set()
+    has_won: bool = False
+
+    @on_request
+    def stand(self, request: Stand) -> None:
+        if not self.has_voted:
+            self.has_voted, self.votes = True, {self.me}
+            self.broadcast(Ask())
+
+    @on_message
+    def vote(self, m: Ask, candidate: NodeId) -> None:
+        if not self.has_voted:
+            self.has_voted = True
+            self.send(candidate, Grant())
+
+    @on_message
+    def count(self, m: Grant, voter: NodeId) -> None:
+        self.votes.add(voter)
+        self.has_won = self.is_majority(self.votes)
+
+
+State = SystemState[Voter]
+
+
+@frozen
+class Election(System[Voter]):
+    lossy: bool = True
+    requests: int = 3
+
+    @always
+    def one_winner(self, w: State) -> bool:
+        return sum(node.has_won for node in w.nodes.values()) <= 1
+
+    @sometimes
+    def someone_wins(self, w: State) -> bool:
+        return any(node.has_won for node in w.nodes.values())
+
+    @final
+    def may_rest(self, w: State) -> bool:
+        return True
+
+
+@frozen
+class Forgetful(Election):
+    crashes: int = 1
+
+
+@frozen
+class ReadsNetwork(Election):
+    @always
+    def few_messages(self, w: State) -> bool:
+        return len(w.in_flight) < 99
+
+
+@frozen
+class Unreachable(Election):
+    @sometimes
+    def all_win(self, w: State) -> bool:
+        return all(node.has_won for node in w.nodes.values())
+
+
+@frozen
+class Stuck(Election):
+    @final
+    def may_rest(self, w: State) -> bool:
+        return not any(node.has_won for node in w.nodes.values()) or self.requests > 1
+
+
+@pytest.fixture(autouse=True)
+def small_budgets(monkeypatch):
+    """The first search stops after a few dozen states, and nothing is compiled."""
+    monkeypatch.setattr(engines, "_search_natively_if_possible", engines._search_slowly)
+    for name, value in {"FIRST_STATES": 25, "PYTHON_COST": 1, "STEPS": 200, "BRIEF_STEPS": 100}.items():
+        monkeypatch.setattr(budgets, name, value)
+
+
+@pytest.fixture
+def out_of_reach(monkeypatch):
+    monkeypatch.setattr(budgets, "REACHABLE_STATES", 25)
+
+
+def test_a_search_that_is_within_reach_keeps_its_counts(monkeypatch):
+    monkeypatch.setattr(budgets, "FIRST_STATES", 45)
+    result = check(Election(), larger_bounds=["max_in_flight"])
+    assert (result.exit_code, result.warnings) == (0, ())
+    assert result.states == check(Election()).states
+    assert result.states.distinct > budgets.FIRST_STATES
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_safety_on_an_unbounded_network_is_a_pass_that_names_the_instance_for_deadlock():
+    result = check(Election(), larger_bounds=True)
+    assert result.exit_code == 0
+    assert [prop.name for prop in result.properties] == ["one_winner", "someone_wins"]
+    [warning] = result.warnings
+    assert warning.code is WarningCode.SMALLER_INSTANCE
+    assert "`deadlock_freedom` was checked only with requests=1" in warning
+    assert "max_in_flight=4: not finished for deadlock_freedom" in describe_coverage(result)
+    assert "max_in_flight=4: holds" not in describe_coverage(result)
+
+
+@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.parametrize("model", [ReadsNetwork(), Election(fifo=True)], ids=["property", "network"])
+def test_without_an_exhaustive_search_the_advice_is_a_command_that_finishes(model):
+    result = check(model, larger_bounds=True)
+    assert result.exit_code == 3
+    [(label, command)] = suggest_command(result, ["spec"])
+    constants = dict(result.larger_bounds[-1].constants)
+    assert (label, "-c requests=1" in command) == ("This finishes", True)
+    assert check(evolve(model, **constants)).exit_code == 0
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_a_situation_that_is_never_reached_is_no_pass():
+    assert check(Unreachable(), larger_bounds=True).exit_code != 0
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_a_deadlock_in_the_smaller_instance_is_reported():
+    result = check(Stuck(), larger_bounds=True)
+    assert result.refuted == ("deadlock_freedom",)
+    assert result.larger_bounds[-1].is_smaller
+
+
+@pytest.mark.parametrize("stage", ["sample", "unbounded"])
+def test_a_limit_on_states_does_not_prevent_the_other_stages(stage, monkeypatch):
+    monkeypatch.setattr(cluster_stages, "can_simulate", lambda _: stage == "sample")
+    monkeypatch.setattr(budgets, "STEPS", 4_000)
+    result = check(Forgetful(), larger_bounds=True, max_states=3)
+    assert result.refuted == ("one_winner",)
+    assert getattr(result.larger_bounds[-1], stage)
+
+
+def test_a_limit_on_states_keeps_a_pass_inconclusive():
+    assert check(Election(), larger_bounds=True, max_states=3).exit_code == 3
+
+
+def test_three_nodes_come_before_larger_bounds_on_two():
+    result = check(Election(nodes=2), larger_bounds=["nodes", "requests", "max_in_flight"])
+    searched = [attempt.constants for attempt in result.larger_bounds if attempt.unbounded]
+    assert searched[:3] == [(), (("nodes", 3),), (("requests", 4),)]
+
+
+@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.parametrize("cls", [Election, Forgetful])
+def test_the_result_is_the_same_in_child_processes(cls, monkeypatch):
+    def run():
+        passes = []
+        token = recheck.on_passes.set(passes.append)
+        result = check(cls(), larger_bounds=True, workers=2)
+        recheck.on_passes.reset(token)
+        traces = [prop.trace and prop.trace.steps for prop in result.violated]
+        return result.exit_code, result.larger_bounds, result.notes, traces, passes
+
+    monkeypatch.setattr(budgets, "FIRST_STATES", 600)  # only then is there a trial in Python
+    monkeypatch.setattr(engines, "_is_worth_compiling", lambda *_: True)
+    monkeypatch.setattr(budgets, "MIN_EFFORT", 30_000)
+    alone, children, fork = run(), [], os.fork
+    monkeypatch.setattr(os, "fork", lambda: children.append(pid := fork()) or pid)
+    token = background.owns_process.set(True)
+    try:
+        assert run() == alone
+    finally:
+        background.owns_process.reset(token)
+    assert len(children) == 3
+    for pid in children:
+        with pytest.raises(ProcessLookupError):
+            os.kill(pid, 0)
+
+
+@pytest.mark.parametrize(
+    ("levels", "least", "most"),
+    [
+        ((1, 39, 436, 1326, 3504, 8790, 24948, 60258, 113445, 179418), 10**6, 10**7),  # it has 1.6 million
+        ((1, 10, 100, 1000, 500, 100, 10), 1721, 2000),
+        ([10**n for n in range(7)], 10**9, inf),
+        ((1, 5), inf, inf),
+    ],
+)
+def test_the_size_of_a_search_is_estimated_from_its_levels(levels, least, most):
+    assert least <= estimate_states(levels) <= most
+
+
+class Greeter(Voter):
+    def start(self) -> None:
+        self.broadcast(Ask())
+
+
+@frozen
+class Greeting(Election, System[Greeter]):
+    lossy: bool = False
+    requests: int = 0
+
+
+@frozen
+class NarrowGreeting(Greeting):
+    max_in_flight: int = 4
+
+
+def test_a_broadcast_at_the_start_gets_room_unless_the_capacity_is_declared():
+    assert dict(check(Greeting(), properties=["deadlock_freedom"]).constants)["max_in_flight"] == 8
+    assert instantiate(Greeting).max_in_flight == 8
+    with pytest.raises(SpecError, match="max_in_flight"):
+        check(NarrowGreeting())

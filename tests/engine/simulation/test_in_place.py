@@ -1,0 +1,195 @@
+"""Node classes run in place: which deep mistakes that finds, and that it follows every part of a model."""
+
+from dataclasses import dataclass
+
+import pytest
+from quorate import (
+    BaseNode,
+    NodeId,
+    System,
+    SystemState,
+    action,
+    always,
+    boundary,
+    frozen,
+    on_message,
+    on_request,
+    on_timer,
+)
+
+from checker.checking.plan.simulation import Simulation
+from checker.engine.search.options import CheckOptions
+from checker.engine.simulation import runs
+from checker.frontend.reader import declare_written
+from specs.reference import multi_paxos, raft
+
+
+def simulate(model, steps=40_000):
+    names = [prop.name for prop in declare_written(model).properties]
+    simulation = Simulation(model, names, {}, CheckOptions(properties=names), True)
+    return simulation, simulation.run(steps)
+
+
+class CommitsOwnLength(raft.Server):
+    def append_entries(self, m: raft.AppendEntries, leader: NodeId) -> None:
+        is_accepted = (
+            m.term == self.current_term
+            and m.prev_log_index <= len(self.log)
+            and self.term_at(m.prev_log_index) == m.prev_log_term
+        )
+        super().append_entries(m, leader)
+        if is_accepted:
+            self.commit_index = max(self.commit_index, min(m.leader_commit, len(self.log)))
+
+
+class CountsOldReply(raft.Server):
+    def count_reply(self, m: raft.AppendReply, follower: NodeId) -> None:
+        super().count_reply(raft.AppendReply(self.current_term, m.success, m.match_index), follower)
+
+
+class CountsOldPromise(multi_paxos.Server):
+    def count_promise(self, m: multi_paxos.Promise, acceptor: NodeId) -> None:
+        super().count_promise(multi_paxos.Promise(self.promised, m.accepted), acceptor)
+
+
+@frozen
+class RaftCommitsOwnLength(raft.ReferenceRaft, System[CommitsOwnLength]): ...
+
+
+@frozen
+class RaftCountsOldReply(raft.ReferenceRaft, System[CountsOldReply]): ...
+
+
+@frozen
+class PaxosCountsOldPromise(multi_paxos.MultiPaxos, System[CountsOldPromise]): ...
+
+
+@pytest.mark.parametrize("cls", [RaftCommitsOwnLength, RaftCountsOldReply, PaxosCountsOldPromise])
+def test_a_deep_mistake_is_found_and_replayed(cls):
+    _, result = simulate(cls())
+    assert result.engine == "python"
+    assert len(result.violated[0].trace.steps) < 90
+
+
+@dataclass(frozen=True)
+class Add: ...
+
+
+@dataclass(frozen=True)
+class Total:
+    count: int
+
+
+class Counter(BaseNode):
+    mine: list[int] = []
+    copy: list[int] = []
+    highest: int = 0
+    ticks: int = 0
+    has_expired: bool = False
+    has_regressed: bool = False
+
+    def start(self) -> None:
+        self.copy = self.mine
+        self.set_timer("expire")
+
+    @on_request
+    def add(self, request: Add) -> None:
+        self.mine.append(1)
+        self.send(self.me, Total(len(self.mine)))
+
+    @on_message
+    def hear(self, m: Total) -> None:
+        self.has_regressed |= m.count < self.highest
+        self.highest = m.count
+
+    @on_timer
+    def expire(self) -> None:
+        self.has_expired = True
+
+
+State = SystemState[Counter]
+
+
+@frozen
+class Counters(System[Counter]):
+    nodes: int = 2
+
+
+@frozen
+class Aliased(Counters):
+    @always
+    def holds(self, w: State) -> bool:
+        return all(node.mine == node.copy for node in w.nodes.values())
+
+
+@frozen
+class Reordered(Counters):
+    @always
+    def holds(self, w: State) -> bool:
+        return not any(node.has_regressed for node in w.nodes.values())
+
+
+@frozen
+class InOrder(Reordered):
+    fifo: bool = True
+
+
+@frozen
+class Ticking(Counters):
+    @action
+    def tick(self, w: State) -> None:
+        for node in w.nodes.values():
+            node.ticks = min(node.ticks + 1, 3)
+
+    @always
+    def holds(self, w: State) -> bool:
+        return not any(node.ticks == 3 and node.has_expired for node in w.nodes.values())
+
+
+@frozen
+class NeverFires(Ticking):
+    def may_fire(self, w: State, node: NodeId, timer: str) -> bool:
+        return False
+
+
+@frozen
+class Fenced(Ticking):
+    @boundary
+    def expires_late(self, w: State) -> bool:
+        return not any(node.has_expired or node.ticks == 3 for node in w.nodes.values())
+
+
+@frozen
+class ReadsNetwork(Counters):
+    @always
+    def holds(self, w: State) -> bool:
+        return len(w.in_flight) < 3
+
+
+@frozen
+class Steps(Counters):
+    @always
+    def holds(self, before: State, after: State) -> bool:
+        return all(before.nodes[n].highest <= after.nodes[n].highest for n in after.nodes)
+
+
+@pytest.fixture
+def suspicions(monkeypatch):
+    """Take runs only in place, and list the findings that are handed over to be repeated."""
+    handed, repeat = [], runs.repeat
+    monkeypatch.setattr(runs.Runs, "_take_whole", lambda self, *_, **__: setattr(self, "_whole_steps", 10**9))
+    monkeypatch.setattr(runs, "repeat", lambda *given: handed.append(given) or repeat(*given))
+    return handed
+
+
+@pytest.mark.parametrize("cls", [Aliased, Reordered, Ticking, ReadsNetwork, Steps])
+def test_a_run_in_place_finds_a_violation(cls, suspicions):
+    assert simulate(cls(), 500)[1].refuted == ("holds",)
+    assert suspicions
+
+
+@pytest.mark.parametrize("cls", [InOrder, NeverFires, Fenced])
+def test_a_run_in_place_keeps_to_the_model(cls, suspicions):
+    simulation, result = simulate(cls(), 200)
+    assert (result, suspicions) == (None, [])
+    assert sum(attempt.sample.steps % 10**9 for attempt in simulation.list_attempts()) >= 2_000
