@@ -2,8 +2,8 @@
 
 Code can tell two members of a sort apart in three ways. It can name or hash one, which `named_members` finds before a
 search uses symmetry at all. It can format one, which `Sort.__repr__` counts. Or it can read a collection whose order
-follows their numbers: one of Python's own sets, a `Map` or a `Bag`. The sets and dicts of a state have no such order,
-since a call that reads them runs in all their orders.
+follows their numbers: one of Python's own sets, a `Map` or a `Bag`. The sets and dicts of a node have no such order in a
+handler, since a call that reads them runs in all their orders. `may_fire` gets them in the canonical order.
 
 The hooks here count the third way. Python reads a collection only in a loop, by unpacking it, or in a function or
 method that gets it, so each value in such a position is inspected, with all that it contains. The exceptions are a
@@ -21,9 +21,10 @@ from types import FunctionType
 from typing import Any
 
 from checker.frontend.built_sets import Extension, call_hook
+from checker.frontend.orders import Order
 from checker.frontend.owners import is_user_class, is_user_function
 from checker.lang.hints import memoize
-from checker.lang.thawed import ThawedFrozenSet, ThawedSet, members_of
+from checker.lang.thawed import ThawedDict, members_of
 from checker.lang.values import Bag, Map, identity_uses
 
 _BLIND_FUNCTIONS = frozenset({"bool", "frozenset", "isinstance", "len", "set"})
@@ -49,15 +50,24 @@ def _has_order(value: Any) -> bool:
     if isinstance(value, list | tuple):
         return any(map(_has_order, value))
     if isinstance(value, dict):
-        return any(map(_has_order, (*dict.keys(value), *dict.values(value))))
+        keys, is_canonical = list(dict.keys(value)), isinstance(value, ThawedDict) and not _is_permuted(value)
+        return _reveal_order(keys, is_canonical=is_canonical) or any(map(_has_order, dict.values(value)))
     if isinstance(value, set | frozenset):
-        members = list(members_of(value))
-        is_ordered = len(members) > 1 and not isinstance(value, ThawedSet | ThawedFrozenSet)
-        return not _SCALARS.issuperset(map(type, members)) and (is_ordered or any(map(_has_order, members)))
+        return _reveal_order(list(members_of(value)), is_canonical=not _is_permuted(value))
     if isinstance(value, type):  # `map(set, ...)` builds sets that no hook sees
         return not is_user_class(value)
     function = getattr(value, "__func__", value)
     return not (isinstance(function, FunctionType) and is_user_function(function))
+
+
+def _is_permuted(collection: object) -> bool:
+    return isinstance(getattr(collection, "iteration", None), Order)
+
+
+def _reveal_order(members: list[Any], *, is_canonical: bool) -> bool:
+    if _SCALARS.issuperset(map(type, members)):
+        return False
+    return (is_canonical and len(members) > 1) or any(map(_has_order, members))
 
 
 @memoize
@@ -106,6 +116,7 @@ def _insert_hooks(tree: ast.Module) -> None:
                 | ast.keyword()
                 | ast.Assign()
                 | ast.AugAssign()
+                | ast.AnnAssign(ast.Subscript())
                 | ast.Return()
                 | ast.Yield()
                 | ast.YieldFrom()

@@ -46,6 +46,20 @@ class _Tripwire(Order):
         return iter(members)
 
 
+def _is_same(new: Any, old: Any) -> bool:
+    """True if a value is another, or a copy of it. Equality is not enough: `1.0` must not pass for an integer."""
+    if new is old:
+        return True
+    kind = type(new)
+    if kind not in (list, set, dict, type(old)) or not isinstance(old, kind):
+        return False
+    if isinstance(new, dict):
+        return _is_same([*dict.keys(new), *dict.values(new)], [*dict.keys(old), *dict.values(old)])
+    if isinstance(new, set):
+        return _is_same([*set.__iter__(new)], [*set.__iter__(old)])
+    return isinstance(new, list) and len(new) == len(old) and all(map(_is_same, new, old))
+
+
 class DirectCalls:
     """The fast path of one declaration. Outside `installed`, or for any other cluster, it changes nothing."""
 
@@ -117,9 +131,9 @@ class DirectCalls:
                     if tripwire.reads == reads:
                         if step is None:
                             return None
-                        is_same = step[0].__dict__ == values[1].__dict__
+                        is_same = _is_same(step[0].__dict__, values[1].__dict__)
                         return frozen[1] if is_same else freeze_node(step[0]), freeze_effects(step[1])
-                except Exception:  # noqa: S110 - it is raised again below
+                except Exception:  # noqa: S110 - the guarded call raises it, with the user's line
                     pass
             return guarded(*frozen)
 
@@ -132,5 +146,6 @@ class DirectCalls:
         if not self._is_installed or guard.has_seen_change:
             return False
         states = [thaw(node, state, self._tripwire) for state in (before, after)]
+        # No part of the history is read, so any type can stand in for it.
         changes = find_changes([node], lambda parts: [guard.call(model.remember, *parts, me, *states)])
         return changes == [] and self._tripwire.reads == reads

@@ -12,6 +12,7 @@ import dis
 import re
 import threading
 import types
+from enum import Enum
 from typing import Any
 
 from checker.frontend.bytecode import nested_code, scan
@@ -19,7 +20,7 @@ from checker.frontend.confinement import known
 from checker.frontend.confinement.barrier import MAILBOXES
 from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.statics import Statics, is_boilerplate
-from checker.frontend.owners import Owner, is_generated, is_spec_file, owner_of
+from checker.frontend.owners import Owner, is_generated, is_spec_file, is_user_class, owner_of
 from checker.frontend.references import resolve
 from checker.lang import source
 from checker.lang.errors import Location
@@ -63,22 +64,47 @@ def survey(statics: Statics) -> tuple[bool, bool]:
 def _assign_only_to_nodes(functions: set[types.FunctionType], statics: Statics) -> bool:
     """True if each function assigns only to a `self` that does not outlive its step.
 
-    That holds for the methods of node classes and for generated constructors, unless the code can name a node that
-    exists already, or can call such a function on an object of its choice.
+    That holds for the methods of node classes and for generated constructors, unless the code can name an object that
+    exists already and has attributes to assign, or can call a constructor on an object of its choice.
     """
     objects = statics.objects.values()
     classes = [each for each in objects if issubclass(type(each), type) and issubclass(each, BaseNode)]
     methods = {each for cls in classes for each in vars(cls).values() if type(each) is types.FunctionType}
-    if not classes or any(issubclass(type(each), BaseNode) for each in objects):
+    if not classes or any(map(_may_be_assigned, objects)):
         return False
-    for code in statics.codes.values():
-        is_written = is_spec_file(code.co_filename) and not source.is_generated(code.co_filename)
-        if is_written and "__init__" in code.co_names:
-            return False
+    if any(_is_written(code) and "__init__" in code.co_names for code in statics.codes.values()):
+        return False
+    written = (each for each in objects if type(each) is types.FunctionType and _is_written(each.__code__))
+    if any(_calls_unbound(function, methods) for function in written):
+        return False
     return all(
         _assigns_only_to_self(each) if each in methods else is_generated(each) and each.__name__ == "__init__"
         for each in functions - {each for each in methods if is_generated(each)}
     )
+
+
+def _is_written(code: types.CodeType) -> bool:
+    return is_spec_file(code.co_filename) and not source.is_generated(code.co_filename)
+
+
+def _calls_unbound(function: types.FunctionType, methods: set[types.FunctionType]) -> bool:
+    """True if a function can get one of the methods without its node."""
+    names = {name for code in nested_code(function.__code__) for name in code.co_names}
+    named = [function.__globals__.get(name) for name in names]
+    if any(type(each) is types.FunctionType and each in methods for each in named):
+        return True
+    owners = {each.__qualname__.split(".")[-2] for each in methods if "." in each.__qualname__}
+    has_class = not names.isdisjoint(("type", "__class__", *owners)) or any(
+        issubclass(type(each), type) and issubclass(each, BaseNode) for each in named if each is not None
+    )
+    return has_class and any(method.__name__ in names for method in methods if not is_generated(method))
+
+
+def _may_be_assigned(value: object) -> bool:
+    """True for a node, and for another mutable object on which `Node.method(value)` would work."""
+    cls = type(value)
+    is_mutable = is_user_class(cls) and cls.__setattr__ is object.__setattr__ and not issubclass(cls, Enum)
+    return is_mutable or issubclass(cls, BaseNode)
 
 
 def _assigns_only_to_self(method: types.FunctionType) -> bool:

@@ -51,14 +51,17 @@ class Spec(System[Node, History]):
     def remember(self, history, me, before, after):
         {remember}
 
+    def may_fire(self, w, node, timer):
+        return {may_fire}
+
     @always
     def nobody_is_chosen(self, w) -> bool:
         return w.history.chosen is None
 """
 
 
-def define(folder, handler="pass", remember="return history"):
-    return load(folder, SPEC.format(handler=handler, remember=remember)).Spec()
+def define(folder, handler="pass", remember="return history", may_fire="True", more=""):
+    return load(folder, SPEC.format(handler=handler, remember=remember, may_fire=may_fire) + more).Spec()
 
 
 def audit(model):
@@ -86,6 +89,7 @@ def audit(model):
         "take = set(peers).pop; self.favourite = take()",
         "listed = list; self.favourite = listed(peers)[0]",
         "items = []; items[:] = peers; self.favourite = items[0]",
+        "items = []; items[:]: list = peers; self.favourite = items[0]",
         "items = []; items += peers; self.favourite = items[0]",
         "self.favourite = next(heapq.merge(peers))",
         "self.favourite = next(itertools.chain.from_iterable({0: peers}.values()))",
@@ -142,3 +146,21 @@ def test_a_choice_by_the_order_of_a_field_is_still_an_error(tmp_path):
 def test_every_field_that_the_history_reads_keeps_its_value(tmp_path, condition):
     model = define(tmp_path, remember=f"return History(me) if {condition} else history")
     assert check(model, unbounded_network=True, deadlock=False).refuted == ("nobody_is_chosen",)
+
+
+def test_a_timer_that_tells_nodes_apart_is_audited(tmp_path):
+    with pytest.raises(Asymmetric):
+        audit(define(tmp_path, may_fire="first(w.nodes[node].heard) == first(w.nodes)"))
+
+
+def test_an_equal_value_of_another_type_is_an_error(tmp_path):
+    with pytest.raises(SpecError, match="is_done"):
+        check(define(tmp_path, "self.is_done = 0.0"), unbounded_network=True, deadlock=False)
+
+
+@pytest.mark.parametrize("call", ["Node.finish(TALLY)", "Alias.finish(Tally)", "finish(Tally)"])
+def test_a_method_cannot_change_a_global_through_self(tmp_path, call):
+    handler = f"{call}; self.is_done = TALLY.is_done\n\n    def finish(self):\n        self.is_done = not self.is_done"
+    more = "class Tally:\n    is_done = False\nTALLY, Alias, finish = Tally(), Node, Node.finish\n"
+    with pytest.raises(SpecError, match=r"(?i)tally"):
+        check(define(tmp_path, handler, more=more), unbounded_network=True, deadlock=False)
