@@ -17,6 +17,9 @@ from checker.lang.hints import sort_sizes
 from checker.result.exploration import Exploration
 from checker.result.unfinished import Cheaper, Unfinished
 
+_LEAST = {"nodes": 2, "requests": 1}
+"""With less, a cluster has nothing left to check."""
+
 
 def summarise_unfinished(
     exploration: Exploration, declaration: Declaration, *, symmetry: bool, temporal: bool
@@ -47,8 +50,8 @@ def cheaper_constants(declaration: Declaration) -> tuple[Cheaper, ...]:
     for constant in declaration.constants:
         if isinstance(constant.value, bool) or not isinstance(constant.value, int):
             continue
-        if constant.name == "nodes" and constant.value <= 2 and isinstance(declaration.model, Cluster):
-            continue  # one node is no cluster
+        if isinstance(declaration.model, Cluster) and constant.value <= _LEAST.get(constant.name, -inf):
+            continue
         reduced = _magnitude_with(declaration, constant.name, constant.value - 1)
         if reduced is not None:
             fewer = 0.0 if isinf(original) else max(0.0, original - reduced)

@@ -32,7 +32,10 @@ def check_with_recheck(
     """Check a model. `checker.api.check` documents the arguments and the errors."""
     if isinstance(model, Model):
         require_valid_claims(model)
-        if (roomier := make_room_to_start(model)) is not model:
+        if (
+            _has_default_capacity(model, larger_bounds)
+            and (roomier := make_room_to_start(model)) is not model
+        ):
             model, larger_bounds = roomier, list_free(model, larger_bounds)
     goals, options = _select_goals(model, options)
     if goals and options.properties is not None:
@@ -87,3 +90,7 @@ def _check_bounded(
 
         build_engine_ahead()
     return check_by_plan(model, options, larger_bounds, goals, before_recheck)
+
+
+def _has_default_capacity(model: Model[Any], larger_bounds: bool | Collection[str]) -> bool:
+    return "max_in_flight" in list_free(model, larger_bounds or True)

@@ -46,6 +46,9 @@ MAX_WIDENED, MAX_WIDENED_KEY = 2**62 - 1, 1023
 EXACT_KEYS = 7
 """Integer keys up to this magnitude get no headroom, because every possible key takes space in every state."""
 
+GROWTH_RECORDS, GROWTH_HEIGHT = 7, 32
+"""An integer seems to have no bound once it has had so many highest values, and reached this one. That only leads to advice."""
+
 MAX_NESTING = 24
 """Maximum depth of a value. It ends the inference for a value that contains itself, or nests ever deeper."""
 
@@ -153,6 +156,18 @@ class Guesses:
         if alias := ALIASES.get((owner, name)):
             return alias(self)
         return self._places.get((owner, name)) or self._places.setdefault((owner, name), Observed())
+
+    def list_growing(self) -> list[str]:
+        """Return the names of the fields whose integers have set one record after another, as a counter does."""
+        return sorted(
+            {
+                name
+                for (owner, name), seen in self._places.items()
+                if isinstance(owner, type)
+                and len(seen.integers) >= GROWTH_RECORDS
+                and max(seen.integers) >= GROWTH_HEIGHT
+            }
+        )
 
     # -- learning --
 

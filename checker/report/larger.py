@@ -124,11 +124,7 @@ def describe_larger_bounds(result: Result) -> list[tuple[str, str]]:
     if result.violated and result.larger_bounds:
         last = result.larger_bounds[-1]
         constants = _format_constants(last.constants)
-        searched = (
-            f"with the {'smaller' if last.is_smaller else 'larger'} bounds {constants}"
-            if constants
-            else "on an unbounded network"
-        )
+        searched = f"with the larger bounds {constants}" if constants else "on an unbounded network"
         return [
             ("found", "by simulation" + f" with {constants}" * bool(constants) if last.sample else searched)
         ]
@@ -168,7 +164,8 @@ def suggest_command(result: Result, arguments: Sequence[str]) -> list[tuple[str,
             return [("See it", f"add --save-trace t.json, then {command}")]
         return [("See it", format_command("explore", last, "--property", prop.title))]
     for attempt in reversed(result.larger_bounds) if result.stopped else ():
-        if attempt.is_smaller or (attempt.unbounded and attempt.cluster and not attempt.constants):
+        is_complete = attempt.cluster and not attempt.cluster.bounded
+        if attempt.is_smaller or (attempt.unbounded and is_complete and not attempt.constants):
             options = ["--unbounded-network"] * attempt.unbounded
             return [("This finishes", format_command("check", [attempt], *options))]
     for attempt in () if result.violated or result.stopped else result.larger_bounds:

@@ -59,6 +59,7 @@ class WarningCode(Enum):
     MODEL_LIMIT = "model-limit"
     BOUNDED_NETWORK = "network-not-unbounded"
     SMALLER_INSTANCE = "smaller-instance"
+    ENDLESS_GROWTH = "endless-growth"
     EMPTY_NETWORK_FIELD = "empty-network-field"
     CLAIM_NOT_PROVED = "claim-not-proved"
     SAMPLED = "outcomes-sampled"

@@ -3,11 +3,14 @@
 import os
 from dataclasses import dataclass
 from math import inf
+from typing import Annotated
 
 import pytest
 from attrs import evolve
 from quorate import (
     BaseNode,
+    Between,
+    Durable,
     NodeId,
     SpecError,
     System,
@@ -18,6 +21,7 @@ from quorate import (
     frozen,
     on_message,
     on_request,
+    on_timer,
     sometimes,
 )
 
@@ -161,10 +165,68 @@ def test_a_situation_that_is_never_reached_is_no_pass():
 
 
 @pytest.mark.usefixtures("out_of_reach")
-def test_a_deadlock_in_the_smaller_instance_is_reported():
+def test_a_deadlock_in_the_smaller_instance_is_neither_a_pass_nor_a_violation():
     result = check(Stuck(), larger_bounds=True)
-    assert result.refuted == ("deadlock_freedom",)
-    assert result.larger_bounds[-1].is_smaller
+    assert (result.exit_code, result.refuted) == (3, ())
+    assert any("`deadlock_freedom` is violated with requests=1" in each for each in result.warnings)
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_a_named_property_does_not_pass_by_a_smaller_instance():
+    assert check(Election(), larger_bounds=True, properties=["one_winner", "deadlock_freedom"]).exit_code == 3
+
+
+class Rebooter(Voter):
+    boots: Durable[Annotated[int, Between(0, 3)]] = 0
+
+    def start(self) -> None:
+        self.boots = min(3, self.boots + 1)
+
+
+@frozen
+class Reboots(System[Rebooter]):
+    lossy: bool = True
+    crashes: int = 1
+
+    @always
+    def few_votes(self, w: SystemState[Rebooter]) -> bool:
+        return all(len(node.votes) <= 3 for node in w.nodes.values())
+
+    @sometimes
+    def crashes_twice(self, w: SystemState[Rebooter]) -> bool:
+        return any(node.boots == 3 for node in w.nodes.values())
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_a_witness_has_no_more_crashes_than_the_model_allows():
+    result = check(Reboots(), larger_bounds=["max_in_flight"])
+    assert result.exit_code != 0
+    assert not any(prop.holds for prop in result.properties if prop.kind == "sometimes")
+
+
+class Ticker(Voter):
+    ticks: int = 0
+
+    def start(self) -> None:
+        self.set_timer("tick")
+
+    @on_timer
+    def tick(self) -> None:
+        self.ticks += 1
+        self.set_timer("tick")
+
+
+@frozen
+class Ticking(Election, System[Ticker]):
+    nodes: int = 2
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_a_counter_without_a_bound_is_named(monkeypatch):
+    monkeypatch.setattr(budgets, "CLAIMED_EFFORT", 1_000)
+    result = check(Ticking(), larger_bounds=True)
+    assert result.exit_code == 3
+    assert any(each.startswith("`ticks` keeps growing") for each in result.warnings)
 
 
 @pytest.mark.parametrize("stage", ["sample", "unbounded"])
@@ -247,3 +309,5 @@ def test_a_broadcast_at_the_start_gets_room_unless_the_capacity_is_declared():
     assert instantiate(Greeting).max_in_flight == 8
     with pytest.raises(SpecError, match="max_in_flight"):
         check(NarrowGreeting())
+    with pytest.raises(SpecError, match="max_in_flight"):
+        check(Greeting(max_in_flight=2))

@@ -9,6 +9,8 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
+import time
 import warnings
 from collections.abc import Callable
 from contextlib import suppress
@@ -100,8 +102,7 @@ class Background:
             job.connection.close()
         if job is not None and job.pid:
             with suppress(OSError):
-                os.kill(job.pid, signal.SIGKILL)
-                os.waitpid(job.pid, 0)
+                _end_process(job.pid)
 
     def _may_fork(self) -> bool:
         """Code that needs the sandbox may import a module, which the cache of verdicts must learn of."""
@@ -157,6 +158,7 @@ class Background:
             on_passes.set(connection.send)
             interrupts: list[object] = []
             signal.signal(signal.SIGINT, lambda *_: interrupts.append(None))
+            signal.signal(signal.SIGUSR1, lambda *_: sys.exit())
             os.nice(NICENESS)
             watchdog.alive.clear()
             watching = watchdog.Watchdog(
@@ -173,4 +175,18 @@ class Background:
             connection.send(watching.run(lambda: stage(check, *arguments)))
             connection.recv()  # closing with unread data would reset the connection
         finally:
-            os._exit(0)
+            try:
+                if cache := sys.modules.get("checker.engine.native.cache"):
+                    cache.stop_builds()
+            finally:
+                os._exit(0)
+
+
+def _end_process(pid: int) -> None:
+    """Ask first, because a child that is killed leaves its C compiler running."""
+    os.kill(pid, signal.SIGUSR1)
+    deadline = time.monotonic() + POLL_S
+    while not os.waitpid(pid, os.WNOHANG)[0]:
+        if time.monotonic() > deadline:
+            os.kill(pid, signal.SIGKILL)
+        time.sleep(POLL_S / 100)

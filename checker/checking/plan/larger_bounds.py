@@ -63,7 +63,7 @@ from checker.checking.plan.recheck import (
     list_reached,
 )
 from checker.checking.plan.simulation import SIMULATED
-from checker.checking.plan.smaller_instances import check_smaller
+from checker.checking.plan.smaller_instances import check_smaller, warn_of_growth
 from checker.checking.plan.wide_walks import walk_widely
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.stopwatch import timed
@@ -189,7 +189,9 @@ class _Plan:
             self._announce_first()
         if recheck.first.stopped:
             is_replaced = self.search.is_budgeted and recheck.first.stop_reason in TOO_LARGE
-            violation = self._run(self._decide_safety, self._check_smaller) if is_replaced else None
+            is_endless = is_replaced and cluster.unbounded is None and warn_of_growth(recheck)
+            replacements = self._decide_safety, self._check_smaller
+            violation = self._run(*replacements) if is_replaced and not is_endless else None
             return self.report_pass() if violation is None else violation
         self.states.left = max(MULTIPLE * recheck.counts.distinct, MIN_STATES)
         stages = self._search_declared, self._search_first_round, self._search_further, self._walk_all
@@ -214,8 +216,8 @@ class _Plan:
         is_cut = any(each.outcome == "not finished" for each in own)
         return self.cluster.search_networks(is_deciding=True) if is_cut else None
 
-    def _check_smaller(self) -> Result | None:
-        return check_smaller(self.recheck, self.cluster.unbounded)
+    def _check_smaller(self) -> None:
+        check_smaller(self.recheck, self.cluster.unbounded)
 
     def report_pass(self) -> Result:
         """Return the original result with the attempts so far."""

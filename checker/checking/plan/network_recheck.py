@@ -47,7 +47,7 @@ class _UnboundedSearches:
     """True once a search has shown that the number of crashes matters."""
 
     def check(self, subject: Subject, options: CheckOptions, effort: int) -> Result:
-        """Check the named properties. No counterexample has more crashes than the model allows.
+        """Check the named properties. No trace has more crashes than the model allows.
 
         Raises Unsupported, SpecError and CallError.
         """
@@ -86,8 +86,8 @@ def _restore_names(result: Result, names: Sequence[str]) -> Result:
 
 
 def _count_crashes(result: Result) -> int:
-    """Return the most crashes in any counterexample."""
-    return max((prop.trace.steps[-1].state.crashes for prop in result.violated if prop.trace), default=0)
+    """Return the most crashes in any counterexample or witness."""
+    return max((prop.trace.steps[-1].state.crashes for prop in result.properties if prop.trace), default=0)
 
 
 def _list_undecided(names: Sequence[str], result: Result) -> list[str]:

@@ -1,7 +1,8 @@
 """Stands in for a bounded search that is out of reach, with the largest smaller instance that finishes.
 
 If an unbounded network has decided every safety property, the check passes, with a warning that names the instance in
-which deadlock and liveness were checked. Otherwise it stays inconclusive, and that instance is its advice.
+which deadlock and liveness were checked. Otherwise it stays inconclusive, and that instance is its advice. So does it if
+the smaller instance fails, or if the user has named a property that only that instance covers.
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from checker.checking.plan.larger_instances import IN_FLIGHT, bounds_among, vali
 from checker.checking.plan.recheck import Recheck, format_constants
 from checker.checking.plan.simulated_instances import find_size_constant
 from checker.checking.verdicts import find_weakest
+from checker.engine.declare import declare
 from checker.frontend.declared import STEPS
 from checker.lang.errors import CallError, SpecError
 from checker.lang.model import constants_of
@@ -28,37 +30,51 @@ MIN_IN_FLIGHT = 2
 """The capacity to which a lossy network is lowered. Any other network must hold all that a step sends."""
 
 
-def check_smaller(recheck: Recheck, unbounded: Result | None) -> Result | None:
-    """Check what the `unbounded` result leaves open, and amend the first result. Return a violation, if any."""
-    first, decided = (
-        recheck.first,
-        {prop.name for prop in unbounded.properties} if unbounded is not None else set(),
-    )
+def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
+    """Check what the `unbounded` result leaves open, and amend the first result."""
+    first = recheck.first
+    decided = {prop.name for prop in unbounded.properties} if unbounded is not None else set()
     left = [prop for prop in recheck.properties if prop.name not in decided]
     names = [prop.name for prop in left if prop.kind != "sometimes"]
     smaller = None
     for constants in _list_smaller(recheck.model) if names else ():
         if recheck.must_stop() or (result := _search(recheck, constants, names)) is None:
             continue
-        attempt = WithLarger(constants, "holds", only=tuple(names), cluster=result.cluster, is_smaller=True)
-        if result.refuted and find_size_constant(recheck.model) not in dict(constants):
-            return recheck.report_violation(result, evolve(attempt, outcome="violated"))
-        if result.refuted:  # with fewer nodes, it is another system
-            text = f"with {format_constants(constants)}, `{result.refuted[0]}` is violated."
-            recheck.notes.append(Diagnostic(NoteCode.BEYOND_CLAIMS, text))
-        elif result.holds and result.states is not None:
-            smaller = evolve(attempt, states=result.states.distinct)
+        if result.refuted:  # a deadlock, say, may come from the lower constants alone
+            text = (
+                f"`{result.refuted[0]}` is violated with {format_constants(constants)}. That may or may not happen "
+                "with the model's own constants. Set these with -c to see the trace."
+            )
+            recheck.warnings.append(Diagnostic(WarningCode.SMALLER_INSTANCE, text))
+            return
+        if result.holds and result.states is not None:
+            smaller = WithLarger(constants, "holds", result.states.distinct, only=tuple(names))
+            smaller = evolve(smaller, cluster=result.cluster, is_smaller=True)
             break
     is_safe = all(prop.kind in ("deadlock", "temporal") or prop.name + STEPS in decided for prop in left)
-    if unbounded is not None and is_safe:
+    is_asked_for = names and recheck.options.properties is not None
+    if unbounded is not None and is_safe and not is_asked_for:
         cut = WithLarger((), "not finished", recheck.counts.distinct, first.stopped or "", only=tuple(names))
+        recheck.tried = [each for each in recheck.tried if each.constants or not each.unbounded]
         recheck.tried += [cut] * bool(names)
         recheck.first = _add_witnesses(unbounded, first)
         recheck.warnings += [_warn(names, smaller)] * bool(names)
     elif smaller is not None and first.unfinished is not None:
         recheck.first = evolve(first, unfinished=evolve(first.unfinished, cheaper=()))
     recheck.tried += [] if smaller is None else [smaller]
-    return None
+
+
+def warn_of_growth(recheck: Recheck) -> bool:
+    """Warn if an integer seems to grow without end, in which case no instance is small enough. Return True if so."""
+    adapter = declare(recheck.model).adapter
+    if names := adapter.table.list_growing() if adapter is not None else []:
+        text = (
+            f"{', '.join(f'`{name}`' for name in names)} {'keep' if names[1:] else 'keeps'} growing, so no search can "
+            "finish. Declare a constant such as `limit: Constant[SearchBound[int]] = 2`, and let the step that raises "
+            "the number do nothing once it has reached `self.limit`. The simulator will still go beyond it."
+        )
+        recheck.warnings.append(Diagnostic(WarningCode.ENDLESS_GROWTH, text))
+    return bool(names)
 
 
 def _list_smaller(model: Any) -> Iterator[Larger]:
