@@ -14,6 +14,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from random import Random
 from typing import NamedTuple
 
@@ -22,7 +23,7 @@ from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Ins
 from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
 from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Nodes, Run, Style
-from checker.engine.simulation.shortening import drop_duplicates, repeat
+from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
 
@@ -37,7 +38,7 @@ WHOLE_SHARES = {True: 0.5, False: 0.1}
 
 FEW_NODES, MANY_NODES = (
     (None, None, None, None, RATES, DUEL, RELAY),
-    (None, RATES, RELAY, DUEL, DUEL, DUEL, DUEL),
+    (None, RATES, RELAY, *[DUEL] * 8),
 )
 """The styles of the runs in place, with up to three nodes and with more. None stands for a calm run."""
 
@@ -122,9 +123,10 @@ class Runs:
         style = random.choice(MANY_NODES if has_many else FEW_NODES)
         is_haunted = random.random() < HAUNTED_RUNS or (has_many and style is DUEL)
         instance = self._duplicating if is_haunted and self._duplicates < MAX_SETBACKS else self.instance
+        turns = TURNS[2:] if style is DUEL else TURNS[1:]  # a short duel seldom gets to a third leader
 
         def play(nodes: Nodes) -> None:
-            CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(TURNS[1:])
+            CalmRun(nodes, random).play() if style is None else Run(nodes, random, [style]).play(turns)
 
         try:
             self._play_in_place(instance, start, play, random, is_haunted=is_haunted)
@@ -162,6 +164,11 @@ class Runs:
         """Return a violation if it is real. After an exception, look for one nearby."""
         try:
             if violation.name.startswith(RAISES):
+                if self._watch is not None:  # a long run has used up the requests that the branches need
+                    focused = instance.focus(violation.name, instance.properties)
+                    violation.trace = [
+                        *shorten(focused, violation.trace, partial(reproduce, focused, violation.name))
+                    ]
                 self.error = self.error or self._make_real(instance, violation, instance.properties)
                 self._errors += 1
                 instance.drops_errors = True
