@@ -38,7 +38,6 @@ class Simulated:
     """The outcome of the simulator, which has `lifted` some constants. See `Simulation` for the other fields."""
 
     violation: Result | None
-    with_more_crashes: Result | None
     attempts: Sequence[WithLarger]
     goals: Sequence[PropertyResult]
     diagnostics: Sequence[Diagnostic]
@@ -62,7 +61,6 @@ def _simulate(check: Check, names: Sequence[str], free: Free, steps: int) -> Sim
     simulation = Simulation(check.model, names, check.goals, options, free)
     return Simulated(
         simulation.run(steps),
-        simulation.with_more_crashes,
         simulation.list_attempts(),
         simulation.list_goal_results(),
         simulation.list_diagnostics(),
@@ -158,12 +156,6 @@ class ClusterStages:
             larger = tuple((name, value) for name, value in result.constants if value != own[name])
             attempt = WithLarger(larger, "violated", result.states.distinct, unbounded=True)
             return recheck.report_violation(result, attempt)
-        if (
-            outcome.survives_any_crashes
-            and self.simulated
-            and (result := self.simulated.with_more_crashes) is not None
-        ):
-            return recheck.report_violation(result, result.larger_bounds[-1])
         return None
 
     def _plan_networks(

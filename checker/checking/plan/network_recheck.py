@@ -130,7 +130,6 @@ class NetworkOutcome:
     notes: list[Diagnostic] = Factory(list)
     violation: Result | None = None
     own: Result | None = None
-    survives_any_crashes: bool = False
 
 
 def search_networks(check: Check, kinds: Mapping[str, str], networks: Networks) -> NetworkOutcome:
@@ -154,7 +153,6 @@ class _NetworkRecheck:
         self._check(own, networks.effort)
         own_effort = networks.effort - self._efforts.left
         self._check_each([*declared, *networks.three])
-        outcome.survives_any_crashes = self.survives_any_crashes
         last, raised = networks.claimed[-1], list(networks.raised)
         is_finished = any(each.constants == last and each.outcome == "holds" for each in outcome.tried)
         if last and is_finished and not any(name in dict(last) for larger in raised for name, _ in larger):
@@ -168,12 +166,6 @@ class _NetworkRecheck:
     def _check_each(self, instances: Sequence[Larger]) -> None:
         for larger, effort in self._efforts.divide(instances):
             self._check(larger, effort)
-
-    @property
-    def survives_any_crashes(self) -> bool:
-        """True if a search has passed with any number of crashes, and none has shown that the number matters."""
-        sizes = (attempt.cluster for attempt in self._outcome.tried if attempt.unbounded and attempt.cluster)
-        return not self._searches.counts_crashes and any(size.crashes is None for size in sizes)
 
     def _find_obstacle(self) -> str | None:
         if sys.platform == "emscripten":

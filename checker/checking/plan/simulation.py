@@ -79,7 +79,7 @@ class _Subject:
 class Simulation:
     """Simulates a model for the named invariants and for `goals`. It may change the constants that are `free`.
 
-    A counterexample that needs more crashes than the spec declares does not count, and is kept `with_more_crashes`.
+    A counterexample that needs more crashes than the spec declares is only a note.
     """
 
     def __init__(
@@ -105,7 +105,6 @@ class Simulation:
         self._subjects: list[_Subject] = []
         self._has_any_crashes, self._in_place = "crashes" in self._free, False
         self._diagnostics: dict[str, Diagnostic] = {}  # one for each cause
-        self.with_more_crashes: Result | None = None
 
     def run(self, steps: int = STEPS, *, ignores_errors: bool = False) -> Result | None:
         """Spend the budget, or return the first counterexample. Raises SpecError and OutOfBudget."""
@@ -343,8 +342,6 @@ class Simulation:
         constants = dict(finding.constants)
         has_more_crashes = constants.get("crashes", 0) > self._get_declared(setting)["crashes"]
         if has_more_crashes:
-            if isinstance(finding.outcome, Result) and constants.keys() <= set(self._free):
-                self.with_more_crashes = finding.outcome
             self._has_any_crashes = False
             for each in self._subjects:
                 self._restart(each, each.limits)
