@@ -30,6 +30,7 @@ from tests.benchmarks import (
     cases,
     catch_up,
     changes,
+    clusters,
     coroutines,
     histories,
     inference,
@@ -64,6 +65,7 @@ SECTIONS = (
     "processes",
     "coroutines",
     "postgres",
+    "clusters",
     "network",
     "larger-bounds",
     "rechecks",
@@ -265,6 +267,8 @@ def tables(section: str, given: argparse.Namespace) -> Iterator[str]:
             yield from changes.section(runs=runs, quick=quick)
         case "rechecks":
             yield from rechecks.section(runs=runs, quick=quick)
+        case "clusters":
+            yield from clusters.section(runs=runs, quick=quick)
         case "variants":
             yield from variants.section(runs=runs, quick=quick)
         case "slowdowns":
