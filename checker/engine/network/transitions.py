@@ -316,7 +316,7 @@ class ClusterTransitions:
                 if checks_type:  # 1.0 and True would get the number of a valid state with 1
                     _require_type(handlers.node_type, after)
                 node = self._nodes.number((me, after))
-            return node, 0 if not outputs else self._number_outputs(me, *outputs)
+            return node, 0 if outputs == () else self._number_outputs(me, *outputs)
         except MemoryError:
             raise
         except Exception:
