@@ -47,7 +47,10 @@ EXACT_KEYS = 7
 """Integer keys up to this magnitude get no headroom, because every possible key takes space in every state."""
 
 GROWTH_RECORDS, GROWTH_HEIGHT = 7, 32
-"""An integer seems to have no bound once it has had so many highest values, and reached this one. That only leads to advice."""
+"""An integer seems to have no bound after this number of new maxima, once it has reached this value.
+
+The plan then warns and stays inconclusive, without trying a smaller instance.
+"""
 
 MAX_NESTING = 24
 """Maximum depth of a value. It ends the inference for a value that contains itself, or nests ever deeper."""

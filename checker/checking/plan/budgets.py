@@ -32,7 +32,7 @@ WEIGHTS, NUMBERS_WEIGHT = {3: 4, 5: 4}, 0.5
 """How the steps are shared between the sizes, and each further range of numbers. Any other size has the weight 1."""
 
 IN_PLACE_WEIGHTS = {3: 16, 5: 9}
-"""The same for node classes. They get so many steps that a small share serves the other sizes."""
+"""The same for node classes. They take ten times the steps, so a small share serves the other sizes."""
 
 # -- the unbounded network. Effort counts stored states and computed rows. --
 
