@@ -6,13 +6,11 @@ when it does run.
 
 from __future__ import annotations
 
-import ast
 import builtins
 import dis
 import re
 import threading
 import types
-from enum import Enum
 from typing import Any
 
 from checker.frontend.bytecode import nested_code, scan
@@ -20,12 +18,11 @@ from checker.frontend.confinement import known
 from checker.frontend.confinement.barrier import MAILBOXES
 from checker.frontend.confinement.cells import Cell
 from checker.frontend.confinement.statics import Statics, is_boilerplate
-from checker.frontend.owners import Owner, is_generated, is_spec_file, is_user_class, owner_of
+from checker.frontend.owners import Owner, is_generated, is_spec_file, owner_of
 from checker.frontend.references import resolve
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.lang.model import Model
-from checker.lang.node_class import BaseNode
 
 _STORES = frozenset(
     dis.opmap[f"{verb}_{noun}"] for verb in ("STORE", "DELETE") for noun in ("ATTR", "GLOBAL")
@@ -38,10 +35,10 @@ _PLAIN_SPECIALS = {f"__{name}__" for name in ("aenter", "aexit", "class", "init"
 
 def survey(statics: Statics) -> tuple[bool, bool]:
     """Watch what the functions found so far can name. Return whether all of it is inert, and whether they assign to
-    anything but a local variable, an item, or a field of a running node.
+    anything but a local variable or an item.
     """
     done: set[int] = set()
-    is_inert, assigning = True, set[types.FunctionType]()
+    is_inert, assigns = True, False
     while functions := [
         each for key, each in statics.objects.items() if type(each) is types.FunctionType and key not in done
     ]:
@@ -56,72 +53,9 @@ def survey(statics: Statics) -> tuple[bool, bool]:
                 if not _STORES.isdisjoint(opcodes) or (
                     _STORE_DEREF in opcodes and set(function.__code__.co_freevars) - {"__class__"}
                 ):
-                    assigning.add(function)
+                    assigns = True
                 is_inert = is_inert and (is_generated(function) or _names_only_inert(function, code))
-    return is_inert and statics.is_inert, bool(assigning) and not _assign_only_to_nodes(assigning, statics)
-
-
-def _assign_only_to_nodes(functions: set[types.FunctionType], statics: Statics) -> bool:
-    """True if each function assigns only to a `self` that does not outlive its step.
-
-    That holds for the methods of node classes and for generated constructors, unless the code can name an object that
-    exists already and has attributes to assign, or can call a constructor on an object of its choice.
-    """
-    objects = statics.objects.values()
-    classes = [each for each in objects if issubclass(type(each), type) and issubclass(each, BaseNode)]
-    methods = {each for cls in classes for each in vars(cls).values() if type(each) is types.FunctionType}
-    if not classes or any(map(_may_be_assigned, objects)):
-        return False
-    if any(_is_written(code) and "__init__" in code.co_names for code in statics.codes.values()):
-        return False
-    written = (each for each in objects if type(each) is types.FunctionType and _is_written(each.__code__))
-    if any(_calls_unbound(function, methods) for function in written):
-        return False
-    return all(
-        _assigns_only_to_self(each) if each in methods else is_generated(each) and each.__name__ == "__init__"
-        for each in functions - {each for each in methods if is_generated(each)}
-    )
-
-
-def _is_written(code: types.CodeType) -> bool:
-    return is_spec_file(code.co_filename) and not source.is_generated(code.co_filename)
-
-
-def _calls_unbound(function: types.FunctionType, methods: set[types.FunctionType]) -> bool:
-    """True if a function can get one of the methods without its node."""
-    names = {name for code in nested_code(function.__code__) for name in code.co_names}
-    named = [function.__globals__.get(name) for name in names]
-    if any(type(each) is types.FunctionType and each in methods for each in named):
-        return True
-    owners = {each.__qualname__.split(".")[-2] for each in methods if "." in each.__qualname__}
-    has_class = not names.isdisjoint(("type", "__class__", *owners)) or any(
-        issubclass(type(each), type) and issubclass(each, BaseNode) for each in named if each is not None
-    )
-    return has_class and any(method.__name__ in names for method in methods if not is_generated(method))
-
-
-def _may_be_assigned(value: object) -> bool:
-    """True for a node, and for another mutable object on which `Node.method(value)` would work."""
-    cls = type(value)
-    is_mutable = is_user_class(cls) and cls.__setattr__ is object.__setattr__ and not issubclass(cls, Enum)
-    return is_mutable or issubclass(cls, BaseNode)
-
-
-def _assigns_only_to_self(method: types.FunctionType) -> bool:
-    definition = source.code_node(method.__code__)
-    if definition is None or not definition.args.args:
-        return False
-    me = definition.args.args[0]
-    for node in ast.walk(definition):
-        match node:
-            case ast.Global() | ast.Nonlocal():
-                return False
-            case ast.Attribute(owner, ctx=ast.Store() | ast.Del()) if getattr(owner, "id", None) != me.arg:
-                return False
-            case ast.Name(name, ast.Store()) | ast.arg(name) | ast.MatchAs(name=name) if name == me.arg:
-                if node is not me:
-                    return False
-    return True
+    return is_inert and statics.is_inert, assigns
 
 
 def _names_only_inert(function: types.FunctionType, code: types.CodeType) -> bool:

@@ -158,9 +158,13 @@ def test_an_equal_value_of_another_type_is_an_error(tmp_path):
         check(define(tmp_path, "self.is_done = 0.0"), unbounded_network=True, deadlock=False)
 
 
-@pytest.mark.parametrize("call", ["Node.finish(TALLY)", "Alias.finish(Tally)", "finish(Tally)"])
+@pytest.mark.parametrize(
+    "call", ["Node.finish(TALLY)", "Alias.finish(Tally)", "finish(Tally)", "BOX[0].finish(Tally)"]
+)
 def test_a_method_cannot_change_a_global_through_self(tmp_path, call):
     handler = f"{call}; self.is_done = TALLY.is_done\n\n    def finish(self):\n        self.is_done = not self.is_done"
-    more = "class Tally:\n    is_done = False\nTALLY, Alias, finish = Tally(), Node, Node.finish\n"
+    more = (
+        "class Tally:\n    is_done = False\nTALLY, Alias, finish, BOX = Tally(), Node, Node.finish, (Node,)\n"
+    )
     with pytest.raises(SpecError, match=r"(?i)tally"):
         check(define(tmp_path, handler, more=more), unbounded_network=True, deadlock=False)
