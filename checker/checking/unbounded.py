@@ -60,6 +60,7 @@ class Unbounded:
     result: Result
     effort: int
     covers_safety: bool
+    is_deadlock_free: bool
 
 
 def check_with_unbounded_network(
@@ -120,7 +121,10 @@ def check_unbounded(subject: Subject, options: CheckOptions, effort: int | None 
 
     result = search_with_widening(attempt, cache(options.start_meter), options, PYTHON_STATES)
     return Unbounded(
-        result, sum(each.effort for each in searches), all(each.covers_safety for each in searches)
+        result,
+        sum(each.effort for each in searches),
+        all(each.covers_safety for each in searches),
+        all(each.is_deadlock_free for each in searches),
     )
 
 

@@ -46,6 +46,8 @@ from checker.result.unfinished import Unfinished
 
 Mode = Literal["check", "simulate"]
 
+DEADLOCK_DOC = "Every reachable state that is not final has a successor."
+
 STRENGTH = [
     Evidence.VIOLATED,
     Evidence.UNKNOWN,
@@ -286,7 +288,7 @@ class _VerdictBuilder:
     def deadlock(self) -> PropertyResult:
         """Return the result of the deadlock check."""
         violation = self.refuted.get(DEADLOCK)
-        doc = "Every reachable state that is not final has a successor."
+        doc = DEADLOCK_DOC
         hidden = self.findings.get(DEADLOCK)
         if hidden is not None and hidden.holds is None:
             return PropertyResult(DEADLOCK, "deadlock", doc, Verdict(Evidence.UNKNOWN), hidden.ground)

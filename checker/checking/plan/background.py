@@ -12,16 +12,17 @@ import signal
 import sys
 import time
 import warnings
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from contextvars import Context, ContextVar
+from mmap import mmap
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar, cast
 
 from attrs import Factory, define, evolve
 
 from checker.checking.plan.recheck import Check, on_passes
 from checker.engine.reference import watchdog
-from checker.engine.search.budget import Progress
+from checker.engine.search.budget import Progress, Watching
 from checker.frontend.reader import declare_written
 from checker.lang.errors import QuorateError
 from checker.lang.guesses import Snapshot
@@ -41,14 +42,39 @@ NICENESS = 5
 POLL_S = 0.1
 
 
-@define
+@define(eq=False)
 class _Job:
+    stage: Callable[..., Any]
     arguments: tuple[Any, ...]
     guesses: Snapshot
     pid: int = 0
     connection: Connection | None = None
     outcomes: list[Any] = Factory(list)
     is_running: bool = False
+    has_finding: mmap | None = None
+    """One byte that is shared with the child, so that reading it needs no system call."""
+
+
+class Stop:
+    """The `stopped` callback of a check. It is true if the user's is, or while `preempts` is."""
+
+    def __init__(self, stopped: Callable[[], bool] | None) -> None:
+        self._stopped = stopped
+        self.preempts: Callable[[], bool] = bool
+
+    def __call__(self) -> bool:
+        """True if the current search should end."""
+        return (self._stopped is not None and self._stopped()) or self.preempts()
+
+    @property
+    def rest_s(self) -> float:
+        """See `Watching`."""
+        return self._stopped.rest_s if isinstance(self._stopped, Watching) else 0.0
+
+    @rest_s.setter
+    def rest_s(self, seconds: float) -> None:
+        if isinstance(self._stopped, Watching):
+            self._stopped.rest_s = seconds
 
 
 class Background:
@@ -56,36 +82,55 @@ class Background:
 
     def __init__(self, check: Check) -> None:
         self._check = check
-        self._jobs: dict[Callable[..., Any], _Job] = {}
+        self._jobs: list[_Job] = []
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for stage in list(self._jobs):
-            self.cancel(stage)
+        for job in list(self._jobs):
+            self._end(job)
 
-    def start(self, stage: Callable[..., object], *arguments: Any) -> None:
-        """Announce a likely call of `take`. The stage gets the check first, and must return a value that can be pickled."""
-        job = self._jobs[stage] = _Job(arguments, Snapshot(type(self._check.model)))
+    def start(
+        self, stage: Callable[..., T], *arguments: Any, is_finding: Callable[[T], bool] | None = None
+    ) -> None:
+        """Announce a likely call of `take`. The stage gets the check first, and must return a value that can be pickled.
+
+        An outcome that `is_finding` ends the searches of a `preemptible` block.
+        """
+        self._jobs.append(job := _Job(stage, arguments, Snapshot(type(self._check.model))))
         if not self._may_fork():
             return
         from multiprocessing import Pipe
 
         ours, theirs = Pipe()
         with theirs, suppress(OSError), warnings.catch_warnings(action="ignore"):  # of the watchdog's thread
-            parent, job.connection = os.getpid(), ours
+            parent, job.connection, job.has_finding = os.getpid(), ours, mmap(-1, 1)
             if not (pid := os.fork()):
-                Context().run(self._serve, stage, arguments, theirs, parent)
+                Context().run(self._serve, job, is_finding, theirs, parent)
             job.pid, job.is_running = pid, True
+
+    def has_child(self, stage: Callable[..., object], *arguments: Any) -> bool:
+        """True if another process has started on this call."""
+        job = self._find(stage, arguments)
+        return job is not None and bool(job.pid)
+
+    @contextmanager
+    def preemptible(self) -> Iterator[None]:
+        """Stop the searches in this block as soon as a child has a finding, which makes their outcome irrelevant."""
+        stop, flags = self._check.options.stopped, [job.has_finding for job in self._jobs]
+        assert isinstance(stop, Stop)
+        stop.preempts = lambda: any(flag[0] for flag in flags if flag is not None)
+        try:
+            yield
+        finally:
+            stop.preempts = bool
 
     def take(self, stage: Callable[..., T], *arguments: Any) -> T:
         """Return the outcome of a stage."""
-        job = self._jobs.get(stage)
+        if (job := self._find(stage, arguments)) is None:
+            return stage(self._check, *arguments)
         try:
-            if job is None or job.arguments != arguments:
-                self.cancel(stage)
-                return stage(self._check, *arguments)
             self._wait(job)
             if job.outcomes:
                 outcome: T = job.outcomes[0]
@@ -93,14 +138,21 @@ class Background:
             with job.guesses.restored():
                 return stage(self._check, *arguments)
         finally:
-            self.cancel(stage)
+            self._end(job)
 
-    def cancel(self, stage: Callable[..., object]) -> None:
-        """Forget a stage, and kill its process."""
-        job = self._jobs.pop(stage, None)
-        if job is not None and job.connection is not None:
+    def cancel(self, stage: Callable[..., object], *, but: tuple[Any, ...] | None = None) -> None:
+        """Forget the calls of a stage, `but` for the one with these arguments, and kill their processes."""
+        for job in [each for each in self._jobs if each.stage is stage and each.arguments != but]:
+            self._end(job)
+
+    def _find(self, stage: Callable[..., object], arguments: tuple[Any, ...]) -> _Job | None:
+        return next((job for job in self._jobs if (job.stage, job.arguments) == (stage, arguments)), None)
+
+    def _end(self, job: _Job) -> None:
+        self._jobs.remove(job)
+        if job.connection is not None:
             job.connection.close()
-        if job is not None and job.pid:
+        if job.pid:
             with suppress(OSError):
                 _end_process(job.pid)
 
@@ -128,9 +180,7 @@ class Background:
         while job.is_running:
             if stopped is not None and stopped():
                 os.kill(job.pid, signal.SIGINT)  # it returns what it has so far
-            running = {
-                each.connection: each for each in self._jobs.values() if each.is_running and each.connection
-            }
+            running = {each.connection: each for each in self._jobs if each.is_running and each.connection}
             for connection in wait([*running], POLL_S):
                 self._receive(running[cast("Connection", connection)])
 
@@ -149,12 +199,12 @@ class Background:
             show(message)
 
     def _serve(
-        self, stage: Callable[..., object], arguments: tuple[Any, ...], connection: Connection, parent: int
+        self, job: _Job, is_finding: Callable[[Any], bool] | None, connection: Connection, parent: int
     ) -> NoReturn:
         try:
-            for job in self._jobs.values():  # or this process would never see its parent's end close
-                if job.connection is not None:
-                    job.connection.close()
+            for each in self._jobs:  # or this process would never see its parent's end close
+                if each.connection is not None:
+                    each.connection.close()
             on_passes.set(connection.send)
             interrupts: list[object] = []
             signal.signal(signal.SIGINT, lambda *_: interrupts.append(None))
@@ -172,7 +222,10 @@ class Background:
             check = evolve(
                 self._check, options=evolve(self._check.options, stopped=watching, progress=report)
             )
-            connection.send(watching.run(lambda: stage(check, *arguments)))
+            outcome = watching.run(lambda: job.stage(check, *job.arguments))
+            if job.has_finding is not None and is_finding is not None:
+                job.has_finding[0] = is_finding(outcome)
+            connection.send(outcome)
             connection.recv()  # closing with unread data would reset the connection
         finally:
             try:

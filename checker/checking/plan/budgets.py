@@ -50,6 +50,9 @@ MIN_EFFORT, EFFORT_PER_STATE, RAISED_EFFORT = 10_000, 40, 60_000
 or the spec declares some.
 """
 
+SMALL_STATES = 2_000
+"""A first search of this many states earns the full effort, so the stage can start before their number is known."""
+
 # -- exhaustive searches of larger instances --
 
 MULTIPLE, MIN_STATES = 4, 200_000

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -24,8 +24,9 @@ from checker.checking.plan.recheck import Check, Recheck
 from checker.checking.plan.simulated_bounds import LIMITS
 from checker.checking.plan.simulated_instances import drop_bounds, find_size_constant, list_settings
 from checker.checking.plan.simulation import SIMULATED, Simulation, can_simulate
+from checker.engine.search.system import OutOfBudget
 from checker.frontend.reader import declare_written
-from checker.lang.errors import CallError, SpecError
+from checker.lang.errors import CallError, QuorateError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import Larger, WithLarger
 from checker.result.result import PropertyResult, Result
@@ -85,23 +86,51 @@ class ClusterStages:
         """Start both stages, as they will be if the first search is large and reaches every `sometimes`."""
         properties = [prop for prop in self.recheck.first.properties if prop.kind != "sometimes"]
         if simulation := self._plan_simulation(budgets.FIRST_STATES):
-            self.background.start(_simulate, *simulation)
+            self.background.start(_simulate, *simulation, is_finding=lambda each: each.violation is not None)
         if networks := self._plan_networks(properties, budgets.FIRST_STATES):
             self.background.start(*networks)
 
-    def simulate(self) -> Result | None:
-        """Take long runs beyond the bounds."""
+    def simulate(self, then: Callable[[], Result | None]) -> Result | None:
+        """Take long runs beyond the bounds. If they find nothing, return the outcome of the later stages in `then`.
+
+        While a child takes the runs, those stages do not wait. A finding discards whatever they have done.
+        """
         recheck = self.recheck
-        if not (arguments := self._plan_simulation(recheck.counts.distinct)):
-            return None
+        arguments = self._plan_simulation(recheck.counts.distinct)
+        self.background.cancel(_simulate, but=arguments)
+        if not arguments:
+            return then()
+        before = evolve(recheck, tried=[], notes=[], warnings=[])
+        if not self.background.has_child(_simulate, *arguments):
+            violation = self._collect_runs(before, arguments)
+            return then() if violation is None else violation
+        try:
+            with self.background.preemptible():
+                outcome = then()
+        except (QuorateError, OutOfBudget):
+            if (violation := self._collect_runs(before, arguments)) is None:
+                raise
+            return violation
+        if (violation := self._collect_runs(before, arguments)) is not None or outcome is None:
+            return violation
+        return self._add_runs(outcome)
+
+    def _collect_runs(self, before: Recheck, arguments: tuple[object, ...]) -> Result | None:
+        recheck = self.recheck
         self.simulated = simulated = self.background.take(_simulate, *arguments)
         if (result := simulated.violation) is not None:
-            return recheck.report_violation(result, result.larger_bounds[-1])
-        recheck.tried += simulated.attempts
+            return before.report_violation(result, result.larger_bounds[-1])
+        recheck.tried[:0] = simulated.attempts
         recheck.sampled += simulated.goals
-        for diagnostic in simulated.diagnostics:
-            (recheck.notes if isinstance(diagnostic.code, NoteCode) else recheck.warnings).append(diagnostic)
+        recheck.notes[:0] = [each for each in simulated.diagnostics if isinstance(each.code, NoteCode)]
+        recheck.warnings[:0] = [each for each in simulated.diagnostics if not isinstance(each.code, NoteCode)]
         return None
+
+    def _add_runs(self, violation: Result) -> Result:
+        """List the runs among the attempts that precede a violation, as if they had ended first."""
+        assert self.simulated is not None
+        later = violation.larger_bounds
+        return evolve(violation, larger_bounds=(*self.simulated.attempts, *later)) if later else violation
 
     def _list_simulated(self) -> list[str]:
         return [prop.name for prop in self.recheck.properties if prop.kind in SIMULATED]
@@ -147,9 +176,11 @@ class ClusterStages:
             call := self._plan_networks(recheck.properties, recheck.counts.distinct, is_deciding=is_deciding)
         ):
             return None
+        self.background.cancel(call[0], but=call[1:])
         outcome = self.background.take(*call)
-        kept = [each for each in recheck.tried if each.constants or not each.unbounded]
-        recheck.tried, self.unbounded = [*kept, *outcome.tried], outcome.own
+        recheck.forget_own_network()
+        recheck.tried += outcome.tried
+        self.unbounded = outcome.own
         recheck.notes += outcome.notes
         if (result := outcome.violation) is not None:
             own = dict(recheck.first.constants)
@@ -165,6 +196,10 @@ class ClusterStages:
             return ()
         from checker.checking.plan.network_recheck import Networks, search_networks
 
+        kinds = {prop.name: prop.kind for prop in properties}
+        if is_deciding:
+            return search_networks, kinds, Networks(((),), budgets.DECIDING_EFFORT, is_deciding=True)
+        states = states if states < budgets.SMALL_STATES else budgets.FIRST_STATES  # as in `start_early`
         proportional = max(budgets.MIN_EFFORT, budgets.EFFORT_PER_STATE * states)
         most, three = budgets.CLAIMED_EFFORT, self._find_three_nodes()
         has_more_nodes = self.declared or three or self.recheck.first.cluster.nodes > 2
@@ -175,9 +210,7 @@ class ClusterStages:
             raised=tuple(first_round({name: n for name, n in self.bounds.items() if name != IN_FLIGHT})),
             raised_effort=min(proportional, budgets.RAISED_EFFORT if has_more_nodes else most // 2),
         )
-        if is_deciding:
-            networks = Networks(((),), budgets.DECIDING_EFFORT, is_deciding=True)
-        return search_networks, {prop.name: prop.kind for prop in properties}, networks
+        return search_networks, kinds, networks
 
     def _find_three_nodes(self) -> tuple[Larger, ...]:
         """Two nodes have no quorums that differ. So three come before larger bounds, if the spec is meant for them."""

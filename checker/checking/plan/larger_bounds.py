@@ -29,7 +29,7 @@ from attrs import define, evolve
 
 from checker.checking.engines import MAX_TRIAL_STATES, TRIAL_STATES, is_native_obstacle
 from checker.checking.one_check import run_check
-from checker.checking.plan.background import Background
+from checker.checking.plan.background import Background, Stop
 from checker.checking.plan.budgets import (
     COMPILATION_STATES,
     MIN_PYTHON_STATES,
@@ -103,6 +103,7 @@ def check_by_plan(
     `announce` gets the result of the first search if that has passed, and there is anything to recheck.
     Raises SpecError if the spec fails with its own or declared constants.
     """
+    options = evolve(options, stopped=Stop(options.stopped))
     check, search = Check(model, options, goals, time.monotonic()), FirstSearch(model, options)
     with Background(check) as background:
         is_brief = search.is_budgeted and can_run_in_place(model)
@@ -139,6 +140,7 @@ class _Plan:
     recheck: Recheck
     search: FirstSearch
     cluster: ClusterStages
+    background: Background
     bounds: dict[str, int]
     declared: list[Larger]
     announce: Callable[[Result], None] | None
@@ -160,7 +162,7 @@ class _Plan:
         model, recheck = check.model, Recheck(check.model, check.options, check.goals, check.began, first)
         bounds, declared = bounds_among(model, list_free(model, free)), list_declared(model, free)
         cluster = ClusterStages(recheck, background, free, bounds, declared)
-        return _Plan(recheck, search, cluster, bounds, declared, announce)
+        return _Plan(recheck, search, cluster, background, bounds, declared, announce)
 
     def result(self) -> Result:
         """Return the first result with a violation, or else the original result with the attempts added."""
@@ -177,12 +179,22 @@ class _Plan:
             return self.report_pass() if self.violation is None else self.violation
 
     def _run_stages(self) -> Result:
-        recheck, cluster = self.recheck, self.cluster
-        is_cut = bool(recheck.first.stopped)
+        recheck = self.recheck
         self._announce_first()
-        if (violation := self._run(cluster.simulate, cluster.search_networks)) is not None:
+        if not recheck.must_stop() and (result := self.cluster.simulate(then=self._search_all)) is not None:
+            return result
+        if not recheck.first.stopped:
+            if recheck.properties and (violation := self._run(self._walk_all)) is not None:
+                return violation
+            self.cluster.try_guessed_bounds()
+        return self.report_pass()
+
+    def _search_all(self) -> Result | None:
+        """Run the exhaustive stages. Also return the first result if that turns out not to pass."""
+        recheck, cluster = self.recheck, self.cluster
+        if (violation := self._run(cluster.search_networks)) is not None:
             return violation
-        if is_cut and not recheck.must_stop():
+        if recheck.first.stopped and not recheck.must_stop():
             recheck.first = self.search.go_on(recheck.first)
             if recheck.first.violated or not (recheck.first.stopped or _has_passed(recheck.first)):
                 return recheck.first
@@ -190,15 +202,14 @@ class _Plan:
         if recheck.first.stopped:
             is_replaced = self.search.is_budgeted and recheck.first.stop_reason in TOO_LARGE
             is_endless = is_replaced and cluster.unbounded is None and warn_of_growth(recheck)
-            replacements = self._decide_safety, self._check_smaller
-            violation = self._run(*replacements) if is_replaced and not is_endless else None
-            return self.report_pass() if violation is None else violation
+            return (
+                self._run(self._decide_safety, self._check_smaller)
+                if is_replaced and not is_endless
+                else None
+            )
         self.states.left = max(MULTIPLE * recheck.counts.distinct, MIN_STATES)
-        stages = self._search_declared, self._search_first_round, self._search_further, self._walk_all
-        if recheck.properties and (violation := self._run(*stages)) is not None:
-            return violation
-        cluster.try_guessed_bounds()
-        return self.report_pass()
+        stages = self._search_declared, self._search_first_round, self._search_further
+        return self._run(*stages) if recheck.properties else None
 
     def _run(self, *stages: Callable[[], Result | None]) -> Result | None:
         for stage in stages:
@@ -305,14 +316,26 @@ class _Plan:
         growth = {name: _guess_growth(base, value) for name, value in self.bounds.items()}
         if IN_FLIGHT in growth and (cluster := self.recheck.first.cluster) is not None and cluster.fifo:
             growth[IN_FLIGHT] = min(growth[IN_FLIGHT], FIFO_GROWTH)
-        for larger in first_round(self.bounds):
-            factor = prod(growth[name] for name, _ in larger)
-            if base * factor > self.states.left:
+        instances, limit = first_round(self.bounds), self.states.left
+        for larger in [each for each in instances[:-1] if not self._list_open(each)]:
+            instances.remove(larger)  # the last one stays, since its size decides how much further to go
+            if larger[0][0] != IN_FLIGHT:
+                growth[larger[0][0]] = max(1, self._estimate_states(larger) / base)
+
+        def estimate(larger: Larger) -> float:
+            return base * prod(growth[name] for name, _ in larger)
+
+        likely = [larger for larger in instances if estimate(larger) <= limit and larger not in self.sizes]
+        for larger in [each for each in likely[1:] if self._is_large(estimate(each))]:
+            self.background.start(_search_instance, *self._plan_search(larger, limit, estimate(larger)))
+        for larger in instances:
+            if estimate(larger) > self.states.left:
                 self._skip(larger)
-            elif (violation := self._check(larger, estimate=base * factor)) is not None:
+            elif (violation := self._check(larger, limit, estimate(larger))) is not None:
                 return violation
             if len(larger) == 1 and larger in self.sizes:
                 growth[larger[0][0]] = self.sizes[larger] / base
+        self.background.cancel(_search_instance)
         return None
 
     def _search_further(self) -> Result | None:
@@ -350,19 +373,10 @@ class _Plan:
         """Search an instance with what is left of the budget. Return the result only if it has a violation."""
         if larger in self.sizes or self.states.left <= 0 or self.recheck.must_stop():
             return None
-        model = valid_instance(self.recheck.model, larger)  # this probes the model, which can take seconds
-        # Even if nothing is open, the size of this instance decides how much further the bounds are raised.
-        names = [prop.name for prop in self._list_open(larger) or self.recheck.properties]
-        if model is None or self.recheck.must_stop():
-            return None
-        base = self.recheck.counts.distinct
-        proportional = 0 if larger in self.declared else min(PROPORTION * base, PROPORTIONAL_STATES)
-        python_states = max(MULTIPLE * base, proportional, MIN_PYTHON_STATES)
-        options = self.recheck.options_for(names, larger, limit or self.states.left)
-        options = options.with_budget(python_states=python_states)
-        is_large = self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2
+        arguments = self._plan_search(larger, limit or self.states.left, estimate)
         try:
-            result = run_check(model, evolve(options, skips_trial=is_large))
+            if (result := self.background.take(_search_instance, *arguments)) is None:
+                return None
         except (SpecError, CallError) as error:
             is_mistake = larger in self.declared or error.problem.code in MISTAKES
             if is_mistake and isinstance(error, SpecError) and not is_native_obstacle(error):
@@ -379,12 +393,33 @@ class _Plan:
             self.sizes[larger] = max(1, states)
         outcome: Outcome = "not finished" if result.stopped else "holds"
         attempt = WithLarger(larger, outcome, states, result.stopped or "", list_reached(result))
+        names = arguments[1]
         only = tuple(names) if len(names) < len(self.recheck.properties) else ()
         self.recheck.tried.append(
             evolve(attempt, only=only, cluster=None if result.stopped else result.cluster)
         )
         self.recheck.announce(self.recheck.tried[-1])
         return None
+
+    def _plan_search(
+        self, larger: Larger, limit: int, estimate: float
+    ) -> tuple[Larger, list[str], int, int, bool]:
+        """Return the arguments of `_search_instance`."""
+        # Even if nothing is open, the size of this instance decides how much further the bounds are raised.
+        names = [prop.name for prop in self._list_open(larger) or self.recheck.properties]
+        base = self.recheck.counts.distinct
+        proportional = 0 if larger in self.declared else min(PROPORTION * base, PROPORTIONAL_STATES)
+        return (
+            larger,
+            names,
+            limit,
+            max(MULTIPLE * base, proportional, MIN_PYTHON_STATES),
+            self._is_large(estimate),
+        )
+
+    def _is_large(self, estimate: float) -> bool:
+        """True if a search with about this many states should be compiled at once."""
+        return self.recheck.first.engine == "native" or estimate > TRIAL_STATES / 2
 
     def _walk_all(self) -> Result | None:
         """Run random walks beyond the exhaustive searches, and beyond the declared instances."""
@@ -484,6 +519,17 @@ class _Plan:
                     break
         is_new = all(constants != dict(other) for other in ((), *self.sizes, *done))
         return tuple(constants.items()) if is_new else None
+
+
+def _search_instance(
+    check: Check, larger: Larger, names: list[str], states: int, python_states: int, is_large: bool
+) -> Result | None:
+    """Return None if the model rejects the constants."""
+    model = valid_instance(check.model, larger)  # this probes the model, which can take seconds
+    if model is None or check.must_stop():
+        return None
+    options = check.options_for(names, larger, states).with_budget(python_states=python_states)
+    return run_check(model, evolve(options, skips_trial=is_large))
 
 
 def _guess_growth(states: int, bound: int) -> float:

@@ -22,13 +22,15 @@ from checker.checking.plan.recheck import (
 )
 from checker.checking.plan.wide_walks import Subject
 from checker.checking.unbounded import check_unbounded
+from checker.checking.verdicts import DEADLOCK_DOC
 from checker.engine.network.conditions import Unsupported
 from checker.engine.search.options import CheckOptions
+from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import STEPS, Declaration
 from checker.lang.errors import CallError, SpecError
 from checker.result.diagnostics import Diagnostic, NoteCode
 from checker.result.larger import Larger, Outcome, WithLarger
-from checker.result.result import Result
+from checker.result.result import Evidence, PropertyResult, Result, Verdict
 
 
 def try_unbounded(subject: Subject, options: CheckOptions) -> Result | None:
@@ -45,6 +47,8 @@ class _UnboundedSearches:
     efforts: Allowance
     counts_crashes: bool = False
     """True once a search has shown that the number of crashes matters."""
+    is_deadlock_free: bool = False
+    """True if the last search has shown that."""
 
     def check(self, subject: Subject, options: CheckOptions, effort: int) -> Result:
         """Check the named properties. No trace has more crashes than the model allows.
@@ -62,6 +66,7 @@ class _UnboundedSearches:
                 subject, evolve(own, unbounded_network=True, any_crashes=any_crashes), effort
             )
             self.efforts.left -= outcome.effort
+            self.is_deadlock_free = outcome.is_deadlock_free
             return _restore_names(outcome.result, names or ())
 
         if crashes and not self.counts_crashes:
@@ -83,6 +88,13 @@ def _restore_names(result: Result, names: Sequence[str]) -> Result:
         for prop in result.properties
     )
     return evolve(result, properties=tuple(properties))
+
+
+def _add_deadlock_freedom(result: Result) -> Result:
+    verdict = Verdict(Evidence.WITHIN_BOUNDS if result.bounds_reached else Evidence.EXHAUSTIVE)
+    reason = "a node always has a timer that may fire, accepts a request, or can restart"
+    prop = PropertyResult(DEADLOCK, "deadlock", DEADLOCK_DOC, verdict, reason)
+    return evolve(result, properties=(*result.properties, prop))
 
 
 def _count_crashes(result: Result) -> int:
@@ -226,6 +238,8 @@ class _NetworkRecheck:
             self._names = [name for name in self._names if name not in undecided]
         if not result.properties:
             return
+        if DEADLOCK in self._kinds and self._searches.is_deadlock_free and not result.stopped:
+            result = _add_deadlock_freedom(result)
         decided = {prop.name for prop in result.properties}
         bounded = tuple(name for name in self._kinds if name not in decided)
         outcome: Outcome = "not finished" if result.stopped else "holds"

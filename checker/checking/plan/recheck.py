@@ -115,6 +115,10 @@ class Recheck(Check):
         )
         return evolve(self.first, notes=notes, warnings=warnings)
 
+    def forget_own_network(self) -> None:
+        """Drop the attempt on an unbounded network with the model's own constants, which something else replaces."""
+        self.tried = [each for each in self.tried if each.constants or not each.unbounded]
+
     def report_pass(self) -> Result:
         """Return the first result with the attempts added."""
         if self.must_stop():

@@ -55,7 +55,7 @@ def check_smaller(recheck: Recheck, unbounded: Result | None) -> None:
     is_asked_for = names and recheck.options.properties is not None
     if unbounded is not None and is_safe and not is_asked_for:
         cut = WithLarger((), "not finished", recheck.counts.distinct, first.stopped or "", only=tuple(names))
-        recheck.tried = [each for each in recheck.tried if each.constants or not each.unbounded]
+        recheck.forget_own_network()
         recheck.tried += [cut] * bool(names)
         recheck.first = _add_witnesses(unbounded, first)
         recheck.warnings += [_warn(names, smaller)] * bool(names)

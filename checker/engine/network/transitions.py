@@ -29,6 +29,7 @@ from checker.engine.tables.system import (
     State,
     encode_event,
 )
+from checker.frontend.frozen_cluster import has_standard_environment
 from checker.lang.cluster import Cluster
 from checker.lang.freezing import thaw
 from checker.lang.protocol import C, CancelTimer, Reply, Send, SetTimer
@@ -263,6 +264,22 @@ class ClusterTransitions:
             self._encode_event(self._events.number(Event(cause, me, me, content)))
             for cause, content in causes
         ]
+
+    def has_restless_node(self) -> bool:
+        """True if some node can take a step of its own in each of its states, once a search has finished.
+
+        Then no network of any size has a deadlock. A timer that fires, an accepted request and a restart all count as
+        steps even beyond the bounds, provided that the spec has not restricted these actions. The search has listed
+        the events of every reachable state of a node, or of its image under a permutation.
+        """
+        if not has_standard_environment(self._model):
+            return False
+        causes, resting = {Cause.TIMER, Cause.REQUEST, Cause.RESTART}, set()
+        for local, events in self._own_events.items():
+            if causes.isdisjoint(map(self.find_cause, events)):
+                me, _ = self._nodes.values[self._locals.values[local].node]
+                resting.update(images[self._slots[me]] for images in self.node_images)
+        return bool(self._own_events) and len(resting) < len(self.identities)
 
     def _filter_commands(self, me: Any, node: Any) -> Iterator[Any]:
         request = self._handlers.request

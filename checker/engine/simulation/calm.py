@@ -41,7 +41,7 @@ FAULTS: Style = {
 SHARES = (0.2, 0.35, 0.5)
 """Each fault is on with one of these probabilities."""
 
-TURNS = (30, 60, 100, 150)
+TURNS, SPLIT_TURNS = (30, 60, 100, 150), (4, 6)
 
 COPIES, QUICK_RESTARTS, RESTARTS = 0.3, 0.8, 0.3
 """The probabilities that a duplicate is held back, and that a node restarts at once, or else before a turn."""
@@ -162,3 +162,31 @@ class CalmRun(Courier):
                 answers = [*nodes.take_sent()]
             self._due += answers
         return sent > 0
+
+
+class SplitRun(CalmRun):
+    """A test for a phantom vote: a `node` that has just counted an old message may take a minority for a quorum.
+
+    So it drives a minority without that message's `sender`, and then the other nodes take over. There are no other faults.
+    """
+
+    def __init__(self, nodes: Nodes, random: Random, node: int, sender: int) -> None:
+        super().__init__(nodes, random, node)
+        others = [each for each in range(nodes.size) if each not in (node, sender)]
+        self._side = {node, *random.sample(others, max(0, (nodes.size - 1) // 2 - 1))}
+        self._rates |= dict.fromkeys((*FAULTS, "shuffle"), 0) | {"loss": 1}
+
+    def play(self, turns: Sequence[int] = SPLIT_TURNS) -> None:
+        """Give the node a request and one of these numbers of timeouts. Then the majority gets timeouts and requests."""
+        nodes, random = self._nodes, self._random
+        majority = [node for node in range(nodes.size) if node not in self._side]
+        random.shuffle(majority)
+        schedule = [(self._driver, True), *[(self._driver, False)] * random.choice(turns)]
+        schedule += [(node, False) for node in majority]
+        schedule += [(node, is_request) for node in majority for is_request in (False, True)]
+        for node, is_request in [*schedule, *((node, False) for node in majority[-1:] * 2)]:
+            self._rates["request"] = is_request
+            nodes.restart(node)
+            self._due += nodes.take_sent()
+            self._prod(node)
+            self._settle()

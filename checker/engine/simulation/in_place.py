@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from copy import copy
 from functools import lru_cache, partial
 from random import Random
 from typing import Any, NoReturn
@@ -46,6 +47,9 @@ EAGER_RUNS = 0.25
 
 MAX_OFFERS, MIN_AGE = 6, 12
 """How many old messages a node is offered at once, and how many later messages make one old."""
+
+SPARE_REQUESTS = 2
+"""How many of its requests a haunted run leaves to its forks, unless it has few."""
 
 _NETWORK = frozenset({"in_flight", "links"})
 _BOOKKEEPING = _NETWORK | {"timers", "down", "crashes", "requests"}
@@ -116,8 +120,23 @@ class InPlaceNodes:
         self._delivered: set[int] = set()
         self._inboxes: list[list[Message]] = [[] for _ in self._names]  # all that was ever sent
         self._refused: dict[int, Message] = {}  # the last one whose step has raised, at each node
+        self._epochs = [0] * self.size  # the serial number at which each node's set of timers last changed
+        self._spare = SPARE_REQUESTS if is_haunted and model.requests > 2 * SPARE_REQUESTS else 0
+        self.misled: dict[tuple[int, int], tuple[InPlaceNodes, Message]] = {}
+        """For each node and epoch, a fork of the run after a message from an earlier epoch has changed the node."""
         self.calls = self.offers = self._serial = 0
         self._adopt(world)
+
+    def _fork(self) -> InPlaceNodes:
+        """Return a copy in which the messages in flight arrive only as old ones."""
+        other = copy(self)
+        other._states, other._timers, other._steps = self._states[:], self._timers[:], self._steps[:]
+        other._pending, other._changed = dict(self._pending), set(self._changed)
+        other._inboxes, other._epochs = [each[:] for each in self._inboxes], self._epochs[:]
+        other._delivered, other._refused = set(self._delivered), dict(self._refused)
+        other._sent, other.misled, other._is_haunted = [], {}, not self.is_ordered
+        other.calls = other.offers = other._spare = 0
+        return other
 
     def list_steps(self) -> list[Taken]:
         """Return the steps after the first, without their states. The model keeps only one copy of a duplicated message."""
@@ -175,7 +194,7 @@ class InPlaceNodes:
         """See `Nodes`."""
         self.check()
         commands = self._commands
-        if self._requests < self._model.requests and node not in self._down:
+        if self._requests + self._spare < self._model.requests and node not in self._down:
             for _ in range(min(3, (len(commands) + 2) // 3)):  # a node may refuse some and accept others
                 command = commands[int(random.random() * len(commands))]
                 if self._take(
@@ -260,8 +279,14 @@ class InPlaceNodes:
             )
             if is_remembered:
                 seen.append("history")
+            timers = self._timers[node]
             if not self._commit(node, step, state, effects, history, seen):
                 return False
+            epoch = self._epochs[node]
+            if timers != self._timers[node]:
+                self._epochs[node] = self._serial
+            if is_changed and step[0] in (DELIVER, COPY) and step[1].serial < epoch - MIN_AGE:
+                self.misled[node, epoch] = self._fork(), step[1]
             if is_changed and self._is_haunted and node not in self._down:
                 self._haunt(node)
         return True

@@ -2,8 +2,11 @@
 
 Two signs say that a violation is near: a false lemma, and a step that raises. More runs start from such states.
 
+A third sign is a node that heeds a message from before its timers last changed, which they do when it takes on a new role
+or task. A correct node seldom does. A `SplitRun` starts from there.
+
 Half of the runs may duplicate messages although the spec does not allow it. Any message can then arrive very late,
-without the run having to hold back just that one. Such a trace counts only if it needs no second delivery.
+without the run having to hold back just that one. Such a trace counts only if a retransmission can replace each copy.
 
 Node classes take most of their steps in place. Only the runs that need whole states, for an ending or a lemma, use the
 model's actions, and so does every finding from then on.
@@ -18,11 +21,11 @@ from functools import partial
 from random import Random
 from typing import NamedTuple
 
-from checker.engine.simulation.calm import CalmRun
+from checker.engine.simulation.calm import CalmRun, SplitRun
 from checker.engine.simulation.cluster import RAISES, ClusterNodes, Flooded, Instance, Trace, Violated
 from checker.engine.simulation.in_place import InPlaceNodes, Suspected, Watch
 from checker.engine.simulation.progress import Progress, choose_group, count_usable_requests
-from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Nodes, Run, Style
+from checker.engine.simulation.scheduler import CROWD, DUEL, RATES, RELAY, TURNS, Message, Nodes, Run, Style
 from checker.engine.simulation.shortening import drop_duplicates, repeat, reproduce, shorten
 from checker.frontend.declared import Property
 from checker.lang.goals import Goal
@@ -44,6 +47,9 @@ FEW_NODES, MANY_NODES = (
 
 HAUNTED_RUNS = 0.3
 """The share of those that offer old messages and allow duplicates. With many nodes, all duels do."""
+
+SPLIT_SHARE = 0.3
+"""The most that the forks of a run get of the steps in place."""
 
 MAX_SETBACKS = 4
 """Maximum number of exceptions that are followed up, and of traces that turn out to need a duplicate."""
@@ -73,7 +79,7 @@ class Runs:
     ) -> None:
         self.instance, self._duplicating, self._goals, self._lemmas = instance, duplicating, goals, lemmas
         self._watch = Watch(instance) if in_place else None
-        self.count = self._whole_count = self._whole_steps = self._in_place_steps = 0
+        self.count = self._whole_count = self._whole_steps = self._in_place_steps = self._split_steps = 0
         self._errors = self._duplicates = self._excuses = self._last = 0
         self.endings: Counter[str] = Counter()
         self.flooded: set[str] = set()
@@ -145,10 +151,22 @@ class Runs:
     ) -> None:
         """Continue a trace. Raises Violated if the run has a finding that the model's own actions repeat."""
         assert self._watch is not None
-        steps, nodes = (
-            instance.steps,
-            InPlaceNodes(instance, self._watch, start[-1], random, is_haunted=is_haunted),
-        )
+        nodes = InPlaceNodes(instance, self._watch, start[-1], random, is_haunted=is_haunted)
+        self._finish(instance, start, nodes, play, least=TURNS[1])
+        for fork, message in nodes.misled.values():
+            if (before := self._in_place_steps) * SPLIT_SHARE > self._split_steps:
+                self._finish(instance, start, fork, partial(_split, message, random))
+                self._split_steps += self._in_place_steps - before
+
+    def _finish(
+        self,
+        instance: Instance,
+        start: Trace,
+        nodes: InPlaceNodes,
+        play: Callable[[Nodes], None],
+        least: int = 1,
+    ) -> None:
+        steps = instance.steps
         try:
             with suppress(Flooded):
                 play(nodes)
@@ -156,9 +174,8 @@ class Runs:
         except Suspected:
             repeat(instance, start, nodes.list_steps())
         finally:
-            self._in_place_steps += (
-                max(TURNS[1], nodes.calls + nodes.offers // OFFERS_PER_STEP) + instance.steps - steps
-            )
+            cost = nodes.calls + nodes.offers // OFFERS_PER_STEP
+            self._in_place_steps += max(least, cost) + instance.steps - steps
 
     def _follow_up(self, instance: Instance, violation: Violated, random: Random) -> Violated | None:
         """Return a violation if it is real. After an exception, look for one nearby."""
@@ -258,3 +275,7 @@ def _branch(instance: Instance, trace: Trace, count: int, random: Random) -> Non
     for _ in range(count):
         with suppress(Flooded):
             Run(ClusterNodes(instance, trace, instance.model.requests), random).play(TURNS[:1])
+
+
+def _split(message: Message, random: Random, nodes: Nodes) -> None:
+    SplitRun(nodes, random, message.to, message.sender).play()

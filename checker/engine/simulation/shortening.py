@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from itertools import pairwise
@@ -26,6 +27,9 @@ from checker.lang.world import Asking, Copy, Firing, Outgoing, Starting
 
 MAX_STEPS = 40_000
 """Maximum number of steps that one shortening takes."""
+
+MAX_RESENDS = 16
+"""Maximum number of steps that are repeated so that a trace needs no duplicate."""
 
 _EVENTS: dict[str, Callable[..., Any]] = {
     DELIVER: lambda packet: packet,
@@ -101,10 +105,33 @@ def reproduce(instance: Instance, name: str, prefix: Trace, steps: Trace) -> Tra
 
 
 def drop_duplicates(duplicating: Instance, real: Instance, violation: Violated) -> Trace | None:
-    """Turn a counterexample with duplicates into one without, if no message needs to arrive twice."""
+    """Turn a counterexample with duplicates into one without, if each message that arrives twice can be sent twice."""
     attempt = partial(reproduce, duplicating, violation.name)
     trace = attempt((), violation.trace)
-    return trace and reproduce(real, violation.name, (), shorten(duplicating, trace, attempt))
+    trace = trace and shorten(duplicating, trace, attempt)
+    for _ in range(MAX_RESENDS):
+        if not trace or (found := reproduce(real, violation.name, (), trace)):
+            return trace and found
+        if not (sender := _find_overused_step(trace)):
+            break
+        # A retransmission, or the answer to one, usually sends the same message again.
+        steps = [step._replace(action=COPY) if step.action == DELIVER else step for step in trace]
+        trace = attempt((), [*steps[: sender + 1], *steps[sender:]])
+    return None
+
+
+def _find_overused_step(trace: Trace) -> int | None:
+    """Return the number of the step that has sent the first message to arrive more often than it was sent."""
+    senders, unused = dict[Any, int](), Counter[Any]()
+    for number, step in enumerate(trace):
+        if step.action in (DELIVER, COPY):
+            if not unused[packet := step.arguments[0]]:
+                return senders.get(packet)
+            unused[packet] -= 1
+        for _, packet in list_sends(step):
+            senders[packet] = number
+            unused[packet] += 1
+    return None
 
 
 class _Sent(NamedTuple):
