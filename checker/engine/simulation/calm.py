@@ -43,6 +43,9 @@ SHARES = (0.2, 0.35, 0.5)
 
 TURNS, SPLIT_TURNS = (30, 60, 100, 150), (4, 6)
 
+MIN_AGE = 12
+"""How many later messages make one old."""
+
 COPIES, QUICK_RESTARTS, RESTARTS = 0.3, 0.8, 0.3
 """The probabilities that a duplicate is held back, and that a node restarts at once, or else before a turn."""
 

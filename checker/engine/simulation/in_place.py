@@ -15,6 +15,7 @@ from random import Random
 from typing import Any, NoReturn
 
 from checker.engine.network.fields import find_reads
+from checker.engine.simulation.calm import MIN_AGE
 from checker.engine.simulation.cluster import (
     COPY,
     CRASH,
@@ -45,8 +46,8 @@ from checker.lang.wrappers import as_written
 EAGER_RUNS = 0.25
 """The share of the runs that evaluate the invariants after each step. The next step may repair a violation."""
 
-MAX_OFFERS, MIN_AGE = 6, 12
-"""How many old messages a node is offered at once, and how many later messages make one old."""
+MAX_OFFERS = 6
+"""How many old messages a node is offered at once."""
 
 SPARE_REQUESTS = 2
 """How many of its requests a haunted run leaves to its forks, unless it has few."""

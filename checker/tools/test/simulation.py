@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
+from copy import copy
 from random import Random
 
+from checker.engine.simulation.calm import MIN_AGE, CalmRun, SplitRun
 from checker.engine.simulation.scheduler import DUEL, RATES, RELAY, STORM, Message, Run, Style
 from checker.tools.test.bounds import Bounds, Offer, Stimulus, Usage
 from checker.tools.test.interface import Event, Network, Receive
 from checker.tools.test.labels import name_message, name_type
-from checker.tools.test.player import Player, Sent
+from checker.tools.test.player import Move, Player, Sent
 from checker.tools.test.properties import Activity
 from checker.tools.test.system import System
 from checker.tools.test.table import Start
@@ -45,16 +47,25 @@ def simulate(
     scale = max(1, max(bounds.timeouts // 2, bounds.requests, bounds.changes, bounds.restarts) // 16)
     with suppress(_End):
         nodes.boot()
-        Run(nodes, random, [style]).play([count * scale for count in turns])
+        run = CalmRun(nodes, random) if style is None else Run(nodes, random, [style])
+        run.play([count * scale for count in turns])
+    for fork, message in () if nodes.player.violations else nodes.misled.values():
+        with suppress(_End):
+            SplitRun(fork, random, message.to, message.sender).play()
+        if fork.player.violations:
+            return fork.player
     return nodes.player
 
 
-def _list_styles(system: System) -> Sequence[Style]:
-    """Drivers can only alternate among peers. Duels need four or more: an isolated driver must keep a follower."""
+def _list_styles(system: System) -> Sequence[Style | None]:
+    """Drivers can only alternate among peers. Duels need four or more: an isolated driver must keep a follower.
+
+    None stands for a calm run.
+    """
     booted = (system.table.states[local].transition for local in system.table.booted)
     if len({(each.timers, each.operations) for each in booted}) > 1:
         return RATES, STORM, STORM
-    return RATES, RATES, STORM, DUEL, RELAY, *([DUEL] * 6 if system.nodes > 3 else [RELAY] * 3)
+    return None, RATES, RATES, STORM, DUEL, RELAY, *([DUEL] * 6 if system.nodes > 3 else [RELAY] * 3)
 
 
 class _Nodes:
@@ -80,6 +91,15 @@ class _Nodes:
         self._fragile, self._fragility = random.randrange(self.size), random.choice(FRAGILITIES)
         self._sent: list[Message] = []
         self._weights: dict[str, int] = {}  # of each type of operation
+        self._epochs = [0] * self.size
+        self.misled: dict[tuple[int, int], tuple[_Nodes, Message]] = {}
+        """See `InPlaceNodes`."""
+
+    def _fork(self) -> _Nodes:
+        other = copy(self)
+        other.player, other._epochs, other._sent, other.misled = self.player.fork(), self._epochs[:], [], {}
+        other._fragility = 0
+        return other
 
     def boot(self) -> None:
         if self.player.violations:
@@ -129,11 +149,13 @@ class _Nodes:
         sent = self._find(message)
         if sent is None:
             return
-        before = self.player.locals[sent.to]
+        before, epoch = self.player.locals[sent.to], self._epochs[sent.to]
         if self.is_ordered and sent is not self.player.list_link(sent.sender, sent.to)[0]:
             self.player.lose(sent)
         elif self.player.deliver(sent, copy=keep):
             self._observe(sent.to)
+            if before != self.player.locals[sent.to] and message.serial < epoch - MIN_AGE:
+                self.misled[sent.to, epoch] = self._fork(), message
             if (
                 sent.to == self._fragile
                 and before != self.player.locals[sent.to]
@@ -178,6 +200,9 @@ class _Nodes:
         if player.violations:
             raise _End
         self._on_step()
+        last = player.taken[-1]
+        if isinstance(last, Move) and self._states[last.source].transition.timers != self.list_timers(node):
+            self._epochs[node] = self._serial
         first = len(player.in_flight)
         while first and player.in_flight[first - 1].origin == len(player.taken) - 1:
             first -= 1
