@@ -18,7 +18,7 @@ import click
 from attrs import evolve
 
 from checker import api
-from checker.checking.plan.background import owns_process
+from checker.checking.plan.background import owning_process
 from checker.checking.plan.recheck import on_passes
 from checker.cli.output import Destination
 from checker.cli.project import locate_constant_errors
@@ -239,12 +239,12 @@ def _following_plan(watch: Watch[Progress]) -> Iterator[Callable[[Result], None]
     is_shown = watch.is_terminal or bool(
         process
     )  # inside another program, stderr may share the report's stream
-    tokens = on_passes.set(show_further if is_shown else None), owns_process.set(bool(process))
+    token = on_passes.set(show_further if is_shown else None)
     try:
-        yield show_first if is_shown else None
+        with owning_process(bool(process)):
+            yield show_first if is_shown else None
     finally:
-        on_passes.reset(tokens[0])
-        owns_process.reset(tokens[1])
+        on_passes.reset(token)
 
 
 def _search_past_violation(

@@ -81,7 +81,9 @@ def command(
     with tuning_collector():
         from attrs import evolve
 
+        from checker.checking.plan.background import owning_process
         from checker.cli.report_files import ReportFiles
+        from checker.cli.streams import process
         from checker.cli.watch import watching
         from checker.lang.errors import QuorateError, SpecError
         from checker.report.errors import render_error
@@ -95,7 +97,7 @@ def command(
     files = ReportFiles(form, output, reports)
     files.prepare()
     differences: list[Difference] = []
-    with watching() as watch:
+    with watching() as watch, owning_process(bool(process)):
         request = ComparisonRequest(
             constants=constants,
             properties=list(properties) or None,

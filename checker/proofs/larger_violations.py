@@ -6,15 +6,15 @@ program compares the size of a set, or a counter.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from itertools import product
 from typing import Any
 
 from attrs import evolve
 
 from checker.checking.plan.budgets import PROOF_PYTHON_STATES, PROOF_STATES
-from checker.checking.plan.larger_instances import list_sizes, valid_instance
+from checker.checking.plan.further_instances import follow, list_further
+from checker.checking.plan.larger_instances import list_sizes, raise_bounds, valid_instance
 from checker.checking.plan.simulation import Simulation, can_simulate
 from checker.compiler.compile_model import compile_model
 from checker.engine.search.budget import Budget
@@ -45,42 +45,50 @@ def find_larger_violation(
     Errors in the spec are left to the proof.
     """
     budget = Budget(max_states=PROOF_STATES, python_states=PROOF_PYTHON_STATES)
-    options, too_large = evolve(options, budget=budget, keep_going=False, temporal=False), set[str]()
-    for size, instance in _list_instances(declaration) if names else ():
+    options = evolve(options, budget=budget, keep_going=False, temporal=False)
+    for instance in follow(list_further((), _list_sizes(declaration), {})) if names else ():
         if session.out_of_budget():
             break
+        if len(instance.limits) > 1 and not _is_meant(declaration.model, instance.limits):
+            continue
         with suppress(QuorateError, OutOfBudget):
-            result = None
-            if can_simulate(instance):
+            model, result = valid_instance(declaration.model, tuple(instance.limits.items())), None
+            if model is not None and can_simulate(model):
                 session.begin("simulating a larger cluster")
                 timed = evolve(options, properties=(), budget=Budget(timeout_s=session.seconds_left()))
-                result = Simulation(instance, names, {}, timed, ()).run(steps)
-            elif size not in too_large:
-                result = search_in_session(instance, names, options, session)
-                too_large.update([size] * (result is None or bool(result.stopped)))
+                result = Simulation(model, names, {}, timed, ()).run(steps)
+            elif model is not None and instance.is_affordable:
+                result = search_in_session(model, names, options, session)
+                if result is not None and result.states is not None and not result.stopped:
+                    instance.states = result.states.distinct
             if result is not None and result.violated:
                 return result
     return None
 
 
-def _list_instances(declaration: Declaration) -> Iterator[tuple[str, Model[Any]]]:
-    """Yield the name of a size and the model with that size raised, smallest first."""
+def _list_sizes(declaration: Declaration) -> dict[str, list[int]]:
+    """Return the values to try for each size, smallest first."""
     model = declaration.model
     own, constants, thresholds = list_sizes(model), constants_of(model), set[int]()
     try:
         require_independent_constants(model, free_constants(declaration))
     except QuorateError:
-        return  # a copy would keep a constant that is computed from the size
+        return {}  # a copy would keep a constant that is computed from the size
     with suppress(QuorateError):  # the proof reports what does not compile
         thresholds = Quantities(compile_model(declaration)).list_thresholds(constants)
     wanted = {
         *SIZES,
         *(size for n in thresholds for size in (n, n + 1, 2 * n, 2 * n + 2) if size <= MAX_SIZE),
     }
+    wanted |= {size + 1 for size in own.values()}
+    return {
+        name: [n for n in sorted(wanted) if n > own[name] and _is_meant(model, {name: n})] for name in own
+    }
+
+
+def _is_meant(model: Model[Any], sizes: Mapping[str, int]) -> bool:
+    """True if the class accepts the sizes, and they meet its `Provided` conditions."""
     place, conditions = Place("a `Provided` condition", lambda: None), list_provided(type(model)).values()
-    for size, name in product(sorted(wanted | {size + 1 for size in own.values()}), own):
-        is_meant = size > own[name] and all(
-            evaluate_condition(x, constants | {name: size}, place) for x in conditions
-        )
-        if is_meant and (instance := valid_instance(model, ((name, size),))) is not None:
-            yield name, instance
+    return raise_bounds(model, tuple(sizes.items())) is not None and all(
+        evaluate_condition(each, {**constants_of(model), **sizes}, place) for each in conditions
+    )

@@ -1,6 +1,7 @@
 """A default check of a cluster always ends, claims only what a stage has covered, and is the same on any number of cores."""
 
 import os
+import time
 from dataclasses import dataclass
 from math import inf
 from typing import Annotated
@@ -28,6 +29,8 @@ from quorate import (
 from checker.checking import engines
 from checker.checking.plan import background, budgets, cluster_stages, recheck
 from checker.checking.plan.first_search import estimate_states
+from checker.checking.plan.further_instances import follow, list_further
+from checker.engine.search.options import CheckOptions
 from checker.library.constants import instantiate
 from checker.report.larger import describe_coverage, suggest_command
 from checker.result.diagnostics import WarningCode
@@ -176,6 +179,64 @@ def test_a_named_property_does_not_pass_by_a_smaller_instance():
     assert check(Election(), larger_bounds=True, properties=["one_winner", "deadlock_freedom"]).exit_code == 3
 
 
+class Persistent(Voter):
+    def start(self) -> None:
+        self.set_timer("ask")
+
+    @on_timer
+    def ask(self) -> None:
+        self.set_timer("ask")
+
+
+@frozen
+class Restless(Election, System[Persistent]):
+    @final
+    def may_rest(self, w: State) -> bool:
+        return False
+
+
+class Retiring(Persistent):
+    @on_timer
+    def ask(self) -> None:
+        if not self.has_voted:
+            self.set_timer("ask")
+
+
+@frozen
+class Retires(Restless, System[Retiring]): ...
+
+
+@frozen
+class Paused(Restless):
+    def may_fire(self, w: State, node: NodeId, timer: str) -> bool:
+        return not w.nodes[node].has_voted
+
+
+@frozen
+class Halts(Restless):
+    crashes: int = 3
+    restarts: bool = False
+
+    @always
+    def one_winner(self, w: State) -> bool:
+        return True
+
+
+@pytest.mark.usefixtures("out_of_reach")
+def test_an_unbounded_network_has_no_deadlock_if_a_node_can_always_act():
+    result = check(Restless(), larger_bounds=["max_in_flight"])
+    assert (result.exit_code, result.warnings, result.cluster.in_flight) == (0, (), None)
+    assert result["deadlock_freedom"].holds
+
+
+@pytest.mark.usefixtures("out_of_reach")
+@pytest.mark.parametrize("cls", [Retires, Paused, Halts])
+def test_an_unbounded_network_hides_no_deadlock(cls):
+    assert check(cls()).refuted == ("deadlock_freedom",)
+    result = check(cls(), larger_bounds=["max_in_flight"])
+    assert not any(prop.holds for prop in result.properties if prop.kind == "deadlock")
+
+
 class Rebooter(Voter):
     boots: Durable[Annotated[int, Between(0, 3)]] = 0
 
@@ -273,6 +334,35 @@ def test_the_result_is_the_same_in_child_processes(cls, monkeypatch):
     for pid in children:
         with pytest.raises(ProcessLookupError):
             os.kill(pid, 0)
+
+
+def test_a_finding_in_a_child_ends_the_searches_that_it_makes_irrelevant():
+    options = CheckOptions(workers=2, stopped=background.Stop(None))
+    with (
+        background.owning_process(True),
+        background.Background(recheck.Check(Election(), options, {}, 0)) as jobs,
+    ):
+        jobs.start(lambda _: False, is_finding=bool)
+        jobs.start(stage := lambda _: True, is_finding=bool)
+        with jobs.preemptible():
+            while not options.stopped():
+                time.sleep(0.01)
+        assert not options.stopped()
+        assert jobs.take(stage)
+
+
+def test_one_more_fault_comes_first_and_combinations_before_further_steps():
+    order = []
+    for instance in follow(
+        list_further([{"crashes": 2}, {"crashes": 9}], {"nodes": [3, 4]}, {"seats": [2]}), 10
+    ):
+        order.append(dict(instance.limits))
+        instance.states = None if instance.limits == {"crashes": 2} else 20
+    assert order == [
+        *({"crashes": 2}, {"nodes": 3}, {"seats": 2}),
+        *({"crashes": 2, "nodes": 3}, {"nodes": 3, "seats": 2}),
+        *({"crashes": 9}, {"nodes": 4}),
+    ]
 
 
 @pytest.mark.parametrize(

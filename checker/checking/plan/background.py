@@ -36,6 +36,17 @@ T = TypeVar("T")
 owns_process: ContextVar[bool] = ContextVar("owns_process", default=False)
 """True if this process runs nothing but the check. A fork of any other program could inherit a lock that is held."""
 
+
+@contextmanager
+def owning_process(is_owned: bool) -> Iterator[None]:
+    """Set `owns_process` in this block."""
+    token = owns_process.set(is_owned)
+    try:
+        yield
+    finally:
+        owns_process.reset(token)
+
+
 NICENESS = 5
 """The search that the plan is waiting for comes first."""
 

@@ -73,8 +73,16 @@ COMPILATION_STATES = 40_000
 ROUNDS = 4
 """Maximum amount by which a search raises a bound."""
 
+# -- instances beyond the claims of a spec, for `diff` and `prove` --
+
+FURTHER_STATES, FURTHER_PYTHON_STATES = 200_000, 5_000
+"""The budget of each, if it can be compiled and if not. The old version in a comparison gets twice that."""
+
+MAX_PAIRS, PAIR_STATES = 6, 20_000
+"""Maximum number of pairs of raised constants that are tried, and the estimated size above which a pair is left out."""
+
 PROOF_STATES, PROOF_PYTHON_STATES = 100_000, 2_000
-"""The states of each larger instance in which a failed proof looks for a violation, if it can be compiled and if not."""
+"""A failed proof has less for each, since it tries more sizes."""
 
 # -- random walks --
 

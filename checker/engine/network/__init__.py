@@ -37,6 +37,8 @@ A spec must meet these conditions, or it keeps the ordinary search:
 - Properties are symmetric. Checked: as usual, and on up to 10,000 permuted sets. The report says whether those were
   all; `--no-symmetry` needs no such condition.
 
+Deadlock is not searched for. It is only ruled out if one node has a step of its own in each of its states.
+
 Code that reads `self.crashes` gets the constant, even with any number of crashes. `--any-crashes` raises a constant of 0 to
 1, so such code is first checked with 0. Replies to clients are lost only if the spec is `lossy`.
 

@@ -7,7 +7,7 @@ from typing import Any, Literal
 
 import attrs
 
-from checker.checking.plan.larger_instances import bounds_among, covers
+from checker.checking.plan.larger_instances import bounds_among, covers, list_sorts
 from checker.frontend.constants import names_of_constants
 from checker.frontend.lowering.assembly import FAULTS
 from checker.frontend.marks import marked_methods
@@ -51,6 +51,21 @@ def with_bounds(
     shared |= {name: value for name, value in raised.items() if name in fields and value != values.get(name)}
     changed: Model[Any] = attrs.evolve(own, **shared)  # type: ignore[misc]
     return changed
+
+
+def pair_constants(old: Model[Any], new: Model[Any]) -> dict[Any, Any]:
+    """Return the old name of each renamed number: one that only the old version has, with the same value and sorts."""
+    before, after = constants_of(old), constants_of(new)
+    gone = [name for name in before if name not in after]
+
+    def describe(model: Model[Any], name: str) -> tuple[Any, ...]:
+        return getattr(model, name), len(list_sorts(type(model), name))
+
+    pairs = {}
+    for name in (name for name in after if name not in before and type(after[name]) is int):
+        if match := next((each for each in gone if describe(old, each) == describe(new, name)), None):
+            pairs[name] = gone.pop(gone.index(match))
+    return pairs
 
 
 def narrowed_constants(old: Model[Any], new: Model[Any]) -> list[str]:

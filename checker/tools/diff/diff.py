@@ -81,7 +81,7 @@ from checker.tools.diff.coverage import find_unrun, list_changed_parts
 from checker.tools.diff.fairness import find_moved_step
 from checker.tools.diff.fault_model import FaultModel, find_smaller_budgets, find_weaker_faults, format_limit
 from checker.tools.diff.footprint import Footprint
-from checker.tools.diff.larger_systems import LargerSystems, list_series, prove_quickly
+from checker.tools.diff.larger_systems import LargerSystems, list_instances, prove_quickly
 from checker.tools.diff.mixtures import explain_unmixable, with_old_methods
 from checker.tools.diff.newly_needed import newly_needed
 from checker.tools.diff.old_properties import check_old_properties
@@ -233,8 +233,10 @@ class _Comparison:
             return []
         matchers = []
         models = [*larger_models(self.new_model, self.free)][-1:] + declared_models(self.new_model, self.free)
-        for limits in (each for series in list_series(FaultLimits(*self.faults)) for each in series[:2]):
-            constants = tuple((key, n) for key, n in limits.items() if isinstance(key, str))
+        for instance in list_instances(FaultLimits(*self.faults)):
+            constants = tuple((key, n) for key, n in instance.limits.items() if isinstance(key, str))
+            if len(instance.parts) > 1 and not (instance.needs_sample and isinstance(instance.series, tuple)):
+                continue
             models += filter(None, [valid_instance(self.new_model, constants)] if constants else [])
         for model in models:
             try:

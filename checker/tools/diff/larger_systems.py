@@ -1,18 +1,20 @@
 """Looks for regressions that need more members of a sort, or more faults, than the spec's constants allow.
 
-`quorate check` leaves these constants alone, because a spec need not be right with other values. A comparison has the
-old version to say so: a violation counts if, and only if, the old version holds in the same instance.
+A violation counts if, and only if, the old version holds in the same instance. So that is searched only where the new one fails.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Hashable, Sequence
 from contextlib import suppress
 from typing import Any
 
 from attrs import evolve
 
 from checker.checking.engines import is_native_obstacle
+from checker.checking.plan.budgets import FURTHER_PYTHON_STATES, FURTHER_STATES
+from checker.checking.plan.further_instances import Instance, Limits, follow, list_further
 from checker.checking.plan.larger_instances import bounds_among, list_sizes
 from checker.checking.plan.recheck import explain_error
 from checker.checking.plan.simulation import can_simulate
@@ -31,39 +33,32 @@ from checker.result.difference import ComparedProperty, classify_outcome, find_r
 from checker.result.larger import Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.fault_model import format_limit
-from checker.tools.diff.raised_limits import FaultLimits, Limits, with_limits
+from checker.tools.diff.raised_limits import FaultLimits, with_limits
 from checker.tools.diff.searching import Searching
 from checker.tools.diff.written import as_written
-
-MAX_STATES, PYTHON_STATES = 200_000, 5_000
-"""The budget of the new version in each instance, if it can be compiled and if not. The old one gets twice that."""
 
 PROOF_S = 3.0
 """The time for a proof. It only saves searches, so the exit code does not depend on it."""
 
 
-def list_series(faults: FaultLimits) -> list[list[Limits]]:
-    """Return series of growing instances: one for each sort, one for the faults, one for both, and one for each parameter."""
-    sizes = list_sizes(faults.new.code.model)
-    series: list[list[Limits]] = [
-        [{name: n} for n in range(size + 1, faults.clamp(name, size + 2) + 1)] for name, size in sizes.items()
-    ]
+def list_instances(faults: FaultLimits) -> list[Instance]:
+    """Return the plan's instances for the faults, the sorts and the parameters that both versions have."""
+    model, before = faults.new.code.model, constants_of(faults.old.code.model)
+    sizes = {
+        name: range(size + 1, faults.clamp(name, size + 2) + 1) for name, size in list_sizes(model).items()
+    }
     exact = {limit: faults.clamp(limit, max(value, faults.number)) for limit, value in faults.near.items()}
     steps = faults.near, exact, faults.far
-    series.append([limits for index, limits in enumerate(steps) if limits and limits not in steps[:index]])
-    first = [each[0] for each in series if each]
-    if len(first) > 1:
-        series.append([{limit: value for limits in first for limit, value in limits.items()}])
-    model, before = faults.new.code.model, constants_of(faults.old.code.model)
     known = {*sizes, *faults.new.limits, *faults.base, *FAULTS, *SAMPLE_CONSTANTS.values(), SMALLEST_INT}
-    shared = [
-        name
-        for name, value in constants_of(model).items()
-        if type(value) is int and before.get(name) == value
-    ]
-    for name in sorted({*shared} - known - bounds_among(model, shared).keys()):  # `check` raises the bounds
-        series.append([{name: n} for n in [before[name] + 1] if faults.clamp(name, n) == n])
-    return series
+    values = {name: value for name, value in constants_of(model).items() if type(value) is int}
+    shared = [name for name in values if before.get(faults.old_names.get(name, name)) == values[name]]
+    numbers = {
+        name: [n for n in [values[name] + 1] if faults.clamp(name, n) == n]
+        for name in sorted(
+            {*shared} - known - bounds_among(model, shared).keys()
+        )  # `check` raises the bounds
+    }
+    return list_further([x for index, x in enumerate(steps) if x and x not in steps[:index]], sizes, numbers)
 
 
 def prove_quickly(new: Declaration, searching: Searching) -> tuple[str, ...]:
@@ -112,21 +107,17 @@ class LargerSystems:
     def run(self, proved: Sequence[str]) -> None:
         """Try each instance until there is a regression. The `proved` properties hold for any size."""
         sizes = list_sizes(self._new)
-        for series in list_series(self._faults):
-            names = [*self._holding]
-            before = size = max(1, self._first.states.distinct if self._first.states else MAX_STATES)
-            for limits in series:
-                if self.lost or self._searching.is_over():
-                    return
-                has_faults = not limits.keys().isdisjoint(self._faults.base)
-                if [*limits] == ["crashes"] and self._covers_any_crashes(names):
-                    break
-                names = [name for name in names if name not in proved or not limits.keys() <= sizes.keys()]
-                # Even an unfinished search finds a shallow bug, so one that may be a few times too large is tried.
-                is_affordable = size < MAX_STATES / 2 and size * size / before < 4 * MAX_STATES
-                is_sampled = not has_faults or limits is series[-1]  # more faults include fewer
-                attempt = self._try(limits, names, search=is_affordable, sample=is_sampled)
-                before, size = size, (attempt and attempt.outcome == "holds" and attempt.states) or MAX_STATES
+        holding = defaultdict[Hashable, list[str]](lambda: [*self._holding])  # what is left in each series
+        first_states = max(1, self._first.states.distinct if self._first.states else FURTHER_STATES)
+        for instance in follow(list_instances(self._faults), first_states):
+            limits, names = instance.limits, holding[instance.series]
+            if self.lost or self._searching.is_over():
+                return
+            if [*limits] == ["crashes"] and self._covers_any_crashes(names):
+                continue
+            names[:] = [name for name in names if name not in proved or not limits.keys() <= sizes.keys()]
+            attempt = self._try(limits, names, search=instance.is_affordable, sample=instance.needs_sample)
+            instance.states = attempt.states if attempt and attempt.outcome == "holds" else None
 
     def _covers_any_crashes(self, names: Collection[str]) -> bool:
         """True if a search on an unbounded network has. Deadlocks, which it leaves out, rarely need a second crash."""
@@ -169,6 +160,8 @@ class LargerSystems:
     def _instantiate(self, model: Model[Any], limits: Limits) -> Model[Any] | None:
         """Return a version with those of the limits that it has, or None if it rejects them."""
         faults = self._faults.old if model is self._old else self._faults.new
+        if model is self._old:
+            limits = {self._faults.old_names.get(key, key): value for key, value in limits.items()}
         known = {*constants_of(model), *faults.limits, *(FAULTS if faults.code.has_processes else ())}
         with suppress(QuorateError, ValueError):  # the class may validate its own constants
             instance = with_limits(model, {key: value for key, value in limits.items() if key in known})
@@ -177,7 +170,10 @@ class LargerSystems:
         return None
 
     def _check(self, model: Model[Any], names: Sequence[str], factor: int = 1) -> Result:
-        budgets: dict[str, Any] = {"max_states": factor * MAX_STATES, "python_states": factor * PYTHON_STATES}
+        budgets: dict[str, Any] = {
+            "max_states": factor * FURTHER_STATES,
+            "python_states": factor * FURTHER_PYTHON_STATES,
+        }
         known = names_of(self._searching.declare(model))
         return self._searching.check(model, properties=[x for x in names if x in known], **budgets)
 
@@ -210,6 +206,7 @@ class LargerSystems:
         """Record the violations that the old version does not have. Remove the others from `names`."""
         # A sample has raised the bounds as far as its trace needs.
         raised = find_raised(result.constants, constants_of(self._new))
+        raised = {self._faults.old_names.get(name, name): value for name, value in raised.items()}
         old = evolve(old, **{name: value for name, value in raised.items() if name in constants_of(old)})  # type: ignore[misc]
         shared = []
         for prop in (prop for prop in result.violated if prop.kind != "sometimes" or not result.refuted):

@@ -18,6 +18,7 @@ from checker.lang.model import Model, constants_of, initial
 from checker.lang.plain import is_guessed
 from checker.lang.types import IntType
 from checker.result.diagnostics import WarningCode
+from checker.tools.diff.compared_constants import pair_constants
 from checker.tools.diff.fault_model import FaultModel, find_unmarked_budgets
 from checker.tools.diff.rewriting import Draft, derived, with_environment
 from checker.tools.diff.step_code import ITEM, Path
@@ -41,6 +42,7 @@ class FaultLimits:
 
     def __init__(self, old: FaultModel, new: FaultModel, codes: Collection[object] = ()) -> None:
         self.old, self.new = old, new
+        self.old_names = pair_constants(old.code.model, new.code.model)
         added, removed = new.code.numbers - old.code.numbers, old.code.numbers - new.code.numbers
         is_late = WarningCode.CLOCK_HORIZON in codes or WarningCode.NO_EXPIRY in codes
         self.number = max(new.code.numbers if is_late else added, default=0)

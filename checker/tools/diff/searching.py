@@ -180,7 +180,9 @@ class Searching:
             seconds = min(seconds or inf, max(0.01, self.detail_until - time.monotonic()))
         watchdog = Watchdog(self.left(), self.request.stopped, [self.request.progress])
         checking = CheckOptions(
-            budget=Budget(max_states, max_depth, seconds, whole_levels=True, python_states=python_states),
+            budget=Budget(
+                max_states, max_depth, seconds, whole_levels=bool(max_states), python_states=python_states
+            ),
             workers=None if options.get("engine") == "python" else self.request.workers,
             progress=self.progress(max_states, python_states),
             stopped=watchdog,
@@ -189,7 +191,7 @@ class Searching:
             **options,
         )
         result = watchdog.run(lambda: check_with_recheck(model, checking, larger_bounds))
-        if result.engine == "tables" and not self.obstacle:
+        if result.engine == "tables" and not (self.obstacle or result.cluster):
             notes = (note for note in result.notes if note.code is NoteCode.COROUTINES_RUN)
             self._switch_engine(next(notes, RUN))
         self.engine = result.engine

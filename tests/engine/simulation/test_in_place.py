@@ -1,10 +1,12 @@
 """Node classes run in place: which deep mistakes that finds, and that it follows every part of a model."""
 
 from dataclasses import dataclass
+from random import Random
 
 import pytest
 from quorate import (
     BaseNode,
+    Constant,
     NodeId,
     System,
     SystemState,
@@ -20,7 +22,10 @@ from quorate import (
 from checker.checking.plan.simulation import Simulation
 from checker.engine.search.options import CheckOptions
 from checker.engine.simulation import runs
+from checker.engine.simulation.cluster import COPY, DELIVER, FIRE, Instance, Taken, Violated
+from checker.engine.simulation.shortening import drop_duplicates, repeat
 from checker.frontend.reader import declare_written
+from checker.lang.world import Packet
 from specs.reference import multi_paxos, raft
 
 
@@ -64,13 +69,72 @@ class RaftCountsOldReply(raft.ReferenceRaft, System[CountsOldReply]): ...
 class PaxosCountsOldPromise(multi_paxos.MultiPaxos, System[CountsOldPromise]): ...
 
 
-@pytest.mark.parametrize("cls", [RaftCommitsOwnLength, RaftCountsOldReply, PaxosCountsOldPromise])
+class CountsOldReplyQuietly(raft.Server):
+    """It raises no exception, which would tell the simulator where to look."""
+
+    def count_reply(self, m: raft.AppendReply, follower: NodeId) -> None:
+        index = min(m.match_index, len(self.log))
+        super().count_reply(raft.AppendReply(self.current_term, m.success, index), follower)
+
+
+@frozen
+class RaftCountsOldReplyQuietly(raft.ReferenceRaft, System[CountsOldReplyQuietly]): ...
+
+
+@pytest.mark.parametrize(
+    "cls", [RaftCommitsOwnLength, RaftCountsOldReply, RaftCountsOldReplyQuietly, PaxosCountsOldPromise]
+)
 def test_a_deep_mistake_is_found_and_replayed(cls):
-    """Most seeds miss the old reply, which needs five nodes and three leaders."""
-    results = (simulate(cls(), seed=seed)[1] for seed in (1, 2, 3, 4))
+    results = (simulate(cls(), seed=seed)[1] for seed in (0, 1))
     result = next(each for each in results if each is not None)
     assert result.engine == "python"
     assert len(result.violated[0].trace.steps) < 90
+
+
+@dataclass(frozen=True)
+class Ping: ...
+
+
+class Tallier(BaseNode):
+    pings: int = 0
+
+    def start(self) -> None:
+        self.set_timer("ping")
+
+    @on_timer
+    def ping(self) -> None:
+        self.broadcast(Ping())
+        if self.resends:
+            self.set_timer("ping")
+
+    @on_message
+    def count(self, m: Ping) -> None:
+        self.pings += 1
+
+    resends: Constant[bool] = True
+
+
+@frozen
+class Tally(System[Tallier]):
+    nodes: int = 2
+
+    @always
+    def one_ping_at_most(self, w: SystemState[Tallier]) -> bool:
+        return all(node.pings < 2 for node in w.nodes.values())
+
+
+@pytest.mark.parametrize("resends", [True, False])
+def test_a_retransmission_replaces_a_duplicate_if_the_protocol_has_one(resends):
+    declarations = (declare_written(Tally(resends=resends, duplicating=each)) for each in (True, False))
+    duplicating, real = (Instance(each, each.properties) for each in declarations)
+    start = duplicating.start(Random(0))
+    sender, to = start[0].world.nodes
+    copy = Taken(COPY, (Packet(sender, to, Ping()),), None)
+    with pytest.raises(Violated) as violated:
+        repeat(duplicating, start, [Taken(FIRE, (sender, "ping"), None), copy, copy])
+    trace = drop_duplicates(duplicating, real, violated.value)
+    actions = trace and [step.action for step in trace[1:]]
+    assert actions == ([FIRE, FIRE, DELIVER, DELIVER] if resends else None)
 
 
 @dataclass(frozen=True)
