@@ -256,12 +256,19 @@ def _is_preloaded(file: str, caller: FrameType) -> bool:
     )
 
 
+def _is_bytecode(path: str) -> bool:
+    """With PYTHONPYCACHEPREFIX, Python keeps bytecode in a tree of its own, without folders named `__pycache__`."""
+    prefix = sys.pycache_prefix and os.path.join(os.path.abspath(sys.pycache_prefix), "")
+    is_in_tree = prefix is not None and os.path.abspath(path).startswith(prefix)
+    return bool(BYTECODE.search(os.path.join("__pycache__", os.path.basename(path)) if is_in_tree else path))
+
+
 def _record_open(dependencies: Dependencies, path: Any, flags: int) -> None:
     if isinstance(path, int):
         # importlib writes bytecode through a descriptor; any other descriptor was opened by path, or is a standard stream
         if path == 0:
             dependencies.escapes.add("standard input")
-    elif not BYTECODE.search(os.fsdecode(path)):
+    elif not _is_bytecode(os.fsdecode(path)):
         if flags & (os.O_WRONLY | os.O_RDWR):
             dependencies.volatile.add("open")  # a cached result would skip the write
         if os.path.exists(path) and not os.path.isfile(path) and os.fsdecode(path) != os.devnull:

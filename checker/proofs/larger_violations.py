@@ -59,8 +59,7 @@ def find_larger_violation(
                 result = Simulation(model, names, {}, timed, ()).run(steps)
             elif model is not None and instance.is_affordable:
                 result = search_in_session(model, names, options, session)
-                if result is not None and result.states is not None and not result.stopped:
-                    instance.states = result.states.distinct
+                instance.is_cut = result is None or bool(result.stopped)
             if result is not None and result.violated:
                 return result
     return None

@@ -147,6 +147,9 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
     lists = {
         "fixed": [prop.name for prop in diff.gained],
         "added, and holds": [prop.name for prop in diff.properties if prop.outcome == "added"],
+        "stronger, and holds": [
+            prop.name for prop in diff.properties if prop.new and prop.name in diff.stronger
+        ],
         "still fails": [prop.name for prop in diff.still_failing],
         "proved for any size": diff.proved if diff.exit_code != 1 else (),
     }
@@ -159,12 +162,21 @@ def _list_notes(diff: Difference, *, verbose: bool) -> list[tuple[str, str]]:
             f"with {format_limits(x.constants)}, the new version violates {', '.join(x.both)}, but the old one does not hold there either"
             for x in both
         ]
+        texts += [describe_restriction(name) for name in diff.restricted]
         notes += summarise_bounds(diff.first) if diff.first and not diff.same_steps else ()
         if diff.only_new is not None and not (verbose or diff.gained):
             texts.append(
                 f"the new version can behave differently after {counted(diff.only_new.steps, 'step')}; --verbose shows how"
             )
     return notes + label_notes([*texts, *diff.warnings], verbose=verbose, has_failed=bool(diff.lost))
+
+
+def describe_restriction(action: str) -> str:
+    """Say that an action has lost steps, and when that is a mistake."""
+    return (
+        f"`{action}` has lost steps. If it models the environment, its new guard is an assumption: mark the action "
+        "with fault=True in both versions, and such a change becomes a finding"
+    )
 
 
 def _format_open_points(diff: Difference, width: int) -> Iterator[Line]:
@@ -209,8 +221,6 @@ def describe_recheck(prop: ComparedProperty) -> str:
         "the spec allows no more than": recheck.assumed,
     }
     texts = [f"{text} {format_limits(limits)}" for text, limits in parts.items() if limits]
-    if recheck.restricted:
-        texts.append(f"the fix restricts `{recheck.restricted}`: if that is a fault, mark it with fault=True")
     return "; ".join([*texts, *(f"the limit on `{name}` could not be raised" for name in recheck.fixed)])
 
 
@@ -303,7 +313,9 @@ def _format_one_sided(side: OneSided, diff: Difference, width: int) -> Iterator[
     if side is diff.only_new and side.steps and _begins_counterexample(side.trace, diff):
         yield from wrapped(f"step {side.steps} of the counterexample below", width, 4)
     else:
-        yield from trace_lines(attrs.evolve(side.trace, beside=None, counterparts=()), width)
+        yield from trace_lines(
+            attrs.evolve(side.trace, beside=None, counterparts=(), shows_timers=True), width
+        )
     for text in side.why:
         yield from wrapped(text, width, 4, hang=4)
 
@@ -352,9 +364,12 @@ def render_counterexample(prop: ComparedProperty, diff: Difference, width: int =
 
 
 def _select_violation(prop: ComparedProperty) -> PropertyResult | None:
-    return (
+    result = (
         prop.confirmation.violation if prop.confirmation else prop.new if prop.mixed is None else prop.mixed
     )
+    if result is None or result.trace is None:
+        return result
+    return attrs.evolve(result, trace=attrs.evolve(result.trace, shows_timers=True))
 
 
 def _format_counterexamples(diff: Difference, width: int, *, verbose: bool) -> Iterator[Line]:
@@ -397,6 +412,10 @@ def _format_title(prop: ComparedProperty, diff: Difference, width: int, how: str
         where = f"a mixture, {' and '.join(map(show, nodes))} {'is' if len(nodes) == 1 else 'are'} old"
     elif prop.confirmation is not None:
         where += f" with {format_limits(prop.confirmation.limits)}"
-    is_old = prop.old_on_new is not None and _select_violation(prop) is prop.old_on_new
+    is_old = (
+        prop.old_on_new is not None
+        and prop.new is prop.old_on_new
+        and not (prop.confirmation or prop.mixed is not None)
+    )
     name = f"{prop.name}, as the old version defines it," if is_old else prop.name
     return wrapped(f"{name} fails in {where}{how}:", width, 0, "bold red")

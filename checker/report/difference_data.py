@@ -40,6 +40,8 @@ def difference_data(diff: Difference) -> dict[str, Any]:
             "observed_by": list(diff.observed_by),
             "narrowed": list(diff.narrowed),
             "idle": list(diff.idle),
+            "stronger": list(diff.stronger),
+            "restricted": list(diff.restricted),
             "weakened": list(diff.weakened),
             **({"not_lowered": diff.not_lowered} if diff.not_lowered else {}),
             **({"old_stopped": diff.old_stopped} if diff.old_stopped else {}),

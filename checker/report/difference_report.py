@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from attrs import field, frozen
 
+from checker.frontend.display.show import show
 from checker.lang.errors import counted
 from checker.report import difference
 from checker.report.as_json import dump
@@ -63,6 +64,7 @@ class DifferenceReport(Report):
             searched = [diff for diff in self.differences if diff.safety is not Safety.SAME_PROGRAM]
             warnings = sum(len(diff.warnings) for diff in self.differences)
             tail += ["within bounds"] * any(diff.first is not None and diff.first.limits for diff in searched)
+            tail += [f"{', '.join(diff.restricted)} lost steps" for diff in searched if diff.restricted][:1]
             tail += ["a larger system fails"] * any(each.both for diff in searched for each in diff.attempts)
             tail += [counted(warnings, "warning")] * bool(warnings)
         return ["; ".join(filter(None, (head, *tail))) for head in heads]
@@ -127,6 +129,8 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
         )
         mixed = prop.mixed is not None
         message = "fails while nodes of both versions run" if mixed else difference.describe_verdicts(prop)
+        if level == "error" and diff.constants:
+            message += f"; with {' '.join(f'{name}={show(value)}' for name, value in diff.constants)}"
         yield Finding(
             subject,
             prop.name,
@@ -142,6 +146,9 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
         yield Finding(
             subject, "open", "warning", "inconclusive", point.text, *place(point.at or changed), command
         )
+    for name in diff.restricted:
+        at = place(dict(diff.places).get(name, changed))
+        yield Finding(subject, name, "note", "lost steps", difference.describe_restriction(name), *at)
     if diff.not_lowered:
         text = f"{diff.not_lowered} {difference.NOT_COMPARED}"
         yield Finding(subject, "coroutines-run", "note", "not lowered", text, file, line)

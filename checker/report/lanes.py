@@ -19,6 +19,7 @@ from attrs import evolve, frozen
 
 from checker.frontend.display.changes import changes
 from checker.frontend.display.show import show
+from checker.lang.world import World
 from checker.report.lane_states import format_state, tabulate_states
 from checker.report.story import draw_stories
 from checker.report.trace import Line, format_action, format_changes, line, wrapped
@@ -140,6 +141,12 @@ def _describe(trace: Trace, number: int, *, verbose: bool) -> _Row:
     texts = dict(format_changes(changes(before.visible, step.visible, bookkeeping=False), full=verbose))
     places = {path: each.place for each in step.statements for path in each.paths}
     cells = [(texts[path].replace(own, ""), places.get(path, "")) for path in places | texts if path in texts]
+    if (
+        trace.shows_timers
+        and getattr(step.visible, "__quorate_bookkeeping__", ()) == World.__quorate_bookkeeping__
+    ):
+        timers = format_changes(changes(before.visible.timers, step.visible.timers, "timers"), full=True)
+        cells += [(text.replace(f"[{actor.rpartition('→')[2]}]", "", 1), "") for _, text in timers]
     where, _, values = step.outcome.partition(", with ")
     if where.startswith("now at `") and not cells:  # properties can test a label
         cells.append((where.removeprefix("now "), ""))

@@ -282,6 +282,10 @@ class Difference(InNotebook):
     """True if a budget or an interrupt ended the checks of the properties."""
     idle: tuple[str, ...] = ()
     """Actions that are taken, processes that have an effect, and fields that change, in the old version only."""
+    stronger: tuple[str, ...] = ()
+    """Properties whose new definition implies the old one."""
+    restricted: tuple[str, ...] = ()
+    """Actions that have lost steps. That is a fix if they belong to the protocol, and otherwise a new assumption."""
     not_lowered: str = ""
     """If the coroutines of the versions were run, a sentence that says why."""
     old_stopped: Diagnostic | None = None

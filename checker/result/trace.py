@@ -131,6 +131,8 @@ class Trace(InNotebook):
     decisive: Decisive | None = None
     has_processes: bool = False
     has_chosen_start: bool = False
+    shows_timers: bool = False
+    """True if the timers that a node sets and cancels are drawn among its changes, even in a short report."""
 
     def __str__(self) -> str:
         steps = len(self.steps) - 1

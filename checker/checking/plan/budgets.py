@@ -25,6 +25,9 @@ STEPS_PER_STATE, MIN_STEPS = 20, 10_000
 BRIEF_STEPS = 3_000
 """The budget of the runs that come before anything is compiled. They take about as long as the search in Python."""
 
+FEWER_NODES_STEPS = 500, 4_000
+"""The least and the most that each smaller size gets to show a violation that has been found with more nodes."""
+
 COMPARED_STEPS, MUTANT_STEPS = 10_000, 20_000
 """The budgets for one instance in `diff`, and for one mutant in `mutate`."""
 

@@ -24,7 +24,7 @@ Limits = Mapping[Any, int]
 
 @define(eq=False)
 class Instance:
-    """A step of the plan. The caller sets `states` if its search has finished.
+    """A step of the plan. The caller sets `states` if its search has finished, and `is_cut` if that was too large.
 
     It should be searched if it `is_affordable`. One that `needs_sample` should also be sampled unless a search decides it.
     """
@@ -36,6 +36,7 @@ class Instance:
     """The first steps that it combines, or the earlier steps of its series."""
     is_affordable: bool = True
     states: int | None = None
+    is_cut: bool = False
 
 
 def list_further(
@@ -44,7 +45,7 @@ def list_further(
     """Return the instances in order. `faults` is a series, and `sizes` and `numbers` have one for each constant."""
     values = {**sizes, **numbers}
     series = [
-        [Instance(limits, "faults", limits is faults[-1]) for limits in faults],  # more faults include fewer
+        [Instance(limits, None, limits is faults[-1]) for limits in faults],  # more faults include fewer
         *([Instance({name: n}, name) for n in values[name]] for name in values),
     ]
     for steps in series:
@@ -64,20 +65,21 @@ def _combine(group: Sequence[Instance], needs_sample: bool) -> Instance:
 
 
 def follow(instances: Sequence[Instance], first_states: int | None = None) -> Iterator[Instance]:
-    """Yield the instances, each marked by what is known of the earlier ones. `first_states` is the model's own size."""
+    """Yield the instances, each marked by what is known of the earlier ones.
+
+    `first_states` is the model's own size. Without it nothing is estimated, and a series goes on until a search is cut.
+    """
+    most = budgets.FURTHER_STATES
     for instance in instances:
-        sizes = [each.states or budgets.FURTHER_STATES for each in instance.parts]
-        if not isinstance(instance.series, tuple):
-            *_, before, size = [*[first_states or (sizes or [1])[0]] * 2, *sizes]
+        sizes = [each.states or most for each in instance.parts]
+        if first_states is None:
+            instance.is_affordable = not any(each.is_cut for each in instance.parts)
+        elif not isinstance(instance.series, tuple):
+            *_, before, size = first_states, first_states, *sizes
             # Even an unfinished search finds a shallow bug, so one that may be a few times too large is tried.
-            instance.is_affordable = (
-                size < budgets.FURTHER_STATES / 2 and size**2 / before < 4 * budgets.FURTHER_STATES
-            )
+            instance.is_affordable = size < most / 2 and size**2 / before < 4 * most
         elif instance.needs_sample:
-            instance.is_affordable = (first_states or 1) < budgets.FURTHER_STATES / 2
-        elif (
-            None in (each.states for each in instance.parts)
-            or prod(sizes) / (first_states or 1) > budgets.PAIR_STATES
-        ):
+            instance.is_affordable = first_states < most / 2
+        elif most in sizes or prod(sizes) / first_states > budgets.PAIR_STATES:
             continue
         yield instance

@@ -147,6 +147,8 @@ class _Plan:
     sizes: dict[Larger, int] = attrs.Factory(dict)
     """The number of states of each instance that finished."""
     states: Allowance = attrs.Factory(lambda: Allowance(0))
+    has_searched: bool = False
+    """True if the first search has finished, and nothing has had to replace it."""
     violation: Result | None = None
     """A violation for which smaller bounds are being tried. An interrupt must not lose it."""
 
@@ -183,7 +185,7 @@ class _Plan:
         self._announce_first()
         if not recheck.must_stop() and (result := self.cluster.simulate(then=self._search_all)) is not None:
             return result
-        if not recheck.first.stopped:
+        if self.has_searched:
             if recheck.properties and (violation := self._run(self._walk_all)) is not None:
                 return violation
             self.cluster.try_guessed_bounds()
@@ -207,7 +209,7 @@ class _Plan:
                 if is_replaced and not is_endless
                 else None
             )
-        self.states.left = max(MULTIPLE * recheck.counts.distinct, MIN_STATES)
+        self.has_searched, self.states.left = True, max(MULTIPLE * recheck.counts.distinct, MIN_STATES)
         stages = self._search_declared, self._search_first_round, self._search_further
         return self._run(*stages) if recheck.properties else None
 

@@ -226,6 +226,13 @@ class _NetworkRecheck:
             self._outcome.notes.append(Diagnostic(note.code, prefix + note))
 
     def _record(self, larger: Larger, result: Result) -> None:
+        if (
+            DEADLOCK in self._kinds
+            and self._searches.is_deadlock_free
+            and result.properties
+            and not result.stopped
+        ):
+            result = _add_deadlock_freedom(result)
         assert result.states is not None
         assert result.cluster is not None
         for note in result.notes:
@@ -238,8 +245,6 @@ class _NetworkRecheck:
             self._names = [name for name in self._names if name not in undecided]
         if not result.properties:
             return
-        if DEADLOCK in self._kinds and self._searches.is_deadlock_free and not result.stopped:
-            result = _add_deadlock_freedom(result)
         decided = {prop.name for prop in result.properties}
         bounded = tuple(name for name in self._kinds if name not in decided)
         outcome: Outcome = "not finished" if result.stopped else "holds"

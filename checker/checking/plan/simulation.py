@@ -17,6 +17,7 @@ from typing import Any
 from attrs import define, evolve
 
 from checker.checking.plan.budgets import (
+    FEWER_NODES_STEPS,
     IN_PLACE_SUSPICION,
     IN_PLACE_WEIGHTS,
     NUMBERS_WEIGHT,
@@ -120,9 +121,9 @@ class Simulation:
             if self._meter.due() and self._meter.look(0, sum(each.runs.steps for each in active), 0, 0):
                 break
             if spent < steps * (suspicion if is_suspect else 1):
-                result = self._run_once(
-                    min(active, key=lambda each: each.runs.cost / each.share), is_suspect=is_suspect
-                )
+                finder = min(active, key=lambda each: each.runs.cost / each.share)
+                if (result := self._run_once(finder, is_suspect=is_suspect)) is not None:
+                    return self._reduce_nodes(finder, result)
             elif raising and raising.runs.error:
                 result = self._examine(raising, raising.runs.error)
             else:
@@ -134,6 +135,21 @@ class Simulation:
         ):
             self._warn_of_broken_proof(subject)
         return None
+
+    def _reduce_nodes(self, finder: _Subject, result: Result) -> Result:
+        """Give each smaller size twice the runs that a violation has needed, since its trace is easier to read."""
+        steps = min(max(2 * finder.runs.cost, FEWER_NODES_STEPS[0]), FEWER_NODES_STEPS[1])
+        smaller = (x for x in self._subjects if x.setting.nodes < finder.setting.nodes and x.setting.is_meant)
+        with suppress(SpecError, OutOfBudget):  # the violation stands
+            for each in sorted(smaller, key=lambda each: each.setting.nodes):
+                while (
+                    not (each.is_done or each.setting.numbers or self._meter.over) and each.runs.cost < steps
+                ):
+                    if (other := self._run_once(each, is_suspect=False)) is not None:
+                        if other.refuted == result.refuted:
+                            return other
+                        break
+        return result
 
     def screen_goals(self, steps: int) -> dict[str, int]:
         """Drop each goal as soon as a run misses it. Return how many endings have reached each of the others."""

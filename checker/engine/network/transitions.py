@@ -274,7 +274,12 @@ class ClusterTransitions:
         """
         if not has_standard_environment(self._model):
             return False
-        causes, resting = {Cause.TIMER, Cause.REQUEST, Cause.RESTART}, set()
+        actions = {
+            Cause.TIMER: "timer_fires",
+            Cause.REQUEST: "client_requests",
+            Cause.RESTART: "node_restarts",
+        }
+        causes, resting = {cause for cause, name in actions.items() if name in self._actions}, set[int]()
         for local, events in self._own_events.items():
             if causes.isdisjoint(map(self.find_cause, events)):
                 me, _ = self._nodes.values[self._locals.values[local].node]

@@ -135,7 +135,7 @@ class InPlaceNodes:
         other._pending, other._changed = dict(self._pending), set(self._changed)
         other._inboxes, other._epochs = [each[:] for each in self._inboxes], self._epochs[:]
         other._delivered, other._refused = set(self._delivered), dict(self._refused)
-        other._sent, other.misled, other._is_haunted = [], {}, not self.is_ordered
+        other._sent, other.misled, other._is_haunted = [], {}, True
         other.calls = other.offers = other._spare = 0
         return other
 
@@ -286,7 +286,12 @@ class InPlaceNodes:
             epoch = self._epochs[node]
             if timers != self._timers[node]:
                 self._epochs[node] = self._serial
-            if is_changed and step[0] in (DELIVER, COPY) and step[1].serial < epoch - MIN_AGE:
+            if (
+                is_changed
+                and step[0] in (DELIVER, COPY)
+                and step[1].serial < epoch - MIN_AGE
+                and not self.is_ordered
+            ):
                 self.misled[node, epoch] = self._fork(), step[1]
             if is_changed and self._is_haunted and node not in self._down:
                 self._haunt(node)

@@ -14,6 +14,8 @@ from typing import Any
 from attrs import frozen
 
 from checker.frontend.equivalence.same_code import SameCode
+from checker.lang import source
+from checker.lang.errors import Location
 from checker.tools.diff.conditions import Guard, evaluate_flag, find_effects, find_guards, list_inputs
 from checker.tools.diff.step_code import Routine, StepCode, assigned_value, last_name
 
@@ -28,6 +30,7 @@ class _Assertion:
     """
 
     text: str
+    at: Location
     inputs: list[Any]
     guards: list[Any]
     bypasses: list[Any]
@@ -42,12 +45,12 @@ class _Assertion:
         )
 
 
-def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> list[str]:
-    """Return the source of each old assertion that has no counterpart in the new version."""
+def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> dict[str, Location]:
+    """Return the source and the line of each old assertion that has no counterpart in the new version."""
     caught = {name for _, node in old.nodes for name in _list_caught(node)}
     candidates = list(_find_assertions(new, caught))
     old_loops, new_loops = (sum(isinstance(node, ast.While) for _, node in code.nodes) for code in (old, new))
-    weakened = []
+    weakened: dict[str, Location] = {}
     for assertion in _find_assertions(old, caught):
         for index, candidate in enumerate(candidates):
             if assertion.is_kept_by(candidate, same):
@@ -55,8 +58,8 @@ def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> li
                 break
         else:
             if not (assertion.gives_up and new_loops > old_loops):  # a loop now retries without a limit
-                weakened.append(assertion.text)
-    return list(dict.fromkeys(weakened))
+                weakened.setdefault(assertion.text, assertion.at)
+    return weakened
 
 
 def is_failure(code: StepCode, node: ast.AST) -> bool:
@@ -70,9 +73,9 @@ def is_failure(code: StepCode, node: ast.AST) -> bool:
 def _find_assertions(code: StepCode, caught: set[str]) -> Iterator[_Assertion]:
     for routine, node in code.nodes:
         test: ast.AST | None = None
-        if isinstance(node, ast.Assert) and (code.has_processes or not _narrows_type(node.test)):
+        if isinstance(node, ast.Assert):
             test = node.test
-        elif isinstance(node, ast.Raise) and code.has_processes and _raised_class(node) not in caught:
+        elif isinstance(node, ast.Raise) and _raised_class(node) not in caught:
             test = _find_raise_condition(routine, node)
         else:
             continue
@@ -91,6 +94,7 @@ def _find_assertions(code: StepCode, caught: set[str]) -> Iterator[_Assertion]:
                 handlers = [name for outer in around for name in _list_caught(outer) if name in _CATCH_ALL]
                 yield _Assertion(
                     ast.unparse(node),
+                    source.at_node(routine.function.__code__.co_filename, node),
                     inputs,
                     guards + handlers,
                     bypasses + handlers,
@@ -105,7 +109,8 @@ def _find_call_chains(
     """Extend an assertion by the calls that lead to it, through functions that have no other effect."""
     routine = chain[-1][0]
     calls = [call for call in code.find_calls(routine.name) if call[0] not in dict(chain)]
-    if not calls or not code.has_processes or any(find_effects(code, routine.node.body)):
+    computes = not code.has_processes and source.returns_value(routine.function)
+    if not calls or computes or any(find_effects(code, routine.node.body)):
         yield chain
         return
     for call in calls:
@@ -170,13 +175,3 @@ def _list_caught(node: ast.AST) -> list[str]:
         if isinstance(call := item.context_expr, ast.Call) and last_name(call.func) == "suppress":
             types += call.args
     return [name for root in types for inner in ast.walk(root) if (name := last_name(inner))]
-
-
-def _narrows_type(test: ast.expr) -> bool:
-    """True for an assertion that only informs a type checker."""
-    match test:
-        case ast.Compare(ops=[ast.IsNot()], comparators=[ast.Constant(None)]) | ast.Call(
-            ast.Name("isinstance")
-        ):
-            return True
-    return isinstance(test, ast.UnaryOp) and _narrows_type(test.operand)

@@ -9,13 +9,17 @@ from typing import Any
 
 import attrs
 
+from checker.frontend.display.show import show
 from checker.lang.introspection import is_record_class
 from checker.lang.node_class import BaseNode
-from checker.lang.plain import build, field_names, is_text, python_class
+from checker.lang.plain import build, field_names, is_guessed, is_text, options_of, python_class
 from checker.lang.thawed import class_of
 from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import EnumType, FiniteType, Guess, IntType, RecordType, SortType, UnionType
 from checker.lang.values import Bag, Map, Sort, number_of
+
+MAX_LISTED = 10_000
+"""A range with more integers is compared by its ends."""
 
 Counterparts = Mapping[type[Any], type[Any]]
 """Maps each changed class in the new version's state to the corresponding old class."""
@@ -96,6 +100,36 @@ def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:
     """Return the state fields that have a tighter bound in the new version."""
     before = dict(_bounds(old, ()))
     return list(dict.fromkeys(path[0] for path, bound in _bounds(new, ()) if bound < before.get(path, -inf)))
+
+
+def find_narrowed_parts(old: FiniteType, new: FiniteType) -> list[tuple[str, ...]]:
+    """Return the paths at which a declared type has lost values. A path names a record, and then its field."""
+    before, after = (dict(_list_ranges(each, ())) for each in (old, new))
+
+    def has_lost(path: tuple[str, ...]) -> bool:
+        values, kept = before[path], after[path]
+        return kept < values if isinstance(kept, int | float) else not values <= kept
+
+    return [path[:-1] for path in before if path in after and has_lost(path)]
+
+
+def _list_ranges(type_: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yield the scalars that each place in a type allows, and its limits on size. A union's options share a place."""
+    scalars: set[object] = set()
+    for option in options_of(type_):
+        if isinstance(option, RecordType):
+            scalars.add(name := option.cls.__name__)
+            for field, part in option.fields:
+                yield from _list_ranges(part, (*path, name, field))
+        elif parts := direct_parts(option):
+            yield from ((key, n) for key, n in _bounds(option, path) if len(key) == len(path) + 1)
+            for index, part in enumerate(parts):
+                yield from _list_ranges(part, (*path, str(index)))
+        elif isinstance(option, IntType) and (is_guessed(option) or option.count() > MAX_LISTED):
+            yield from _bounds(option, path)
+        elif not (isinstance(option, SortType) or is_guessed(option)):  # the size of a sort is a constant
+            scalars.update(map(show, option.members()))
+    yield (*path, "values"), scalars
 
 
 def _bounds(type_: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:

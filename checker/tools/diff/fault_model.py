@@ -157,9 +157,9 @@ class FaultModel:
         )
 
     def list_conditions(self, name: str) -> list[Any]:
-        """Return the conditions without which an event has no effect at all."""
+        """Return the conditions without which an action or a process has no effect at all."""
         conditions = []
-        for routine in (event for event in self.events if event.name == name):
+        for routine in [each for each in self.events if each.name == name] or self.code.find_routines(name):
             effects: list[ast.AST] = [*find_effects(self.code, routine.node.body)]
             if not effects:  # it returns a new state
                 effects += [node for node in routine.parents if isinstance(node, ast.Call)][-1:]
@@ -270,8 +270,8 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
         if action.name in events or old.code.has_processes or (action.fault and action.name not in new.roles):
             yield action.name
     for name in events:
-        successor, known = successors.get(name, name), old.list_conditions(name)
-        if successor not in new_events or _lacks_any(known, new.list_conditions(successor), same):
+        successor = successors.get(name, name)
+        if successor not in new_events or has_new_condition(old, new, name, successor, same):
             yield name
     injections = [inputs for _, inputs in new.list_injections()]
     for name, inputs in old.list_injections():
@@ -283,8 +283,10 @@ def find_weaker_faults(old: FaultModel, new: FaultModel, renaming: Renaming, sam
             yield name
 
 
-def _lacks_any(old: list[Any], new: list[Any], same: SameCode) -> bool:
-    return not all(any(same.values(known, item) for known in old) for item in new)
+def has_new_condition(old: FaultModel, new: FaultModel, origin: str, name: str, same: SameCode) -> bool:
+    """True if an action needs a condition that its `origin` in the old version did not."""
+    known = old.list_conditions(origin)
+    return not all(any(same.values(each, item) for each in known) for item in new.list_conditions(name))
 
 
 def list_budgets(declaration: Declaration) -> list[FaultBudget]:

@@ -6,6 +6,7 @@ property has to be checked on the new steps.
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Collection, Iterable, Iterator
 from enum import IntEnum
 from functools import cached_property
@@ -19,14 +20,18 @@ from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.refinement.abstract import abstract_of
 from checker.frontend.declared import Declaration, Property, Refinement, Temporal
 from checker.frontend.equivalence.same_code import SameCode, has_same_source
-from checker.lang.errors import SpecError
+from checker.frontend.methods import Method, calls_in
+from checker.frontend.references import MISSING, free_paths, lookup
+from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
+from checker.lang.temporal import all_of
 from checker.lang.types import RecordType
 from checker.tools.diff.assertions import find_weakened_assertions
 from checker.tools.diff.counterparts import pair_classes, pair_node_classes, translate
 from checker.tools.diff.fairness import fairness_of, pair_actions
 from checker.tools.diff.footprint import Footprint
+from checker.tools.diff.implication import strengthens
 from checker.tools.diff.same_program import implies, same_program
 from checker.tools.diff.step_code import StepCode
 from checker.tools.diff.written import as_written, is_plain, process_roles, role_in
@@ -66,6 +71,8 @@ class PropertyMatcher:
         self.counterparts = pair_classes(old.state, new.state)
         self._as_text = SameCode(pair_node_classes(self.counterparts))
         self.strict = SameCode()
+        self.stronger: set[str] = set()
+        """The properties that have matched because their new definition implies the old one."""
         self.renaming = pair_actions(old, new)
         self.same_constants = self._as_text.values(constants_of(old.model), constants_of(new.model))
 
@@ -84,12 +91,12 @@ class PropertyMatcher:
         return self.has_same_source or same_program(*(code.declaration for code in self.code))
 
     @cached_property
-    def weakened_assertions(self) -> list[str]:
-        """The assertions of the old version that the new one does not make."""
+    def weakened_assertions(self) -> dict[str, Location]:
+        """The assertions of the old version that the new one does not make, by their source."""
         old, new = self.code
         weakened = find_weakened_assertions(old, new, self._as_text)
         if not weakened or self.has_same_source:
-            return []
+            return {}
         return min(weakened, find_weakened_assertions(old, new.with_names_of(old), self._as_text), key=len)
 
     @property
@@ -114,7 +121,52 @@ class PropertyMatcher:
             return Match.REWORDED
         if role in (None, "at_end") and not self.same_end():
             return Match.REWORDED
-        return Match.SAME if role is None else self._match_method(method_name(old))
+        match = Match.SAME if role is None else self.match_method(method_name(old))
+        if match is Match.REWORDED and not isinstance(old, Refinement) and self._is_stronger(old):
+            self.stronger.add(name)
+            return Match.SAME
+        return match
+
+    def _is_stronger(self, prop: Property | Temporal) -> bool:
+        """True if the new definition implies the old one by its form, and all that the old one reads is unchanged."""
+        old, new = reads = Footprint(self.old, prop.name), Footprint(self.new, prop.name)
+        if any(each.incomplete or each.hidden_inputs or not each.methods for each in reads):
+            return False
+        before, after = old.methods[0], new.methods[0]
+        if not (isinstance(before.node, ast.FunctionDef) and isinstance(after.node, ast.FunctionDef)):
+            return False
+        calls = {ast.dump(node): target for node, target in calls_in(type(self.new.model), after)}
+
+        def calls_old(node: ast.AST) -> bool:
+            target = calls.get(ast.dump(node))
+            return target is not None and self._as_text.values(before.function, target.function)
+
+        def list_inputs(footprint: Footprint, method: Method) -> dict[Any, Any]:
+            function, (helpers, *tables) = method.function, self._list_reads(footprint, [prop.name])
+            return {
+                **{(index, key): value for index, table in enumerate(tables) for key, value in table.items()},
+                **{name: [each for other, each in helpers if other == name] for name, _ in helpers},
+                **{("global", path[0]): lookup(function, path[0]) for path in free_paths(function)},
+            }
+
+        needed, given = list_inputs(old, before), list_inputs(new, after)
+        for target in [target for node, target in calls_in(type(self.new.model), after) if calls_old(node)][
+            :1
+        ]:
+            given = list_inputs(new, target) | given
+        is_plain_syntax = all(
+            lookup(each.function, name) in (MISSING, meaning)
+            and name not in each.function.__code__.co_varnames
+            for each in (before, after)
+            for name, meaning in (("all", all), ("any", any), ("all_of", all_of))
+        )
+        return (
+            is_plain_syntax
+            and sum(method.name == prop.name for method in old.methods) == 1
+            and all(key in given and self._as_text.values(value, given[key]) for key, value in needed.items())
+            and self._match_context(old, new) is Match.SAME
+            and strengthens(before.node, after.node, calls_old, is_temporal=isinstance(prop, Temporal))
+        )
 
     def same_end(self) -> bool:
         """True if both versions have the same processes that must end."""
@@ -155,7 +207,7 @@ class PropertyMatcher:
         names = {prop.name for prop in old}
         if names != {prop.name for prop in new}:
             return Match.REWORDED
-        return max(map(self._match_method, names), default=Match.SAME)
+        return max(map(self.match_method, names), default=Match.SAME)
 
     def _same_signature(self, old: Any, new: Any) -> bool:
         """Compare the kind of a property, the ranges of its parameters, and its abstract model."""
@@ -174,13 +226,18 @@ class PropertyMatcher:
                     return False  # the search of that version reports it
         return False
 
-    def _match_method(self, name: str) -> Match:
+    def match_method(self, name: str) -> Match:
+        """Compare a method of the model, with all that it reads."""
         old, new = Footprint(self.old, name), Footprint(self.new, name)
         if not (
             self._as_text.values(self._list_reads(old), self._list_reads(new))
             or self.same.values(*(self._list_reads(each, self.same.helpers) for each in (old, new)))
         ):
             return Match.REWORDED
+        return self._match_context(old, new)
+
+    def _match_context(self, old: Footprint, new: Footprint) -> Match:
+        """Compare what two definitions depend on apart from the names in them."""
         if is_plain(self.old) and not old.attributes.isdisjoint(self._changed_fixed_fields):
             return Match.REWORDED
         models = type(self.old.model), type(self.new.model)

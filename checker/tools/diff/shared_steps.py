@@ -5,7 +5,8 @@ This explains a verdict and decides none, so a small budget is enough.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections import defaultdict
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -16,6 +17,7 @@ from checker.engine.search.budget import Budget, Meter, ProgressSink, label_prog
 from checker.engine.why.explain import explain_disabled
 from checker.frontend.declared import Declaration
 from checker.frontend.display.changes import changes, describe_changes
+from checker.frontend.display.show import show
 from checker.lang.errors import SpecError
 from checker.result.difference import OneSided
 from checker.result.trace import Step, Trace
@@ -84,6 +86,29 @@ class SharedSteps:
                 trace = trace_of(own.declaration, moves, "behaviour")
                 sides[index] = self._explain(trace, other.declaration, f"the {title} version")
         return sides[0], sides[1], caveat
+
+    def list_restricted(self, origins: Mapping[str, str]) -> list[str]:
+        """Return the actions that are disabled in a shared state in which their `origins` in the old version are not.
+
+        Only as many states are considered as `compare` expands.
+        """
+        view, enabled = view_of(self.fields, self._select), []
+        for graph in (self.old, self.new):
+            names, calls = graph.system.action_names, defaultdict[Any, set[tuple[str, str]]](set)
+            with suppress(TooLarge, SpecError):
+                for state in graph.states():
+                    moves = [move for move in graph.moves(state) if move.state != state]
+                    calls[view(state)] |= {(names[move.action or 0], show(move.arguments)) for move in moves}
+            enabled.append(calls)
+        before, after = enabled
+        renamed = {origin: name for name, origin in origins.items()}
+        lost = {
+            renamed[origin]
+            for state in after.keys() & before.keys()
+            for origin, arguments in before[state]
+            if origin in renamed and (renamed[origin], arguments) not in after[state]
+        }
+        return [name for name in origins if name in lost]
 
     def follow(self, trace: Trace) -> OneSided | None:
         """Cut a trace of the new version after the first change that the old version cannot make there."""

@@ -26,6 +26,7 @@ from pathlib import Path
 from types import FrameType, FunctionType, ModuleType
 from typing import Any
 
+from checker.frontend.bytecode import names_in
 from checker.frontend.classes import functions_in
 from checker.frontend.owners import (
     Owner,
@@ -222,7 +223,8 @@ def list_functions(cls: type[Any]) -> list[FunctionType]:
     version, spec = _find_version(cls), sys.modules.get(cls.__module__)
     modules = (spec, *(version.modules.values() if version else ()))
     functions = _find_functions(tuple(each for each in modules if owner_of_module(each) is Owner.USER))
-    return [each for each in functions if not _is_test(each, spec)]
+    used = {name for each in functions for name in names_in(each.__code__)}
+    return [each for each in functions if each.__name__ in used or not _is_test(each, spec)]
 
 
 @lru_cache(maxsize=2)  # one entry for each version, because this scans the whole heap

@@ -154,7 +154,11 @@ class _Nodes:
             self.player.lose(sent)
         elif self.player.deliver(sent, copy=keep):
             self._observe(sent.to)
-            if before != self.player.locals[sent.to] and message.serial < epoch - MIN_AGE:
+            if (
+                before != self.player.locals[sent.to]
+                and message.serial < epoch - MIN_AGE
+                and not self.is_ordered
+            ):
                 self.misled[sent.to, epoch] = self._fork(), message
             if (
                 sent.to == self._fragile
