@@ -99,7 +99,7 @@ def run_check(
         obstacles[:] = declaration.tabulation.obstacles if declaration.tabulation else ()
         if lowering_of(declaration.model) is None or needs_native:
             return check(declaration, start_meter, number)
-        may_tabulate = prefers_tables and _loses_nothing(declaration, options)
+        may_tabulate = prefers_tables and loses_nothing(declaration, options)
         try:
             if may_tabulate and number == 1 and not cap_level.get():
                 _require_compilable(declaration)  # each further restart would cost more than finding out now
@@ -163,7 +163,7 @@ def _require_compilable(declaration: Declaration) -> None:
     compile_model(declaration.without_lemmas())
 
 
-def _loses_nothing(declaration: Declaration, options: CheckOptions) -> bool:
+def loses_nothing(declaration: Declaration, options: CheckOptions) -> bool:
     """True if running the coroutines checks as much as the slow search of the lowered actions would."""
     has_claims = declaration.temporal or declaration.refinements or options.lemmas
     return not has_claims and not service_types(declaration, CLOCK)

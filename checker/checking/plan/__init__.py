@@ -3,6 +3,7 @@
 - `larger_bounds` has the order of the stages, and `budgets` what each may spend.
 - `first_search` keeps the bounded search of a cluster finite, and `smaller_instances` stands in for one that is too large.
 - `larger_instances` and `lifted_bounds` say which constants may be raised, and how far.
+- `small_searches` spares a small instance its compilation.
 - `further_instances` continues the plan for `diff` and `prove`, beyond what a spec claims.
 - `simulation`, `network_recheck` and `wide_walks` are stages. `diff`, `mutate` and `prove` use them too.
 - `recheck` collects their outcomes, and `background` starts a stage early, on another core.

@@ -156,6 +156,11 @@ class Background:
         for job in [each for each in self._jobs if each.stage is stage and each.arguments != but]:
             self._end(job)
 
+    def drop(self, stage: Callable[..., object], *arguments: Any) -> None:
+        """Forget one call that has turned out to be needless."""
+        while (job := self._find(stage, arguments)) is not None:
+            self._end(job)
+
     def _find(self, stage: Callable[..., object], arguments: tuple[Any, ...]) -> _Job | None:
         return next((job for job in self._jobs if (job.stage, job.arguments) == (stage, arguments)), None)
 

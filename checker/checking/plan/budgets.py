@@ -73,6 +73,9 @@ PROPORTIONAL_STATES = 20_000
 COMPILATION_STATES = 40_000
 """The least that an instance costs if it is large enough to be compiled."""
 
+UNCOMPILED_STATES = 25_000
+"""An instance with processes is compiled only if running its coroutines gives more states. That takes about as long."""
+
 ROUNDS = 4
 """Maximum amount by which a search raises a bound."""
 
@@ -81,7 +84,7 @@ ROUNDS = 4
 FURTHER_STATES, FURTHER_PYTHON_STATES = 200_000, 5_000
 """The budget of each, if it can be compiled and if not. The old version in a comparison gets twice that."""
 
-MAX_PAIRS, PAIR_STATES = 6, 20_000
+MAX_PAIRS, PAIR_STATES = 6, 5_000
 """Maximum number of pairs of raised constants that are tried, and the estimated size above which a pair is left out."""
 
 PROOF_STATES, PROOF_PYTHON_STATES = 100_000, 2_000

@@ -38,6 +38,11 @@ class Instance:
     states: int | None = None
     is_cut: bool = False
 
+    @property
+    def is_pair(self) -> bool:
+        """True for a combination that is only tried if it is small."""
+        return isinstance(self.series, tuple) and not self.needs_sample
+
 
 def list_further(
     faults: Sequence[Limits], sizes: Mapping[str, Sequence[int]], numbers: Mapping[str, Sequence[int]]
@@ -78,7 +83,7 @@ def follow(instances: Sequence[Instance], first_states: int | None = None) -> It
             *_, before, size = first_states, first_states, *sizes
             # Even an unfinished search finds a shallow bug, so one that may be a few times too large is tried.
             instance.is_affordable = size < most / 2 and size**2 / before < 4 * most
-        elif instance.needs_sample:
+        elif not instance.is_pair:
             instance.is_affordable = first_states < most / 2
         elif most in sizes or prod(sizes) / first_states > budgets.PAIR_STATES:
             continue

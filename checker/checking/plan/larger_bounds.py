@@ -38,6 +38,7 @@ from checker.checking.plan.budgets import (
     PROPORTION,
     PROPORTIONAL_STATES,
     ROUNDS,
+    UNCOMPILED_STATES,
     WALK_MARGIN,
 )
 from checker.checking.plan.cluster_stages import ClusterStages, simulate_briefly
@@ -51,6 +52,7 @@ from checker.checking.plan.larger_instances import (
     list_conditions,
     list_declared,
     list_free,
+    raise_bounds,
     valid_instance,
     without_in_flight,
 )
@@ -63,12 +65,15 @@ from checker.checking.plan.recheck import (
     list_reached,
 )
 from checker.checking.plan.simulation import SIMULATED
+from checker.checking.plan.small_searches import search_uncompiled
 from checker.checking.plan.smaller_instances import check_smaller, warn_of_growth
 from checker.checking.plan.wide_walks import walk_widely
+from checker.engine.declare import declare
 from checker.engine.search.options import CheckOptions
 from checker.engine.search.stopwatch import timed
 from checker.engine.search.system import OutOfBudget
 from checker.engine.simulation.in_place import can_run_in_place
+from checker.frontend.reader import has_processes
 from checker.lang.errors import CallError, SpecError, counted
 from checker.lang.goals import Goal
 from checker.lang.model import Model
@@ -377,7 +382,8 @@ class _Plan:
             return None
         arguments = self._plan_search(larger, limit or self.states.left, estimate)
         try:
-            if (result := self.background.take(_search_instance, *arguments)) is None:
+            result = self._search_uncompiled(larger, arguments[1], estimate)
+            if result is None and (result := self.background.take(_search_instance, *arguments)) is None:
                 return None
         except (SpecError, CallError) as error:
             is_mistake = larger in self.declared or error.problem.code in MISTAKES
@@ -417,6 +423,15 @@ class _Plan:
             limit,
             max(MULTIPLE * base, proportional, MIN_PYTHON_STATES),
             self._is_large(estimate),
+        )
+
+    def _search_uncompiled(self, larger: Larger, names: list[str], estimate: float) -> Result | None:
+        recheck = self.recheck
+        model = raise_bounds(recheck.model, larger)
+        if model is None or not has_processes(model) or estimate > UNCOMPILED_STATES:
+            return None
+        return search_uncompiled(
+            model, declare(recheck.model), recheck.first, recheck.options_for(names, larger)
         )
 
     def _is_large(self, estimate: float) -> bool:

@@ -49,6 +49,9 @@ EAGER_RUNS = 0.25
 MAX_OFFERS = 6
 """How many old messages a node is offered at once."""
 
+CRASH_IN_STEP, CRASHES_IN_STEP = "node_crashes_while_sending", 0.1
+"""The standard action that needs a whole state, which is slow, and how often it is tried in comparison with a spec's own."""
+
 SPARE_REQUESTS = 2
 """How many of its requests a haunted run leaves to its forks, unless it has few."""
 
@@ -234,7 +237,8 @@ class InPlaceNodes:
 
     def take_other_step(self, random: Random) -> None:
         """See `Nodes`. Only the model can take such a step, on a whole state."""
-        if not self._instance.others:
+        others = [action.name for action in self._instance.others]
+        if not others or (others == [CRASH_IN_STEP] and random.random() >= CRASHES_IN_STEP):
             return
         self.check()
         before = self._first._replace(world=self._build_world(is_whole=True))

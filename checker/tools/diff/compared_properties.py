@@ -18,7 +18,7 @@ from checker.lang.errors import CallError
 from checker.lang.goals import list_goals
 from checker.lang.model import constants_of
 from checker.result.cluster import measure_cluster
-from checker.result.diagnostics import WarningCode
+from checker.result.diagnostics import StopReason, WarningCode
 from checker.result.difference import (
     LOSSES,
     ComparedProperty,
@@ -80,7 +80,7 @@ def compare_properties(pair: VersionPair, new: Result) -> tuple[tuple[ComparedPr
         old_budget = max(VIOLATED_STATES, 2 * searched)
     with searching.phase("old version"):
         old = new
-        if new.violated or pair.old_model != pair.new_model:
+        if new.violated or not (pair.old_model == pair.new_model or pair.is_unchanged()):
             old = searching.check_each(
                 pair.old_model,
                 pair.select_properties(0),
@@ -120,6 +120,14 @@ def compare_properties(pair: VersionPair, new: Result) -> tuple[tuple[ComparedPr
         _compare(name, before.get(name), results.get(name), untested=name in untested)
         for name in dict.fromkeys((*results, *before))
     ]
+    if (
+        pair.is_unchanged()
+        and new.stop_reason is StopReason.STATE_LIMIT
+        and not (new.violated or searching.request.max_states)
+    ):
+        compared = [
+            attrs.evolve(prop, outcome="kept") for prop in compared
+        ]  # the same program needs no search
     with searching.phase("old definitions"):
         return tuple(_with_old_definitions(pair, compared, budget)), old
 

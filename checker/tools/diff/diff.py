@@ -15,6 +15,7 @@ from functools import partial
 
 import attrs
 
+from checker.checking.plan.budgets import FIRST_STATES, PYTHON_COST
 from checker.engine.reference.watchdog import Watchdog
 from checker.engine.search.budget import Progress
 from checker.engine.search.search import DEADLOCK
@@ -224,6 +225,8 @@ def _search_new(pair: VersionPair) -> Result:
             pair.new_model,
             properties=pair.select_properties(1),
             larger_bounds=False if pair.is_unchanged() else pair.free,
+            max_states=FIRST_STATES if pair.is_unchanged() else None,
+            python_states=FIRST_STATES // PYTHON_COST if pair.is_unchanged() else None,
         )
     if pair.request.on_first_result is not None and not searching.has_announced:
         searching.has_announced = bool(new.violated)

@@ -8,21 +8,24 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Hashable, Sequence
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from attrs import evolve
 
 from checker.checking.engines import is_native_obstacle
+from checker.checking.plan.background import Background
 from checker.checking.plan.budgets import FURTHER_PYTHON_STATES, FURTHER_STATES
 from checker.checking.plan.further_instances import Instance, Limits, follow, list_further
 from checker.checking.plan.larger_instances import bounds_among, list_sizes
-from checker.checking.plan.recheck import explain_error
+from checker.checking.plan.recheck import Check, explain_error
 from checker.checking.plan.simulation import can_simulate
 from checker.checking.selection import names_of
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Declaration
 from checker.frontend.lowering.assembly import FAULTS
 from checker.frontend.lowering.lowered import lowering_of
+from checker.frontend.reader import declare_written
 from checker.lang.bounds import SAMPLE_CONSTANTS, SMALLEST_INT
 from checker.lang.cluster import Cluster
 from checker.lang.errors import QuorateError, SpecError
@@ -34,7 +37,7 @@ from checker.result.larger import Outcome, WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.fault_model import format_limit
 from checker.tools.diff.raised_limits import FaultLimits, with_limits
-from checker.tools.diff.searching import Searching
+from checker.tools.diff.searching import CannotLower, Searching, is_replaced
 from checker.tools.diff.written import as_written
 
 PROOF_S = 3.0
@@ -106,26 +109,75 @@ class LargerSystems:
 
     def run(self, proved: Sequence[str]) -> None:
         """Try each instance until there is a regression. The `proved` properties hold for any size."""
-        sizes = list_sizes(self._new)
-        holding = defaultdict[Hashable, list[str]](lambda: [*self._holding])  # what is left in each series
-        first_states = max(1, self._first.states.distinct if self._first.states else FURTHER_STATES)
-        for instance in follow(list_instances(self._faults), first_states):
-            limits, names = instance.limits, holding[instance.series]
-            if self.lost or self._searching.is_over():
-                return
-            if [*limits] == ["crashes"] and self._covers_any_crashes(names):
-                continue
-            names[:] = [name for name in names if name not in proved or not limits.keys() <= sizes.keys()]
-            attempt = self._try(limits, names, search=instance.is_affordable, sample=instance.needs_sample)
-            instance.states = attempt.states if attempt and attempt.outcome == "holds" else None
+        sizes, instances = list_sizes(self._new), list_instances(self._faults)
+        counts = None if is_replaced(self._first) else self._first.states
+        first_states = max(1, counts.distinct if counts else FURTHER_STATES)
+        shared = defaultdict[Hashable, set[str]](set)  # what both versions violate in each series
+
+        def select(instance: Instance) -> list[str]:
+            excluded = shared[instance.series].union(proved if instance.limits.keys() <= sizes.keys() else ())
+            return [name for name in self._holding if name not in excluded]
+
+        looks_ahead = self._first.engine == "native" and first_states < FURTHER_STATES / 2
+        with Background(self._searching.start_check(self._new)) as self._background:
+            for instance in follow(instances, first_states):
+                limits, names = instance.limits, select(instance)
+                if self.lost or self._searching.is_over():
+                    return
+                if [*limits] == ["crashes"] and self._covers_any_crashes(names):
+                    continue
+                later = (each for each in instances[instances.index(instance) + 1 :] if not each.is_pair)
+                for each in islice(later, looks_ahead):
+                    if not self._background.has_child(self._count_states, each, select(each)):
+                        self._background.start(self._count_states, each, select(each))
+                attempt = self._try(instance, left := names[:])
+                shared[instance.series] |= {*names} - {*left}
+                instance.states = attempt.states if attempt and attempt.outcome == "holds" else None
+                self._background.drop(self._count_states, instance, names)
+
+    def _count_states(self, check: Check, instance: Instance, names: list[str]) -> tuple[Outcome, int] | None:
+        """Search the new version. Return None if that shows anything but a size, and must be repeated for its details."""
+        request = evolve(
+            self._searching.request, progress=check.options.progress, stopped=check.options.stopped
+        )
+        searching, model = (
+            evolve(self._searching, request=request, failures={}),
+            self._instantiate(self._new, instance.limits),
+        )
+        with suppress(QuorateError, CannotLower):
+            if (
+                model is not None
+                and not (result := self._check_new(searching, model, instance, names)).violated
+            ):
+                return (
+                    "not finished" if result.stopped else "holds",
+                    result.states.distinct if result.states else 0,
+                )
+        return None
+
+    def _check_new(
+        self, searching: Searching, model: Model[Any], instance: Instance, names: list[str]
+    ) -> Result:
+        code, is_near = self._faults.new.code, not instance.parts or instance.is_pair
+        may_skip = code.has_processes and is_near and type(model) is type(self._new)
+        small = searching.check_uncompiled(model, names, code.declaration, self._first) if may_skip else None
+        if small is not None:
+            return small
+        return _check(searching, model, names)
 
     def _covers_any_crashes(self, names: Collection[str]) -> bool:
         """True if a search on an unbounded network has. Deadlocks, which it leaves out, rarely need a second crash."""
-        sizes = (each.cluster for each in self._first.larger_bounds if each.cluster and not each.constants)
-        return any(size.crashes is None and {*size.bounded} & {*names} <= {DEADLOCK} for size in sizes)
+        sizes = [
+            self._first.cluster,
+            *(each.cluster for each in self._first.larger_bounds if not each.constants),
+        ]
+        return any(
+            size and size.crashes is None and {*size.bounded} & {*names} <= {DEADLOCK} for size in sizes
+        )
 
-    def _try(self, limits: Limits, names: list[str], *, search: bool, sample: bool) -> WithLarger | None:
+    def _try(self, instance: Instance, names: list[str]) -> WithLarger | None:
         """Check one instance. Remove the properties from `names` that both versions violate in it."""
+        limits = instance.limits
         old, new = self._instantiate(self._old, limits), self._instantiate(self._new, limits)
         if old is not None and new is None and len(limits) == 1:
             self.narrowed += map(format_limit, limits)
@@ -136,12 +188,14 @@ class LargerSystems:
         try:
             # The bounds of a cluster's network may be too tight for more nodes, and the simulator lifts them.
             try:
-                attempt = self._search(old, new, names, attempt) if search else attempt
+                attempt = (
+                    self._search(instance, old, new, names, attempt) if instance.is_affordable else attempt
+                )
             except SpecError as error:
                 if error.problem.code == "action/raises" or not can_simulate(new):
                     raise
             is_open = attempt.outcome != "holds" or can_simulate(new)
-            if sample and is_open and names and not self.lost:
+            if instance.needs_sample and is_open and self._can_sample(names) and not self.lost:
                 attempt = self._sample(old, new, names, attempt)
         except QuorateError as error:
             if self._is_new_error(error, old):
@@ -165,20 +219,22 @@ class LargerSystems:
         known = {*constants_of(model), *faults.limits, *(FAULTS if faults.code.has_processes else ())}
         with suppress(QuorateError, ValueError):  # the class may validate its own constants
             instance = with_limits(model, {key: value for key, value in limits.items() if key in known})
-            self._searching.declare(instance)
+            declare_written(instance)
             return instance
         return None
 
-    def _check(self, model: Model[Any], names: Sequence[str], factor: int = 1) -> Result:
-        budgets: dict[str, Any] = {
-            "max_states": factor * FURTHER_STATES,
-            "python_states": factor * FURTHER_PYTHON_STATES,
-        }
-        known = names_of(self._searching.declare(model))
-        return self._searching.check(model, properties=[x for x in names if x in known], **budgets)
+    def _can_sample(self, names: Sequence[str]) -> bool:
+        """A sample cannot refute a `sometimes`, and the simulator looks for no deadlock."""
+        kinds = ("sometimes", "deadlock") if can_simulate(self._new) else ("sometimes",)
+        return not {prop.name for prop in self._first.properties if prop.kind in kinds}.issuperset(names)
 
-    def _search(self, old: Model[Any], new: Model[Any], names: list[str], attempt: WithLarger) -> WithLarger:
-        while names and (result := self._check(new, names)).violated:
+    def _search(
+        self, instance: Instance, old: Model[Any], new: Model[Any], names: list[str], attempt: WithLarger
+    ) -> WithLarger:
+        call = self._count_states, instance, names
+        if self._background.has_child(*call) and (size := self._background.take(*call)) is not None:
+            return evolve(attempt, outcome=size[0], states=size[1])
+        while names and (result := self._check_new(self._searching, new, instance, names)).violated:
             attempt = self._blame(old, result, names, attempt)
             if attempt.outcome == "violated":
                 return attempt
@@ -236,7 +292,7 @@ class LargerSystems:
         if not goals and name not in names_of(self._searching.declare(old)):
             is_added = hasattr(self._new, name)  # otherwise it is the generated one, that no process fails
             return None if is_added else evolve(held, verdict=Verdict(Evidence.EXHAUSTIVE), evidence="")
-        searched = None if goals else self._check(old, [name], 2)[name]
+        searched = None if goals else _check(self._searching, old, [name], 2)[name]
         if searched is not None and (searched.holds or searched.trace):
             return searched
         if violated.kind == "sometimes":
@@ -254,7 +310,15 @@ class LargerSystems:
         if not isinstance(error, SpecError) or is_native_obstacle(error) or self._searching.is_over():
             return False
         with suppress(QuorateError):
-            if self._check(old, (), 2).stopped:
+            if _check(self._searching, old, (), 2).stopped:
                 self._searching.sample(old, self._holding, {}, self._first)
             return True
         return False
+
+
+def _check(searching: Searching, model: Model[Any], names: Sequence[str], factor: int = 1) -> Result:
+    known, states, python_states = names_of(searching.declare(model)), FURTHER_STATES, FURTHER_PYTHON_STATES
+    properties = [name for name in names if name in known]
+    return searching.check(
+        model, properties=properties, max_states=factor * states, python_states=factor * python_states
+    )

@@ -5,12 +5,14 @@ upgrade safe.
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterator, Sequence
+from functools import partial
 from itertools import combinations
 from typing import Any
 
 import attrs
 from attrs import frozen
 
+from checker.checking.plan.budgets import FIRST_STATES, PYTHON_COST
 from checker.engine.declare import declare
 from checker.engine.symmetry.group import group_of
 from checker.engine.symmetry.named_members import find_named_sorts
@@ -20,6 +22,7 @@ from checker.lang.errors import SpecError
 from checker.lang.hints import type_arguments
 from checker.lang.model import Model, constants_of
 from checker.lang.protocol import N, NodeProtocol
+from checker.result.diagnostics import StopReason
 from checker.result.difference import Mixture, Release
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.mixtures import OLD_NODES, mixed, patched
@@ -168,9 +171,23 @@ class Rolling:
         return mixture
 
     def _check(self, model: Model[Any], depth: int | None = None) -> Result:
-        return self.searching.check(
-            model, properties=[*self.properties], deadlock=False, temporal=False, max_depth=depth
+        """Search a cluster. If that is not over soon, the simulator and the unbounded network come before the rest."""
+        searching, names = self.searching, [*self.properties]
+        check = partial(
+            searching.check, model, properties=names, deadlock=False, temporal=False, max_depth=depth
         )
+        if depth is not None or searching.request.max_states:
+            return check()
+        result = check(max_states=FIRST_STATES, python_states=FIRST_STATES // PYTHON_COST)
+        if result.violated or result.stop_reason is not StopReason.STATE_LIMIT:
+            return result
+        if (sampled := searching.sample(model, names, {}, result)) is not None:
+            return sampled
+        other = searching.check_unbounded(model, names)
+        is_decided = other is not None and (
+            other.violated or (other.holds and len(other.properties) == len(names))
+        )
+        return other if other is not None and is_decided else check()
 
     def _list_node_groups(self) -> list[tuple[Any, ...]]:
         """Return the sets of old nodes to try, smallest first.

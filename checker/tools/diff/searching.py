@@ -11,9 +11,11 @@ from typing import Any, Final, Literal, NoReturn
 from attrs import define, evolve, field, frozen
 
 from checker.checking.engines import TRIAL_STATES
-from checker.checking.plan.budgets import COMPARED_STEPS
+from checker.checking.plan.budgets import COMPARED_STEPS, PYTHON_COST, REACHABLE_STATES
 from checker.checking.plan.larger_instances import list_sizes
+from checker.checking.plan.recheck import Check
 from checker.checking.plan.simulation import Simulation, can_simulate
+from checker.checking.plan.small_searches import search_uncompiled
 from checker.checking.plan.wide_walks import walk_widely
 from checker.checking.selection import names_of
 from checker.checking.whole_check import check_with_recheck
@@ -27,6 +29,7 @@ from checker.frontend.declared import Declaration
 from checker.frontend.display.process_view import format_place
 from checker.frontend.processes import has_blocking_process
 from checker.frontend.reader import has_processes
+from checker.lang.cluster import Cluster
 from checker.lang.errors import Problem, SpecError
 from checker.lang.goals import Goal
 from checker.lang.model import Model, constants_of
@@ -90,7 +93,7 @@ class Searching:
     label: str = ""
     """The name of the current phase, for the progress line."""
     first_states: int | None = None
-    """The state count of the new version's first search, which has no budget and determines those of the others."""
+    """The state count of the new version's first search, which determines the budgets of the others."""
     python_states: int | None = None
     """A lower budget for versions that cannot be compiled, once the searches can only add detail."""
     detail_until: float | None = None
@@ -170,11 +173,16 @@ class Searching:
         options |= {"engine": "asyncio"} if self._runs(model) else {}
         usual, python_states = max_states, python_states or self.python_states
         if self.first_states is not None:
+            python_states = python_states or (None if usual else PHASE_STATES // PYTHON_COST)
             usual = usual or max(PHASE_STATES, PHASE_FACTOR * self.first_states)
             if isinstance(model, Model) and has_blocking_process(type(model)):
                 usual = min(usual, max(BLOCKING_STATES, 2 * self.first_states))
             max_states = self.request.max_states or usual
             python_states = None if self.request.max_states else python_states
+        elif not (
+            max_states or (larger_bounds and isinstance(model, Cluster))
+        ):  # the plan has a budget for a cluster
+            max_states, python_states = REACHABLE_STATES, REACHABLE_STATES // PYTHON_COST
         seconds = self.left()
         if self.detail_until is not None and self.request.max_states is None:
             seconds = min(seconds or inf, max(0.01, self.detail_until - time.monotonic()))
@@ -184,7 +192,7 @@ class Searching:
                 max_states, max_depth, seconds, whole_levels=bool(max_states), python_states=python_states
             ),
             workers=None if options.get("engine") == "python" else self.request.workers,
-            progress=self.progress(max_states, python_states),
+            progress=self.progress(max_states, python_states) if self.first_states else self.progress(),
             stopped=watchdog,
             advice=False,
             skips_trial=large,
@@ -267,6 +275,22 @@ class Searching:
 
         return None if self.is_over() else try_unbounded(model, self._build_options(names, symmetry=symmetry))
 
+    @with_watchdog
+    def check_uncompiled(
+        self, model: Model[Any], names: Sequence[str], own: Declaration, first: Result
+    ) -> Result | None:
+        """Return the result of a small instance with processes, if it passes without being compiled."""
+        is_possible = not (self.obstacle or self.request.max_states)
+        return (
+            search_uncompiled(model, own, first, self._build_options(names, advice=False))
+            if is_possible
+            else None
+        )
+
+    def start_check(self, model: Model[Any]) -> Check:
+        """Return what the stages of the plan need to know."""
+        return Check(model, self._build_options((), workers=self.request.workers), {}, time.monotonic())
+
     def _build_options(self, names: Sequence[str], **options: Any) -> CheckOptions:
         """Return the options of a search that chooses its own effort, within the remaining time."""
         budget, stopped = Budget(timeout_s=self.left()), self.request.stopped
@@ -337,3 +361,8 @@ def list_default_properties(declaration: Declaration) -> list[str]:
     """Return the names of the properties that are checked by default."""
     groups = declaration.properties, declaration.temporal, declaration.refinements
     return [*(prop.name for group in groups for prop in group), DEADLOCK]
+
+
+def is_replaced(result: Result) -> bool:
+    """True if the bounded search of a cluster was out of reach, so that the result counts sets of states."""
+    return result.cluster is not None and result.cluster.in_flight is None

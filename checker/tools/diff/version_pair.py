@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from functools import cached_property
 from typing import Any
 
+from checker.checking.plan.budgets import FIRST_STATES
 from checker.checking.plan.larger_instances import (
     declared_models,
     larger_models,
@@ -38,11 +39,12 @@ from checker.tools.diff.reached_code import reject_late_imports
 from checker.tools.diff.same_property import Match, PropertyMatcher, properties_of
 from checker.tools.diff.searching import (
     Searching,
+    is_replaced,
     list_default_properties,
 )
 from checker.tools.diff.shared_steps import SharedSteps
 from checker.tools.diff.versions import Version
-from checker.tools.diff.written import as_written, python_classes
+from checker.tools.diff.written import as_written, is_plain, python_classes
 
 
 class VersionPair:
@@ -74,8 +76,8 @@ class VersionPair:
         self.matches = (
             self._match_definitions()
         )  # before any search, which may fill caches in the spec's globals
-        is_plain = any(declaration.adapter or declaration.tabulation for declaration in self.declared)
-        self.shared = SharedSteps(*self.declared, searching.is_over, request.progress) if is_plain else None
+        is_adapted = any(declaration.adapter or declaration.tabulation for declaration in self.declared)
+        self.shared = SharedSteps(*self.declared, searching.is_over, request.progress) if is_adapted else None
         if request.rolling and not (is_protocol(old.cls) and is_protocol(new.cls)):
             raise CallError(
                 "call/nothing-to-roll",
@@ -110,10 +112,15 @@ class VersionPair:
             return []
         matchers = []
         models = [*larger_models(self.new_model, self.free)][-1:] + declared_models(self.new_model, self.free)
-        for instance in list_instances(FaultLimits(*self.faults)):
-            constants = tuple((key, n) for key, n in instance.limits.items() if isinstance(key, str))
-            if len(instance.parts) > 1 and not (instance.needs_sample and isinstance(instance.series, tuple)):
-                continue
+        instances = list_instances(FaultLimits(*self.faults))
+        further = [
+            x.limits for x in instances if not x.is_pair and (len(x.parts) < 2 or isinstance(x.series, tuple))
+        ]
+        if is_plain(self.declared[1]) or self.matcher.code[1].has_processes:
+            # Declaring these runs their code, and only their source can be the same. So one instance raises everything.
+            further = [{key: n for limits in further[::-1] for key, n in limits.items()}]
+        for limits in further:
+            constants = tuple((key, n) for key, n in limits.items() if isinstance(key, str))
             models += filter(None, [valid_instance(self.new_model, constants)] if constants else [])
         for model in models:
             try:
@@ -193,4 +200,6 @@ class VersionPair:
 
 def count_states(result: Result) -> int:
     """Return the number of states that a search covered, without symmetry reduction."""
+    if is_replaced(result):
+        return FIRST_STATES
     return 0 if result.states is None else result.states.represented or result.states.distinct

@@ -8,7 +8,7 @@ from attrs import evolve
 from checker.engine.search.budget import Progress
 from checker.report.difference import render
 from checker.report.difference_data import difference_data
-from checker.tools.diff import diff as comparison
+from checker.tools.diff import compared_properties as comparison
 from checker.tools.diff import searching
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions

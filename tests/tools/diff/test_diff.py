@@ -14,7 +14,7 @@ from checker.cli.app import group
 from checker.lang.errors import CallError
 from checker.report.difference_report import DifferenceReport
 from checker.result.difference import Difference, Safety
-from checker.tools.diff import diff
+from checker.tools.diff import compared_properties
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.versions import two_versions
 from tests.tools.diff.comparing import compare_classes
@@ -104,7 +104,7 @@ def test_the_old_version_is_not_searched_as_deep_as_a_walk(tmp_path, monkeypatch
     monkeypatch.setattr(native_search, "search_by_native_code", refuse)
     monkeypatch.setattr(larger_bounds, "MIN_STATES", 0)
     monkeypatch.setattr(larger_bounds, "MULTIPLE", 0)
-    monkeypatch.setattr(diff, "MAX_STATES", 12)
+    monkeypatch.setattr(compared_properties, "MAX_STATES", 12)
     (tmp_path / "old.py").write_text(TICKETS.replace(SERVES, old_guard))
     (tmp_path / "new.py").write_text(TICKETS.replace(SERVES, "if s.served >= s.given and s.given < 5:"))
     old, new = two_versions(str(tmp_path / "old.py"), str(tmp_path / "new.py"))
