@@ -7,11 +7,14 @@ from math import inf
 from typing import Annotated
 
 import pytest
+import quorate
 from attrs import evolve
 from quorate import (
     BaseNode,
     Between,
+    Cluster,
     Durable,
+    Given,
     NodeId,
     SpecError,
     System,
@@ -24,12 +27,14 @@ from quorate import (
     on_request,
     on_timer,
     sometimes,
+    subset_of,
 )
 
 from checker.checking import engines
 from checker.checking.plan import background, budgets, cluster_stages, recheck
 from checker.checking.plan.first_search import estimate_states
 from checker.checking.plan.further_instances import follow, list_further
+from checker.checking.unbounded import check_unbounded
 from checker.engine.search.options import CheckOptions
 from checker.library.constants import instantiate
 from checker.report.larger import describe_coverage, suggest_command
@@ -222,6 +227,20 @@ class Halts(Restless):
         return True
 
 
+@frozen
+class NeverBoots(Restless):
+    nodes: int = 1
+
+    def boots(self, lost: frozenset[Given[NodeId]] = subset_of(Cluster.first_sends)) -> State:
+        return quorate.evolve(super().boots(lost), down=self.every(NodeId))
+
+
+def test_a_node_that_is_down_cannot_restart_in_a_model_without_crashes():
+    options = CheckOptions(properties=["one_winner"], unbounded_network=True)
+    assert check_unbounded(Restless(nodes=1), options).is_deadlock_free
+    assert not check_unbounded(NeverBoots(), options).is_deadlock_free
+
+
 @pytest.mark.usefixtures("out_of_reach")
 def test_an_unbounded_network_has_no_deadlock_if_a_node_can_always_act():
     result = check(Restless(), larger_bounds=["max_in_flight"])
@@ -363,6 +382,14 @@ def test_one_more_fault_comes_first_and_combinations_before_further_steps():
         *({"crashes": 2, "nodes": 3}, {"nodes": 3, "seats": 2}),
         *({"crashes": 9}, {"nodes": 4}),
     ]
+
+
+def test_without_an_estimate_a_series_goes_on_until_a_search_is_cut():
+    searched = []
+    for instance in follow(list_further((), {"nodes": [4, 5, 6, 7]}, {})):
+        searched += [instance.limits["nodes"]] * instance.is_affordable
+        instance.is_cut = instance.limits == {"nodes": 6}
+    assert searched == [4, 5, 6]
 
 
 @pytest.mark.parametrize(

@@ -159,7 +159,9 @@ def test_ci_expects_the_exit_codes_that_a_page_names(tmp_path: Path) -> None:
 
 def test_jobs_run_commands_that_their_page_runs() -> None:
     """No test runs a workflow, so its commands stand in a block of the page that a test runs."""
-    blocks = BLOCK.findall((ROOT / "docs" / "pull-requests.md").read_text())
+    blocks = BLOCK.findall(
+        "".join((ROOT / "docs" / page).read_text() for page in ("changes.md", "projects.md"))
+    )
     tested = {EXIT.sub("", line).strip() for kind, body in blocks if kind == "sh" for line in commands(body)}
     jobs = "\n".join(body for kind, body in blocks if kind == "yaml")
     used = re.findall(r"(?:run|entry): (quorate .*)", jobs)
