@@ -124,7 +124,12 @@ def command(
                 except QuorateError as error:
                     click.echo(render_error(error), err=True, nl=False)
                     reason = GapReason.ERROR if isinstance(error, SpecError) else GapReason.REFUSED
-                    gaps.append(Gap(pair.new, reason, error.problem.what, error.problem.at))
+                    where = (
+                        note for note in error.problem.notes if " -c " in note
+                    )  # the constants that it needs
+                    gaps.append(
+                        Gap(pair.new, reason, ". ".join([error.problem.what, *where]), error.problem.at)
+                    )
                 else:
                     differences += compared
                     gaps += caveats

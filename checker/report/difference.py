@@ -325,7 +325,8 @@ def _format_release_order(diff: Difference, width: int) -> Iterator[Line]:
         return
     if not diff.order:
         yield from wrapped(
-            "no safe order for a rolling upgrade was found: stop all nodes, and start the new version",
+            "each version is safe alone, but no split of the changed methods into two releases is. Try an intermediate "
+            "version, such as one that only raises a quorum, or else stop all nodes and start the new version",
             width, 0, "bold",
         )  # fmt: skip
         return

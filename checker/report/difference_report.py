@@ -65,6 +65,7 @@ class DifferenceReport(Report):
             warnings = sum(len(diff.warnings) for diff in self.differences)
             tail += ["within bounds"] * any(diff.first is not None and diff.first.limits for diff in searched)
             tail += [f"{', '.join(diff.restricted)} lost steps" for diff in searched if diff.restricted][:1]
+            tail += ["also in mixed clusters"] * any(diff.mixture is not None for diff in searched)
             tail += ["a larger system fails"] * any(each.both for diff in searched for each in diff.attempts)
             tail += [counted(warnings, "warning")] * bool(warnings)
         return ["; ".join(filter(None, (head, *tail))) for head in heads]
@@ -130,7 +131,9 @@ def _collect_findings(diff: Difference) -> Iterator[Finding]:
         mixed = prop.mixed is not None
         message = "fails while nodes of both versions run" if mixed else difference.describe_verdicts(prop)
         if level == "error" and diff.constants:
-            message += f"; with {' '.join(f'{name}={show(value)}' for name, value in diff.constants)}"
+            raised = find_raised(diff.constants, dict(diff.old_constants))
+            constants = sorted(diff.constants, key=lambda pair: pair[0] not in raised)
+            message += f"; with {' '.join(f'{name}={show(value)}' for name, value in constants)}"
         yield Finding(
             subject,
             prop.name,

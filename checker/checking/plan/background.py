@@ -18,6 +18,7 @@ from contextvars import Context, ContextVar
 from mmap import mmap
 from typing import TYPE_CHECKING, Any, NoReturn, Self, TypeVar, cast
 
+import psutil
 from attrs import Factory, define, evolve
 
 from checker.checking.plan.recheck import Check, on_passes
@@ -224,7 +225,7 @@ class Background:
             on_passes.set(connection.send)
             interrupts: list[object] = []
             signal.signal(signal.SIGINT, lambda *_: interrupts.append(None))
-            signal.signal(signal.SIGUSR1, lambda *_: sys.exit())
+            signal.signal(signal.SIGUSR1, _exit_child)
             os.nice(NICENESS)
             watchdog.alive.clear()
             watching = watchdog.Watchdog(
@@ -244,11 +245,18 @@ class Background:
             connection.send(outcome)
             connection.recv()  # closing with unread data would reset the connection
         finally:
-            try:
-                if cache := sys.modules.get("checker.engine.native.cache"):
-                    cache.stop_builds()
-            finally:
-                os._exit(0)
+            _exit_child()
+
+
+def _exit_child(*_: object) -> NoReturn:
+    """This raises nothing, because Python ignores an exception in a signal handler that has interrupted a callback."""
+    try:
+        if cache := sys.modules.get("checker.engine.native.cache"):
+            cache.stop_builds()
+        for child in psutil.Process().children(recursive=True):  # a compiler that a search was waiting for
+            child.kill()
+    finally:
+        os._exit(0)
 
 
 def _end_process(pid: int) -> None:

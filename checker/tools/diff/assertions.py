@@ -14,6 +14,7 @@ from typing import Any
 from attrs import frozen
 
 from checker.frontend.equivalence.same_code import SameCode
+from checker.frontend.references import lookup
 from checker.lang import source
 from checker.lang.errors import Location
 from checker.tools.diff.conditions import Guard, evaluate_flag, find_effects, find_guards, list_inputs
@@ -47,11 +48,10 @@ class _Assertion:
 
 def find_weakened_assertions(old: StepCode, new: StepCode, same: SameCode) -> dict[str, Location]:
     """Return the source and the line of each old assertion that has no counterpart in the new version."""
-    caught = {name for _, node in old.nodes for name in _list_caught(node)}
-    candidates = list(_find_assertions(new, caught))
+    candidates = list(_find_assertions(new))
     old_loops, new_loops = (sum(isinstance(node, ast.While) for _, node in code.nodes) for code in (old, new))
     weakened: dict[str, Location] = {}
-    for assertion in _find_assertions(old, caught):
+    for assertion in _find_assertions(old):
         for index, candidate in enumerate(candidates):
             if assertion.is_kept_by(candidate, same):
                 del candidates[index]
@@ -70,15 +70,33 @@ def is_failure(code: StepCode, node: ast.AST) -> bool:
     return caught.isdisjoint({_raised_class(node), *_CATCH_ALL})
 
 
-def _find_assertions(code: StepCode, caught: set[str]) -> Iterator[_Assertion]:
+def _may_be_caught(code: StepCode, routine: Routine, node: ast.Assert | ast.Raise) -> bool:
+    """True if a handler for an exception is around its statement, or around some call that leads there.
+
+    A process may pass the exception on from a handler for everything, so those count as guards instead.
+    """
+    name = "AssertionError" if isinstance(node, ast.Assert) else _raised_class(node)
+    cls = lookup(routine.function, name)
+    classes = {name, *(base.__name__ for base in getattr(cls, "__mro__", ()))}
+    classes = classes - _CATCH_ALL if code.has_processes else classes | {"Exception", "BaseException"}
+    sites: list[tuple[Routine, ast.AST]] = [(routine, node)]
+    for home, site in sites:  # the list grows by the calls of each function
+        around = (
+            outer
+            for outer, child in home.ancestors(site)
+            if _list_caught(outer) and child in vars(outer)["body"]
+        )
+        if any(classes.intersection(_list_caught(outer)) for outer in around):
+            return True
+        sites += [call for call in code.find_calls(home.name) if call not in sites]
+    return False
+
+
+def _find_assertions(code: StepCode) -> Iterator[_Assertion]:
     for routine, node in code.nodes:
-        test: ast.AST | None = None
-        if isinstance(node, ast.Assert):
-            test = node.test
-        elif isinstance(node, ast.Raise) and _raised_class(node) not in caught:
-            test = _find_raise_condition(routine, node)
-        else:
+        if not isinstance(node, ast.Assert | ast.Raise) or _may_be_caught(code, routine, node):
             continue
+        test = node.test if isinstance(node, ast.Assert) else _find_raise_condition(routine, node)
         inputs = ["raise"] if test is None else list_inputs(code, routine, test)
         for chain in _find_call_chains(code, [(routine, node)]):
             guards, bypasses = [], []

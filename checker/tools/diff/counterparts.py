@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
 from enum import Enum
+from itertools import zip_longest
 from math import inf
-from typing import Any
+from typing import Any, TypeVar
 
 import attrs
 
-from checker.frontend.display.show import show
 from checker.lang.introspection import is_record_class
 from checker.lang.node_class import BaseNode
 from checker.lang.plain import build, field_names, is_guessed, is_text, options_of, python_class
@@ -18,8 +18,7 @@ from checker.lang.type_parts import all_parts, direct_parts
 from checker.lang.types import EnumType, FiniteType, Guess, IntType, RecordType, SortType, UnionType
 from checker.lang.values import Bag, Map, Sort, number_of
 
-MAX_LISTED = 10_000
-"""A range with more integers is compared by its ends."""
+T = TypeVar("T")
 
 Counterparts = Mapping[type[Any], type[Any]]
 """Maps each changed class in the new version's state to the corresponding old class."""
@@ -102,34 +101,50 @@ def narrowed_fields(old: RecordType, new: RecordType) -> list[str]:
     return list(dict.fromkeys(path[0] for path, bound in _bounds(new, ()) if bound < before.get(path, -inf)))
 
 
-def find_narrowed_parts(old: FiniteType, new: FiniteType) -> list[tuple[str, ...]]:
-    """Return the paths at which a declared type has lost values. A path names a record, and then its field."""
-    before, after = (dict(_list_ranges(each, ())) for each in (old, new))
-
-    def has_lost(path: tuple[str, ...]) -> bool:
-        values, kept = before[path], after[path]
-        return kept < values if isinstance(kept, int | float) else not values <= kept
-
-    return [path[:-1] for path in before if path in after and has_lost(path)]
+def pair_by_name(old: Mapping[str, T], new: Mapping[str, T]) -> dict[str, tuple[str, T] | None]:
+    """Return the new name and value for each old name. Names that only one version has are paired in order."""
+    added = iter([(name, value) for name, value in new.items() if name not in old])
+    return {name: (name, new[name]) if name in new else next(added, None) for name in old}
 
 
-def _list_ranges(type_: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
-    """Yield the scalars that each place in a type allows, and its limits on size. A union's options share a place."""
-    scalars: set[object] = set()
-    for option in options_of(type_):
-        if isinstance(option, RecordType):
-            scalars.add(name := option.cls.__name__)
-            for field, part in option.fields:
-                yield from _list_ranges(part, (*path, name, field))
-        elif parts := direct_parts(option):
-            yield from ((key, n) for key, n in _bounds(option, path) if len(key) == len(path) + 1)
-            for index, part in enumerate(parts):
-                yield from _list_ranges(part, (*path, str(index)))
-        elif isinstance(option, IntType) and (is_guessed(option) or option.count() > MAX_LISTED):
-            yield from _bounds(option, path)
-        elif not (isinstance(option, SortType) or is_guessed(option)):  # the size of a sort is a constant
-            scalars.update(map(show, option.members()))
-    yield (*path, "values"), scalars
+def find_narrowed_parts(
+    old: FiniteType, new: FiniteType | None, path: tuple[str, ...] = ()
+) -> Iterator[tuple[str, ...]]:
+    """Yield the paths at which a declared type has lost values. A path names a record, and then its field.
+
+    `new` is None if a parameter or a field is gone. Members of an enumeration are counted, since they may be renamed.
+    """
+    if new is None:
+        yield from [path] * (is_guessed(old) or old.count() > 1)
+        return
+    before, after = ({_name_option(each): each for each in options_of(type_)} for type_ in (old, new))
+    for name, match in pair_by_name(before, after).items():
+        option, kept = before[name], match and match[1]
+        if kept is None or type(kept) is not type(option):
+            yield from [path] * (kept is None or not _has_as_many(kept, option))
+        elif isinstance(option, RecordType) and isinstance(kept, RecordType):
+            for field, part in pair_by_name(dict(option.fields), dict(kept.fields)).items():
+                where = (*path, kept.cls.__name__, part[0] if part else field)
+                yield from find_narrowed_parts(dict(option.fields)[field], part and part[1], where)
+        elif isinstance(option, EnumType):
+            yield from [path] * (not _has_as_many(kept, option))
+        else:
+            limits = dict(_bounds(option, ()))
+            yield from (
+                path for key, bound in _bounds(kept, ()) if len(key) == 1 and bound < limits.get(key, -inf)
+            )
+            for inner, other in zip_longest(direct_parts(option), direct_parts(kept)):
+                yield from () if inner is None else find_narrowed_parts(inner, other, path)
+
+
+def _name_option(option: FiniteType) -> str:
+    if isinstance(option, RecordType | EnumType | SortType) and not is_text(option):
+        return option.cls.__name__
+    return type(option).__name__
+
+
+def _has_as_many(new: FiniteType, old: FiniteType) -> bool:
+    return is_guessed(new) or (not is_guessed(old) and new.count() >= old.count())
 
 
 def _bounds(type_: FiniteType, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], float]]:

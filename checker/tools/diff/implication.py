@@ -1,14 +1,16 @@
 """Shows from the source that a new definition of a property implies the old one, as `old and extra` does.
 
 Both bodies become formulas whose atoms are pieces of source. The rules hold for any meaning of the atoms, so the answer is
-sound if equal source has the same meaning in both versions, which the caller must establish. Properties are pure, so a
-local variable may be replaced by its definition. Anything else that is not understood makes the answer False.
+sound if equal source has the same meaning in both versions, which the caller must establish, and if no new conjunct can
+change what an old one sees. Properties cannot change the state, so that leaves their locals, which `_disturbs` examines.
+Anything that is not understood makes the answer False.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Mapping, Sequence
+from collections import Counter, deque
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import deepcopy
 from typing import Any
 
@@ -19,10 +21,22 @@ Scope = Mapping[str, ast.expr]
 
 _TRUE, _FALSE = ("and",), ("or",)
 _DUALS = {"and": "or", "or": "and", "all": "any", "any": "all", "atom": "not", "not": "atom"}
+_MONOTONE = ("always", "eventually", "eventually_always", "leads_to")
+"""Temporal operators that get stronger with their last operand."""
+
+OPERATORS = ("all", "any", "all_of", *_MONOTONE)
+"""The names that must have their usual meaning."""
+
 _VALUES = frozenset(
-    {"len", "sum", "min", "max", "sorted", "set", "list", "tuple", "frozenset", "dict", "all", "any"}
+    {"len", "sum", "min", "max", "abs", "sorted", "set", "list", "tuple", "frozenset", "dict", "all", "any"}
 )
-"""Calls that cannot return an iterator, which a second use would find exhausted."""
+"""Calls that change no argument, and cannot return an iterator."""
+
+_MUTATORS = {
+    name
+    for cls, frozen in ((list, tuple), (set, frozenset), (deque, tuple), (dict, Mapping))
+    for name in {*dir(cls)} - {*dir(frozen)}
+}
 
 
 class _Unknown(Exception):
@@ -36,16 +50,13 @@ def strengthens(
     names = [[each.arg for each in node.args.args] for node in (old, new)]
     bodies = [node.body[ast.get_docstring(node) is not None :] for node in (old, new)]
     shared = 0
-    # Statements that both begin with give the same locals in both, even if they loop.
+    # Statements that both begin with give the same locals in both, or the same result.
     while names[0] == names[1] and all(body[shared + 1 :] for body in bodies):
-        first, second = (body[shared] for body in bodies)
-        if ast.dump(first) != ast.dump(second) or not isinstance(
-            first, ast.Assign | ast.AnnAssign | ast.For | ast.Expr
-        ):
-            break
-        if any(isinstance(node, ast.Return) for node in ast.walk(first)):
+        if ast.dump(bodies[0][shared]) != ast.dump(bodies[1][shared]):
             break
         shared += 1
+    if _disturbs(bodies[0][:shared], bodies[0][shared:], bodies[1][shared:]):
+        return False
     scopes = [{name: ast.Name(f"${index}") for index, name in enumerate(each)} for each in names]
     try:
         before = _Translator(is_temporal).read_block(bodies[0][shared:], scopes[0], _FALSE)
@@ -53,6 +64,47 @@ def strengthens(
         return _implies(translator.read_block(bodies[1][shared:], scopes[1], _FALSE), before)
     except _Unknown:
         return False
+
+
+def _disturbs(prefix: Sequence[ast.stmt], old: Sequence[ast.stmt], new: Sequence[ast.stmt]) -> bool:
+    """True if the rest of the new body may rebind, change or exhaust a local that the old one has."""
+    first, before, after = ([node for each in body for node in ast.walk(each)] for body in (prefix, old, new))
+    if not {*_list_names(first, ast.expr_context)}.isdisjoint(_list_assigned(new)):
+        return True
+    known = {ast.dump(node) for node in before}
+    calls = [node for node in after if isinstance(node, ast.Call) and ast.dump(node) not in known]
+    passed = {getattr(each, "id", "") for call in calls if _may_be_lazy(call) for each in call.args}
+    has_mutator = any(getattr(call.func, "attr", "") in _MUTATORS for call in calls)
+    values = {
+        name: node.value
+        for node in (*first, *after)
+        if isinstance(node, ast.Assign | ast.AnnAssign | ast.NamedExpr)
+        for name in _list_names(ast.walk(node), ast.Store)
+        if node.value is not None and _may_be_lazy(node.value)
+    }
+    further = Counter(_list_names(after, ast.Load)) - Counter(_list_names(before, ast.Load))
+    reread = further.keys() & {*_list_assigned([*prefix, *old])}
+    return any(has_mutator or name in passed or name in values for name in reread)
+
+
+def _list_names(nodes: Iterable[ast.AST], context: type[ast.expr_context]) -> list[str]:
+    return [node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, context)]
+
+
+def _list_assigned(body: Sequence[ast.stmt]) -> list[str]:
+    """Return the locals that some statements bind. The variables of a comprehension are its own."""
+    nodes = [node for each in body for node in ast.walk(each)]
+    inner = {id(x) for node in nodes if isinstance(node, ast.comprehension) for x in ast.walk(node.target)}
+    return _list_names((node for node in nodes if id(node) not in inner), ast.Store)
+
+
+def _may_be_lazy(value: ast.expr) -> bool:
+    """True if a value may be an iterator, or hold one."""
+    if isinstance(value, ast.Call):
+        return ast.unparse(value.func) not in _VALUES
+    is_eager = isinstance(value, ast.ListComp | ast.SetComp | ast.DictComp | ast.Compare)
+    parts = (each for each in ast.iter_child_nodes(value) if isinstance(each, ast.expr))
+    return isinstance(value, ast.GeneratorExp) or (not is_eager and any(map(_may_be_lazy, parts)))
 
 
 def _implies(new: Formula, old: Formula) -> bool:
@@ -91,9 +143,12 @@ class _Translator:
     """Bound variables are named by their depth, so that none is captured and their names do not matter."""
 
     def __init__(
-        self, is_temporal: bool, old: tuple[Callable[[ast.expr], bool], Formula, int] | None = None
+        self,
+        is_temporal: bool,
+        old: tuple[Callable[[ast.expr], bool], Formula, int] | None = None,
+        depth: int = 0,
     ) -> None:
-        self._is_temporal, self._old, self._depth = is_temporal, old, 0
+        self._is_temporal, self._old, self._depth = is_temporal, old, depth
 
     def read_block(self, body: Sequence[ast.stmt], scope: Scope, end: Formula) -> Formula:
         """`end` is the value if no statement returns."""
@@ -106,12 +161,23 @@ class _Translator:
                 ast.Assign([ast.Name(name)], value) | ast.AnnAssign(ast.Name(name), _, ast.expr() as value),
                 *rest,
             ]:
-                is_lazy = isinstance(value, ast.GeneratorExp) or (
-                    isinstance(value, ast.Call) and ast.unparse(value.func) not in _VALUES
-                )
                 is_old = isinstance(value, ast.Call) and self._old is not None and self._old[0](value.func)
-                if not self._depth and (self._is_temporal or is_old or not is_lazy):
-                    return self.read_block(rest, {**scope, name: self._close(value, scope)}, end)
+                closed = self._close(value, scope)
+                if _may_be_lazy(value) and not (
+                    is_old or self._is_temporal
+                ):  # each use would start it afresh
+                    closed = ast.Name(f"<{name} = {ast.unparse(closed)}>")
+                if not self._depth:
+                    return self.read_block(rest, {**scope, name: closed}, end)
+            case [ast.Assign([ast.Tuple(targets)], ast.Tuple(values)), *rest] if len(targets) == len(values):
+                local = {
+                    getattr(x, "id", ""): self._close(value, scope)
+                    for x, value in zip(targets, values, strict=True)
+                }
+                if not (self._depth or "" in local or any(map(_may_be_lazy, values))):
+                    return self.read_block(rest, {**scope, **local}, end)
+            case [ast.Assert(test), *rest]:  # a check that raises does not pass
+                return _join("and", self.read(test, scope), self.read_block(rest, scope, end))
             case [ast.If(test, then, otherwise), *rest]:
                 branches = (self.read_block([*each, *rest], scope, end) for each in (then, otherwise))
                 return _choose(self.read(test, scope), *branches)
@@ -120,7 +186,7 @@ class _Translator:
                     "all", target, domain, scope, lambda x: self.read_block(inner, x, _TRUE)
                 )
                 # After the loop, its variables have values that no other definition can name.
-                after = {x.id: ast.Name(f"?{id(x)}") for x in ast.walk(target) if isinstance(x, ast.Name)}
+                after = {name: ast.Name(f"?{id(target)} {name}") for name in _list_assigned(body[:1])}
                 return _join("and", loop, self.read_block(rest, {**scope, **after}, end))
         raise _Unknown
 
@@ -130,10 +196,16 @@ class _Translator:
                 return _TRUE if value else _FALSE
             case ast.Name(name) if name in scope and not isinstance(scope[name], ast.Name):
                 return self.read(scope[name], {})
-            case ast.BinOp(left, ast.BitAnd(), right) if self._is_temporal:
+            case ast.BinOp(left, ast.BitAnd(), right) if self._is_temporal or isinstance(left, ast.Compare):
                 return _join("and", self.read(left, scope), self.read(right, scope))
             case ast.Call(ast.Name("all_of"), parts, []) if self._is_temporal and "all_of" not in scope:
                 return _join("and", *(self.read(part, scope) for part in parts))
+            case ast.Call(ast.Name(name), [*others, ast.Lambda(parameters, body)], []) if name in _MONOTONE:
+                target = ast.Tuple([ast.Name(each.arg) for each in parameters.args])
+                if self._is_temporal and not parameters.defaults:
+                    inner = _Translator(is_temporal=False, depth=self._depth + 1)
+                    header = ast.Call(ast.Name(name), others, [])
+                    return self._quantify("all", target, header, scope, lambda x: inner.read(body, x))
             case ast.BoolOp(operator, parts) if not self._is_temporal:
                 return _join(type(operator).__name__.lower(), *(self.read(part, scope) for part in parts))
             case ast.UnaryOp(ast.Not(), operand):

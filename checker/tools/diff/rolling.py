@@ -27,7 +27,7 @@ from checker.result.difference import Mixture, Release
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
 from checker.tools.diff.mixtures import OLD_NODES, mixed, patched
 from checker.tools.diff.release_schema import Mixtures, mixtures_of
-from checker.tools.diff.searching import Searching
+from checker.tools.diff.searching import Searching, without_origin
 from checker.tools.diff.upgrades import build_rolling_upgrade, reaches_initial_state
 
 MAX_METHODS = 5
@@ -165,7 +165,7 @@ class Rolling:
                 return Mixture(tuple(self.nodes), _report_unhandled_event(error), upgraded=True)
             return attrs.evolve(mixture, stopped=f"no node was upgraded during a run: {error.problem.what}")
         if result.violated:
-            return Mixture(tuple(self.nodes), result.violated[0], upgraded=True)
+            return Mixture(tuple(self.nodes), without_origin(result.violated[0]), upgraded=True)
         if result.stopped:
             return attrs.evolve(mixture, stopped=f"{result.stopped} while nodes were upgraded during a run")
         return mixture
@@ -218,7 +218,7 @@ class Rolling:
                     raise
                 return Mixture(old_nodes, _report_unhandled_event(error))
             if result.violated:
-                return Mixture(old_nodes, result.violated[0])
+                return Mixture(old_nodes, without_origin(result.violated[0]))
             if result.stopped and depth is None:
                 return Mixture(old_nodes, None, result.stopped)
         return Mixture(tuple(self.nodes[:-1]))

@@ -7,6 +7,7 @@ property has to be checked on the new steps.
 from __future__ import annotations
 
 import ast
+import builtins
 from collections.abc import Collection, Iterable, Iterator
 from enum import IntEnum
 from functools import cached_property
@@ -16,6 +17,7 @@ from typing import Any
 
 import attrs
 
+from checker import lang
 from checker.engine.search.search import DEADLOCK
 from checker.engine.temporal.refinement.abstract import abstract_of
 from checker.frontend.declared import Declaration, Property, Refinement, Temporal
@@ -25,13 +27,12 @@ from checker.frontend.references import MISSING, free_paths, lookup
 from checker.lang.errors import Location, SpecError
 from checker.lang.hints import all_type_arguments
 from checker.lang.model import constants_of
-from checker.lang.temporal import all_of
 from checker.lang.types import RecordType
 from checker.tools.diff.assertions import find_weakened_assertions
 from checker.tools.diff.counterparts import pair_classes, pair_node_classes, translate
 from checker.tools.diff.fairness import fairness_of, pair_actions
 from checker.tools.diff.footprint import Footprint
-from checker.tools.diff.implication import strengthens
+from checker.tools.diff.implication import OPERATORS, strengthens
 from checker.tools.diff.same_program import implies, same_program
 from checker.tools.diff.step_code import StepCode
 from checker.tools.diff.written import as_written, is_plain, process_roles, role_in
@@ -129,12 +130,16 @@ class PropertyMatcher:
 
     def _is_stronger(self, prop: Property | Temporal) -> bool:
         """True if the new definition implies the old one by its form, and all that the old one reads is unchanged."""
-        old, new = reads = Footprint(self.old, prop.name), Footprint(self.new, prop.name)
-        if any(each.incomplete or each.hidden_inputs or not each.methods for each in reads):
+        old, new = Footprint(self.old, prop.name), Footprint(self.new, prop.name)
+        if old.incomplete or not (old.methods and new.methods):
             return False
         before, after = old.methods[0], new.methods[0]
         if not (isinstance(before.node, ast.FunctionDef) and isinstance(after.node, ast.FunctionDef)):
             return False
+        if any(len(node.decorator_list) > 1 for node in (before.node, after.node)) or any(
+            hasattr(each.function, "__wrapped__") for each in (before, after)
+        ):
+            return False  # a decorator of the user's may do anything with the result
         calls = {ast.dump(node): target for node, target in calls_in(type(self.new.model), after)}
 
         def calls_old(node: ast.AST) -> bool:
@@ -155,16 +160,16 @@ class PropertyMatcher:
         ]:
             given = list_inputs(new, target) | given
         is_plain_syntax = all(
-            lookup(each.function, name) in (MISSING, meaning)
+            lookup(each.function, name) in (MISSING, getattr(lang, name, None) or getattr(builtins, name))
             and name not in each.function.__code__.co_varnames
             for each in (before, after)
-            for name, meaning in (("all", all), ("any", any), ("all_of", all_of))
+            for name in OPERATORS
         )
         return (
             is_plain_syntax
             and sum(method.name == prop.name for method in old.methods) == 1
             and all(key in given and self._as_text.values(value, given[key]) for key, value in needed.items())
-            and self._match_context(old, new) is Match.SAME
+            and self._match_context(old, old) is Match.SAME
             and strengthens(before.node, after.node, calls_old, is_temporal=isinstance(prop, Temporal))
         )
 

@@ -366,3 +366,8 @@ def list_default_properties(declaration: Declaration) -> list[str]:
 def is_replaced(result: Result) -> bool:
     """True if the bounded search of a cluster was out of reach, so that the result counts sets of states."""
     return result.cluster is not None and result.cluster.in_flight is None
+
+
+def without_origin(prop: PropertyResult) -> PropertyResult:
+    """Unmark the point of no return in a trace of a generated subclass, whose base is not the correct protocol."""
+    return evolve(prop, trace=prop.trace and evolve(prop.trace, decisive=None))

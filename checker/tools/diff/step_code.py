@@ -10,7 +10,7 @@ import dis
 import inspect
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from enum import Enum
 from functools import cached_property
 from itertools import accumulate
@@ -39,6 +39,7 @@ from checker.lang.introspection import is_record_class
 from checker.lang.model import constants_of
 from checker.lang.plain import field_names
 from checker.lang.values import Sort
+from checker.tools.diff.compared_constants import pair_constants
 from checker.tools.diff.in_place import is_ready_made, lowering_for
 from checker.tools.diff.reached_code import ReachedCode, find_run_code
 from checker.tools.diff.version_modules import list_functions
@@ -84,15 +85,21 @@ class Routine:
             )
         return values
 
-    def with_names_of(self, old: Routine, keywords: Collection[str]) -> Routine:
-        """Return a copy whose renamed variables have their old names. Whichever are paired, it means the same."""
+    def with_names_of(self, old: Routine, keywords: Collection[str], constants: Mapping[str, str]) -> Routine:
+        """Return a copy whose renamed variables and `constants` have their old names. Whichever are paired, it means the same."""
         before, after = (dict.fromkeys(list_stores(each.node)) for each in (old, self))
         taken = {*after, *list_loads(self.node)}
         fixed = {*before, *keywords, *(path[0] for path in free_paths(self.function))}
         added = (name for name in after if name not in fixed)
         gone = (name for name in before if name not in taken)
         names = dict(zip(added, gone, strict=False))
-        return Routine(self.function, rebuild(self.node, rename=lambda name: names.get(name, name)))
+
+        def rename_constant(node: Any) -> Any:
+            if isinstance(node, ast.Attribute):
+                node.attr = constants.get(node.attr, node.attr)
+            return node
+
+        return Routine(self.function, rebuild(self.node, rename_constant, lambda name: names.get(name, name)))
 
 
 class StepCode:
@@ -132,9 +139,11 @@ class StepCode:
         # A wrapper copies `__qualname__`, so the order of the files would decide which of the two is found.
         origins = {routine.function.__code__.co_qualname: routine for routine in old.routines}
         keywords = {str(node.arg) for _, node in self.nodes if isinstance(node, ast.keyword)}
-        renamed = StepCode(self.declaration)
+        renamed, constants = StepCode(self.declaration), pair_constants(old.model, self.model)
+        if constants:
+            renamed.settings = {constants.get(name, name): values for name, values in self.settings.items()}
         renamed.routines = [
-            each.with_names_of(origins.get(each.function.__code__.co_qualname, each), keywords)
+            each.with_names_of(origins.get(each.function.__code__.co_qualname, each), keywords, constants)
             for each in self.routines
         ]
         return renamed

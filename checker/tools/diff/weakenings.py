@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from itertools import islice
 from typing import Any
 
 from attrs import evolve
@@ -23,16 +24,17 @@ from checker.result.difference import (
     Difference,
     with_old_definition,
 )
-from checker.result.result import PropertyResult, Result
+from checker.result.result import Result
 from checker.tools.diff.compared_constants import (
     narrowed_constants,
 )
-from checker.tools.diff.counterparts import convert, find_narrowed_parts, narrowed_fields
+from checker.tools.diff.counterparts import convert, find_narrowed_parts, narrowed_fields, pair_by_name
 from checker.tools.diff.fault_model import find_smaller_budgets, find_weaker_faults
 from checker.tools.diff.old_verdicts import (
     is_from_deep_search,
 )
 from checker.tools.diff.same_property import Match
+from checker.tools.diff.searching import without_origin
 from checker.tools.diff.version_pair import VersionPair
 from checker.tools.diff.written import as_written, python_classes, state_type
 
@@ -82,12 +84,17 @@ def with_old_history(pair: VersionPair, diff: Difference) -> Difference:
     members = {"remember": old_remember, "__module__": pair.new.cls.__module__, "__slots__": ()}
     with suppress(QuorateError):  # the old method may not fit the new classes
         model = type(pair.new.cls.__name__, (pair.new.cls,), members)(**constants_of(pair.new_model))
+        states = FURTHER_PYTHON_STATES
         result = pair.searching.check(
-            model, properties=names, engine="python", max_states=FURTHER_PYTHON_STATES, symmetry=False
+            model,
+            properties=names,
+            larger_bounds=pair.free,
+            engine="python",
+            max_states=states,
+            symmetry=False,
         )
-        result = result if result.violated else pair.searching.sample(model, names, {}, result) or result
         properties = (
-            with_old_definition(prop, _without_origin(result[prop.name]), restated=False)
+            with_old_definition(prop, without_origin(result[prop.name]), restated=False)
             if prop.name in result.refuted
             else prop
             for prop in diff.properties
@@ -100,35 +107,23 @@ def with_old_history(pair: VersionPair, diff: Difference) -> Difference:
     return diff
 
 
-def _without_origin(prop: PropertyResult) -> PropertyResult:
-    """The model is a subclass of the new version, which a trace would take for the correct protocol."""
-    return evolve(prop, trace=prop.trace and evolve(prop.trace, decisive=None))
-
-
 def find_narrowed_parameters(pair: VersionPair) -> dict[str, Location | None]:
     """Return the parameters that lack values which the old version gave them, with their lines."""
     old, new = (as_written(pair.searching.declare(model)) for model in (pair.old_model, pair.new_model))
     origins = {**{each.name: each for each in old.initial}, **pair.matcher.renaming.origins}
     narrowed: dict[str, Location | None] = {}
     for action in (each for each in (*new.initial, *new.actions) if each.name in origins):
-        earlier = origins[action.name].parameters
-        by_name = {each.name: each for each in earlier}
-        for index, parameter in enumerate(action.parameters):
-            origin = by_name.get(
-                parameter.name, earlier[index] if len(earlier) == len(action.parameters) else None
-            )
-            if origin is not None and origin.over_type and parameter.over_type:
-                for path in find_narrowed_parts(origin.type, parameter.type)[:1]:
-                    method = find_method(pair.new.cls, action.name)
-                    is_own = method is not None and not method.is_of_language
-                    name = (
-                        f"`{parameter.name}` of {action.name}" if is_own else ".".join(path) or parameter.name
-                    )
-                    narrowed[name] = (
-                        source.at_function(method.function)
-                        if method and is_own
-                        else _locate(parameter.type, path)
-                    )
+        earlier, later = ({each.name: each for each in x.parameters} for x in (origins[action.name], action))
+        method = find_method(pair.new.cls, action.name)
+        for name, match in pair_by_name(earlier, later).items():
+            kept = None if match is None else match[1]
+            if not earlier[name].over_type or (kept is not None and not kept.over_type):
+                continue  # a domain is a guard
+            for path in islice(find_narrowed_parts(earlier[name].type, kept.type if kept else None), 1):
+                if method is not None and not method.is_of_language:
+                    narrowed[f"`{name}` of {action.name}"] = source.at_function(method.function)
+                else:
+                    narrowed[".".join(path) or name] = _locate(kept.type, path) if kept else None
     return narrowed
 
 

@@ -351,7 +351,7 @@ def test_restricted_action_is_named(tmp_path: Path) -> None:
     diff = change(
         tmp_path, edited(UNMARKED, ("int = 1", "int = 2")), ("if s.eaten >=", "if s.over or s.eaten >=")
     )
-    assert "restricts `eat`" in DifferenceReport((diff,)).text()
+    assert "`eat` has lost steps" in DifferenceReport((diff,)).text()
 
 
 def test_unmarked_literal_budget_leaves_gain_unconfirmed(tmp_path: Path) -> None:

@@ -341,7 +341,7 @@ def test_an_assertion_survives_a_rename_beside_another_edit(
 ) -> None:
     new = edited(BILLING, ("paid < ATTEMPTS", test), ("paid", "charged"), ('"invoice"', '"bill"'))
     matcher = PropertyMatcher(*(declare(version.cls()) for version in load(tmp_path, BILLING, new)))
-    assert matcher.weakened_assertions == weakened
+    assert [*matcher.weakened_assertions] == weakened
 
 
 def test_a_helper_that_weakens_a_property_is_seen(tmp_path: Path) -> None:

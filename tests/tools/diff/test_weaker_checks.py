@@ -59,6 +59,14 @@ class Wallet(Model[State]):
         return True
 """
 
+EXCUSE = """
+def excused(function):
+    @functools.wraps(function)
+    def wrapper(self, s):
+        return s.balance > 5 or function(self, s)
+    return wrapper
+"""
+
 BODY = "return self.is_funded(s) and s.balance < 9"
 
 
@@ -73,8 +81,16 @@ def compare_wallets(folder, *edits):
         (("self.verify(s)\n        s.is_open", "s.is_open"), "assert s.balance"),
         (("Between(1, 3)", "Between(1, 2)"), "@action"),
         (('Literal["cash", "card"]', 'Literal["cash"]'), "@action"),
+        (
+            (
+                "self.verify(s)\n        s.is_open",
+                "try:\n            self.verify(s)\n        except AssertionError:\n            return\n        s.is_open",
+            ),
+            "assert s.balance",
+        ),
+        ((', how: Literal["cash", "card"]', ""), "@action"),
     ],
-    ids=["raise", "call of a check", "range", "literal"],
+    ids=["raise", "call of a check", "range", "literal", "caught", "removed parameter"],
 )
 def test_a_weaker_check_is_inconclusive_at_its_line(tmp_path, edit, line):
     difference = compare_wallets(tmp_path, edit)
@@ -136,11 +152,45 @@ def test_an_interrupted_run_does_not_claim_that_lines_never_ran(tmp_path, monkey
         ([(BODY, f"{BODY} or s.balance == 7")], 3),
         ([(BODY, f"{BODY} and s.balance != 7"), ("FLOOR = 0", "FLOOR = -5")], 3),
         ([(BODY, f"{BODY} and s.balance != 7"), (">= FLOOR", ">= FLOOR - 1")], 3),
+        ([("FLOOR = 0", f"FLOOR = 0\n{EXCUSE}"), ("    def solvent", "    @excused\n    def solvent")], 3),
     ],
-    ids=["and", "early return", "temporal", "false conjunct", "or", "weaker global", "weaker helper"],
+    ids=[
+        "and",
+        "early return",
+        "temporal",
+        "false conjunct",
+        "or",
+        "weaker global",
+        "weaker helper",
+        "decorator",
+    ],
 )
 def test_only_a_stronger_property_that_holds_is_safe(tmp_path, edits, code):
     assert compare_wallets(tmp_path, *edits).exit_code == code
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "is_stronger"),
+    [
+        ("g = (x for x in a); return all(g)", "g = (x for x in a); return any(g) and all(g)", False),
+        ("xs = sorted(a); return all(xs)", "xs = sorted(a); return xs.pop() and all(xs)", False),
+        ("xs = sorted(a); return all(xs)", "xs = sorted(a); return drain(xs) and all(xs)", False),
+        ("xs = sorted(a); return all(xs)", "xs = sorted(a); return len(xs) < 3 and all(xs)", True),
+        ("n = b\n return n", "n = b\n for g in a:\n  for n in g:\n   if n: return False\n return n", False),
+        ("return b", "n = total(a); return b and n < 3", True),
+        ("return always(lambda s: s.a)", "return always(lambda t: t.a and t.b)", True),
+        ("return always(lambda s: s.a)", "return eventually(lambda s: s.a and s.b)", False),
+        ("return leads_to(lambda s: s.a, b)", "return leads_to(lambda s: s.a and s.b, b)", False),
+    ],
+)
+def test_a_conjunct_must_not_disturb_the_old_definition(old, new, is_stronger):
+    nodes = (ast.parse(f"def holds(a, b):\n {body}").body[0] for body in (old, new))
+    assert strengthens(*nodes, lambda _: False, is_temporal="lambda" in old) == is_stronger
+
+
+def test_a_renamed_constant_changes_no_assertion(tmp_path):
+    old = edited(WALLET, ("s.balance <= 4", "s.balance <= 2 * self.parts"))
+    assert not compare(tmp_path, old, edited(old, ("parts", "chunks")), "Wallet").weakened
 
 
 def draw_test(random, names, depth):
@@ -251,7 +301,15 @@ def test_the_old_remember_is_evaluated_on_the_new_steps_and_the_trace_shows_time
 
 @pytest.mark.usefixtures("brief")
 @pytest.mark.parametrize(
-    ("edit", "word"), [(FORGETS, "remember"), (("Between(1, 2)", "Between(1, 1)"), "Take.count")]
+    ("edit", "word"),
+    [
+        (FORGETS, "remember"),
+        (("Between(1, 2)", "Between(1, 1)"), "Take.count"),
+        (
+            ("count: Annotated[int, Between(1, 2)]", "size: Annotated[int, Between(1, 1)]\n    count = 1"),
+            "Take.size",
+        ),
+    ],
 )
 def test_an_edited_history_and_a_narrower_request_are_inconclusive(tmp_path, edit, word):
     difference = compare(tmp_path, TICKETS, edited(TICKETS, edit), "Tickets", ["no_reuse"])
