@@ -91,6 +91,20 @@ def test_a_deep_mistake_is_found_and_replayed(cls):
     assert len(result.violated[0].trace.steps) < 90
 
 
+class CountsOldVote(raft.Server):
+    def count_vote(self, m: raft.Vote, voter: NodeId) -> None:
+        super().count_vote(raft.Vote(self.current_term), voter)
+
+
+@frozen
+class RaftCountsOldVote(raft.ReferenceRaft, System[CountsOldVote]): ...
+
+
+def test_a_violation_is_shown_with_the_fewest_nodes(monkeypatch):
+    monkeypatch.setattr("checker.checking.plan.simulation.IN_PLACE_WEIGHTS", {5: 10_000})
+    assert dict(simulate(RaftCountsOldVote())[1].constants)["nodes"] <= 3
+
+
 @dataclass(frozen=True)
 class Ping: ...
 

@@ -2,17 +2,26 @@
 
 import ast
 import json
+import os
+import sys
 from itertools import product
 from random import Random
 
 import pytest
+from attrs import evolve
 
+from checker.api import check
+from checker.checking.plan.small_searches import search_uncompiled
+from checker.engine.declare import declare
+from checker.engine.search.options import CheckOptions
+from checker.library import dependencies
 from checker.report.difference_report import DifferenceReport
 from checker.tools.diff.diff import ComparisonRequest, compare_versions
 from checker.tools.diff.implication import strengthens
 from checker.tools.diff.searching import Searching
+from checker.tools.diff.version_modules import list_functions
 from checker.tools.diff.versions import two_versions
-from tests.tools.diff.comparing import compare, edited, outcomes
+from tests.tools.diff.comparing import IMPORTS, compare, edited, outcomes
 
 WALLET = """
 from typing import Literal
@@ -315,3 +324,55 @@ def test_an_edited_history_and_a_narrower_request_are_inconclusive(tmp_path, edi
     difference = compare(tmp_path, TICKETS, edited(TICKETS, edit), "Tickets", ["no_reuse"])
     assert difference.exit_code == 3
     assert any(word in point.text and point.at for point in difference.open_points)
+
+
+def test_a_function_that_the_spec_calls_is_no_test(tmp_path):
+    helpers = "def test_and_set(): ...\ndef acquire(): test_and_set()\ndef test_wallet(): ...\n"
+    (tmp_path / "spec.py").write_text(IMPORTS + helpers + WALLET)
+    version, _ = two_versions(*[f"{tmp_path / 'spec.py'}:Wallet"] * 2)
+    assert {each.__name__ for each in list_functions(version.cls)} == {"test_and_set", "acquire"}
+
+
+def test_bytecode_outside_the_repository_is_no_input(tmp_path, monkeypatch):
+    monkeypatch.setattr(sys, "pycache_prefix", str(tmp_path / "cache"))
+    recorded = dependencies.Dependencies()
+    for name in ("cache/repo/spec.cpython-311.pyc", "cache/limits.txt", "cached/data.pyc"):
+        dependencies._record_open(recorded, tmp_path / name, os.O_RDONLY)
+    assert {os.path.basename(each.subject) for each in recorded.inputs} == {"limits.txt", "data.pyc"}
+
+
+RETRIES = """
+class Store(Service):
+    count: Annotated[int, Between(0, 9)] = 0
+
+    async def add(self) -> None:
+        self.count += 1
+
+class State(Shared):
+    store: Store
+
+@frozen
+class Retries(Model[State]):
+    timeouts: int = 1
+
+    @process
+    async def client(self, s: State) -> None:
+        while True:
+            try:
+                return await s.store.add()
+            except TimeoutError:
+                continue
+
+    @always
+    def few(self, s: State) -> bool:
+        return s.store.count < 4
+"""
+
+
+@pytest.mark.parametrize(("timeouts", "passes"), [(2, True), (3, False)])
+def test_only_a_pass_of_an_uncompiled_instance_counts(tmp_path, timeouts, passes):
+    (tmp_path / "spec.py").write_text(IMPORTS + RETRIES)
+    cls = two_versions(*[f"{tmp_path / 'spec.py'}:Retries"] * 2)[0].cls
+    first = evolve(check(cls()), engine="native")
+    result = search_uncompiled(cls(timeouts=timeouts), declare(cls()), first, CheckOptions())
+    assert (result is not None and result.engine == "tables") == passes == check(cls(timeouts=timeouts)).holds
