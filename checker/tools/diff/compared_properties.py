@@ -7,11 +7,7 @@ from collections.abc import Iterator
 
 import attrs
 
-from checker.checking.plan.larger_instances import (
-    IN_FLIGHT,
-    declared_models,
-    larger_models,
-)
+from checker.checking.plan.larger_instances import IN_FLIGHT, declared_models, larger_models
 from checker.checking.selection import names_of
 from checker.engine.search.search import DEADLOCK
 from checker.lang.errors import CallError
@@ -28,9 +24,7 @@ from checker.result.difference import (
 )
 from checker.result.larger import WithLarger
 from checker.result.result import Evidence, PropertyResult, Result, Verdict
-from checker.tools.diff.compared_constants import (
-    differing_constants,
-)
+from checker.tools.diff.compared_constants import differing_constants
 from checker.tools.diff.old_properties import check_old_properties
 from checker.tools.diff.old_verdicts import (
     MAX_STATES,
@@ -40,11 +34,7 @@ from checker.tools.diff.old_verdicts import (
     is_from_deep_search,
 )
 from checker.tools.diff.same_property import Match, PropertyMatcher
-from checker.tools.diff.searching import (
-    UNBOUNDED,
-    Scope,
-    list_default_properties,
-)
+from checker.tools.diff.searching import UNBOUNDED, Scope, list_default_properties
 from checker.tools.diff.version_pair import VersionPair, count_states
 
 VIOLATED_STATES = 200_000

@@ -9,19 +9,12 @@ from typing import Any
 
 import attrs
 
-from checker.checking.plan.larger_instances import (
-    raise_bounds,
-)
+from checker.checking.plan.larger_instances import raise_bounds
 from checker.frontend.display.changes import changes
 from checker.lang.errors import CallError
 from checker.lang.model import constants_of
 from checker.result.diagnostics import WarningCode
-from checker.result.difference import (
-    Difference,
-    Obstacle,
-    Unrun,
-    with_confirmation,
-)
+from checker.result.difference import Difference, Obstacle, Unrun, with_confirmation
 from checker.result.result import Result
 from checker.tools.diff import lost_work, shared_steps
 from checker.tools.diff.coverage import find_unrun, list_changed_parts

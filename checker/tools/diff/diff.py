@@ -28,19 +28,10 @@ from checker.lang.guesses import restart_if_outgrown
 from checker.lang.introspection import own_annotations
 from checker.lang.model import constants_of, identify
 from checker.result.diagnostics import LIMIT_CODES, NoteCode, WarningCode
-from checker.result.difference import (
-    Confirmation,
-    Difference,
-    Obstacle,
-    with_confirmation,
-)
+from checker.result.difference import Confirmation, Difference, Obstacle, with_confirmation
 from checker.result.result import Result
 from checker.tools.diff.changed import list_edits
-from checker.tools.diff.compared_constants import (
-    given_to_one,
-    list_dropped_claims,
-    other_constants,
-)
+from checker.tools.diff.compared_constants import given_to_one, list_dropped_claims, other_constants
 from checker.tools.diff.compared_properties import (
     DETAIL_S,
     compare_properties,
@@ -54,10 +45,7 @@ from checker.tools.diff.fairness import find_moved_step
 from checker.tools.diff.larger_systems import LargerSystems, prove_quickly
 from checker.tools.diff.mixed_versions import with_rolling_upgrade
 from checker.tools.diff.newly_needed import newly_needed
-from checker.tools.diff.old_verdicts import (
-    LIVENESS,
-    list_exposed,
-)
+from checker.tools.diff.old_verdicts import LIVENESS, list_exposed
 from checker.tools.diff.raised_limits import FaultLimits
 from checker.tools.diff.recovery import find_lost_recovery
 from checker.tools.diff.searching import CannotLower, Searching
@@ -124,6 +112,7 @@ def _compare_pair(pair: VersionPair) -> Difference:
     new = _search_new(pair)
     properties, old = compare_properties(pair, new)
     constants = dict(new.constants)
+    skipped = {WarningCode.GOAL_NOT_CHECKED} if pair.is_unchanged() else set()  # it has the same goals
     weakened, parameters = (
         ({}, {}) if same else (list_weakened(pair, properties), find_narrowed_parameters(pair))
     )
@@ -144,7 +133,9 @@ def _compare_pair(pair: VersionPair) -> Difference:
             *list_dropped_claims(pair.old_model, pair.new_model),
             *pair.list_changed_goals(),
         ),
-        warnings=tuple(warning for warning in new.warnings if warning.code in LIMIT_CODES),
+        warnings=tuple(
+            each for each in new.warnings if each.code in LIMIT_CODES and each.code not in skipped
+        ),
         rolling=pair.request.rolling,
         given_to_one=given_to_one(pair.request.constants, pair.old.cls, pair.new.cls),
         not_lowered=pair.searching.obstacle,

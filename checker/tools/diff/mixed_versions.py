@@ -10,12 +10,7 @@ import attrs
 from checker.lang.hints import type_arguments
 from checker.lang.node_handlers import parts_of
 from checker.lang.protocol import NodeProtocol, S
-from checker.result.difference import (
-    ChangedMethod,
-    ComparedProperty,
-    Difference,
-    Mixture,
-)
+from checker.result.difference import ChangedMethod, ComparedProperty, Difference, Mixture
 from checker.tools.diff.mixtures import explain_unmixable, with_old_methods
 from checker.tools.diff.rolling import UNDERSTOOD, Rolling
 from checker.tools.diff.version_pair import VersionPair

@@ -8,10 +8,7 @@ from typing import Any
 from checker.checking.selection import names_of
 from checker.lang.goals import list_goals
 from checker.result.diagnostics import NoteCode
-from checker.result.difference import (
-    Difference,
-    classify_outcome,
-)
+from checker.result.difference import Difference, classify_outcome
 from checker.result.result import Evidence, PropertyResult, Result
 from checker.tools.diff.version_pair import VersionPair
 

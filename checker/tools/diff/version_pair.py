@@ -7,11 +7,7 @@ from functools import cached_property
 from typing import Any
 
 from checker.checking.plan.budgets import FIRST_STATES
-from checker.checking.plan.larger_instances import (
-    declared_models,
-    larger_models,
-    valid_instance,
-)
+from checker.checking.plan.larger_instances import declared_models, larger_models, valid_instance
 from checker.checking.selection import names_of
 from checker.engine.search.search import DEADLOCK
 from checker.frontend.declared import Property
@@ -21,27 +17,16 @@ from checker.lang.errors import MANUAL, CallError
 from checker.lang.goals import list_goals
 from checker.lang.model import Model, constants_of, identify
 from checker.library.constants import instantiate, unassigned_constants
-from checker.result.difference import (
-    Difference,
-    find_raised,
-)
+from checker.result.difference import Difference, find_raised
 from checker.result.result import Result
 from checker.tools.diff.changed import changed_methods, list_changed_goals
-from checker.tools.diff.compared_constants import (
-    list_dropped_claims,
-    select_assignments,
-    with_bounds,
-)
+from checker.tools.diff.compared_constants import list_dropped_claims, select_assignments, with_bounds
 from checker.tools.diff.fault_model import FaultModel
 from checker.tools.diff.larger_systems import list_instances
 from checker.tools.diff.raised_limits import FaultLimits
 from checker.tools.diff.reached_code import reject_late_imports
 from checker.tools.diff.same_property import Match, PropertyMatcher, properties_of
-from checker.tools.diff.searching import (
-    Searching,
-    is_replaced,
-    list_default_properties,
-)
+from checker.tools.diff.searching import Searching, is_replaced, list_default_properties
 from checker.tools.diff.shared_steps import SharedSteps
 from checker.tools.diff.versions import Version
 from checker.tools.diff.written import as_written, is_plain, python_classes

@@ -19,20 +19,12 @@ from checker.lang.model import constants_of
 from checker.lang.plain import python_class
 from checker.lang.type_parts import all_parts
 from checker.lang.types import FiniteType, RecordType
-from checker.result.difference import (
-    ComparedProperty,
-    Difference,
-    with_old_definition,
-)
+from checker.result.difference import ComparedProperty, Difference, with_old_definition
 from checker.result.result import Result
-from checker.tools.diff.compared_constants import (
-    narrowed_constants,
-)
+from checker.tools.diff.compared_constants import narrowed_constants
 from checker.tools.diff.counterparts import convert, find_narrowed_parts, narrowed_fields, pair_by_name
 from checker.tools.diff.fault_model import find_smaller_budgets, find_weaker_faults
-from checker.tools.diff.old_verdicts import (
-    is_from_deep_search,
-)
+from checker.tools.diff.old_verdicts import is_from_deep_search
 from checker.tools.diff.same_property import Match
 from checker.tools.diff.searching import without_origin
 from checker.tools.diff.version_pair import VersionPair
