@@ -23,7 +23,7 @@ from checker.result.diagnostics import Diagnostic, NoteCode, StopReason, Warning
 from checker.result.larger import WithLarger
 from checker.result.result import Result
 from checker.result.strictness import exit_code
-from checker.tools.diff import diff
+from checker.tools.diff import compared_properties
 from checker.tools.mutate import survival
 from checker.tools.mutate.mutants import mutants_of
 from specs.transactions.two_phase_commit import TwoPhaseCommit, TwoPhaseCommitUnilateralAbort
@@ -145,7 +145,7 @@ def decisions() -> list[object]:
     return [
         [str(prop.verdict) for result in (passed, limited) for prop in result.properties],
         [exit_code(result, strict=True) for result in (passed, limited)],
-        diff._is_vacuous(passed, "dark_if_broken"),
+        compared_properties._is_vacuous(passed, "dark_if_broken"),
         is_reproducible(evolve(passed, larger_bounds=(larger,))),
         outlook(limited),
         fate,
